@@ -18,7 +18,7 @@ import type { HistoryJson } from '../src/features/history/http/views.ts';
 import { encodeBackup, recordOf } from '../src/io/backup/format.ts';
 import { restoreBackup } from '../src/io/backup/restore.ts';
 import { DirectoryBlobStore } from '../src/io/blobs/directory-store.ts';
-import { cidOf } from '../src/protocol/cid.ts';
+import { cidOf } from '../src/protocol/blobs/cid.ts';
 import type { StoredSummary } from '../src/runtime/api/history.ts';
 import { groupsOf } from '../src/features/history/runtime/compaction.ts';
 import { encodeSegment, rowOf, type Row } from '../src/features/history/runtime/format.ts';

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
 import type * as Library from '../src/start/create-node.ts';
 import { PACKED_BYTES_MAX } from '../src/io/blobs/pack.ts';
-import { encodePack } from '../src/protocol/pack-codec.ts';
+import { encodePack } from '../src/protocol/blobs/pack-codec.ts';
 import type { RunSpec } from '../src/core/cell/spec/types.ts';
 import { foreachFunctions, runForeach, type ListSource } from './foreach-run.ts';
 import { LoopWatch } from './loop-watch.ts';

@@ -30,8 +30,8 @@ export type {
   Size,
 } from './pipeline/builder.ts';
 export { compileRun, expandPipeline } from './pipeline/library.ts';
-export type { BlobPlace } from './pipeline/files/param-files.ts';
-export type { FileOptions } from './pipeline/files/submit-files.ts';
+export type { BlobPlace } from './pipeline/files/params/param-files.ts';
+export type { FileOptions } from './pipeline/files/params/submit-files.ts';
 export type { GitFacts } from './core/cell/spec/types.ts';
 export { loadPipeline, type PipelineText } from './pipeline/load.ts';
 export type { Pipeline, PipelineModule } from './pipeline/model.ts';

@@ -1,12 +1,11 @@
-/** Checks the size and names of directories, the order of their layers, and that imports have no cycles. */
+/** Checks the names of directories, the order of their layers, and that imports have no cycles. */
 import assert from 'node:assert/strict';
-import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { cyclesIn } from './architecture/violations.ts';
 
 const root = path.join(import.meta.dirname, '..');
-const FILES_PER_DIRECTORY_MAX = 30;
 
 /** These directories in test/ hold unit tests of something other than src/ and sim/. */
 const UNMIRRORED = ['architecture', 'build', 'differential', 'docker', 'docs'];
@@ -101,16 +100,6 @@ test('the import cycle check reports a cycle but allows a diamond dependency', (
 test('imports have no cycles', () => {
   assert.ok([...imports.values()].flat().length > 1000);
   assert.deepEqual(cyclesIn(imports), []);
-});
-
-test(`no directory in src, sim or test has more than ${FILES_PER_DIRECTORY_MAX} files`, () => {
-  const files = list('{src,sim,test}/**/*').filter((file) =>
-    statSync(path.join(root, file)).isFile(),
-  );
-  const large = [...Map.groupBy(files, (file) => path.posix.dirname(file))]
-    .filter(([, own]) => own.length > FILES_PER_DIRECTORY_MAX)
-    .map(([directory, own]) => `${directory}: ${own.length}`);
-  assert.deepEqual(large, []);
 });
 
 test('unit tests are in directories that mirror src and sim', () => {

@@ -165,7 +165,7 @@ test('only src/terminal writes to the standard streams', () => {
   assert.deepEqual(linesWith(files, /from '(?:log-update|node:(?:tty|console|process))'/), []);
   assert.deepEqual(
     files.filter(({ text }) => text.includes('.copyUnsanitized(')).map(({ file }) => file),
-    ['src/cli/commands/blob.ts', 'src/cli/commands/exec/stdout.ts'],
+    ['src/cli/commands/blob.ts', 'src/cli/commands/exec/delivery/stdout.ts'],
   );
   // JSON that is written as text would lose the characters that JSON.stringify does not escape.
   assert.deepEqual(linesWith(files, /stdout(?:, |\.write\()JSON\.stringify/), [], 'use printData');
@@ -285,7 +285,7 @@ test('the README starts with the demo and test commands', () => {
 test('current core and runtime logic never parses the text of stored messages', () => {
   // These display text, replay released levels, or convert the text that those levels stored.
   const readers =
-    /^src\/core\/cell\/(?:spec\/sentences\.ts|merge\/released\/|state\/note-codes\.ts)|\/notifications\/runtime\/shown-reasons\.ts$/;
+    /^src\/core\/cell\/(?:spec\/sentences\.ts|merge\/released\/|state\/notes\/note-codes\.ts)|\/notifications\/runtime\/shown-reasons\.ts$/;
   const rules = sources.filter(
     ({ file }) => isInLayer(file, 'src/core', 'src/runtime') && !readers.test(file),
   );

@@ -6,7 +6,7 @@
  *   has exactly one, and no entry exists without its write.
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
-import { writeIdOf } from '../../src/core/cell/state/writes.ts';
+import { writeIdOf } from '../../src/core/cell/state/requests/writes.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
 const PREFIX = 'audited:';

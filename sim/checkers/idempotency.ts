@@ -7,7 +7,7 @@
  */
 import { supports } from '../../src/core/cell/spec/level.ts';
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
-import { originsOf } from '../../src/core/cell/state/lineage.ts';
+import { originsOf } from '../../src/core/cell/state/lineage/lineage.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import type { Ledger } from '../ledger.ts';

@@ -2,7 +2,7 @@
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { cancelledFor } from '../../src/core/cell/state/accessors.ts';
-import { originsOf } from '../../src/core/cell/state/lineage.ts';
+import { originsOf } from '../../src/core/cell/state/lineage/lineage.ts';
 import {
   isRunFinal,
   type CellState,

@@ -11,7 +11,7 @@ import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
-import { writeIdOf } from '../../src/core/cell/state/writes.ts';
+import { writeIdOf } from '../../src/core/cell/state/requests/writes.ts';
 import type { CellId, NodeId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import { continues } from './observed.ts';

@@ -3,7 +3,7 @@
  *
  * @invariant S46 Applying a write a second time changes nothing.
  */
-import { writeIdOf } from '../../src/core/cell/state/writes.ts';
+import { writeIdOf } from '../../src/core/cell/state/requests/writes.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
 export class WriteChecker implements Checker {

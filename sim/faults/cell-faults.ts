@@ -2,7 +2,7 @@
  * Faults that split and merge cells: long partitions, long outages, operator commands and
  * interrupted merges.
  */
-import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../src/core/cell/rules/partitions/diverged-cells.ts';
 import type { Cluster } from '../cluster.ts';
 import type { FaultContext, FaultKind } from './fault-kind.ts';
 import { confirmOff, recoverCluster } from './operator.ts';

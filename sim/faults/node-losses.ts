@@ -3,7 +3,7 @@
  * cost a cell its quorum, but never the last copy of a committed entry, so the checkers can still
  * demand everything that was acknowledged.
  */
-import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../src/core/cell/rules/partitions/diverged-cells.ts';
 import { supports } from '../../src/core/cell/spec/level.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';

@@ -4,7 +4,7 @@
  */
 import { supports } from '../../src/core/cell/spec/level.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
-import { writeIdOf } from '../../src/core/cell/state/writes.ts';
+import { writeIdOf } from '../../src/core/cell/state/requests/writes.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { FaultContext } from './fault-kind.ts';
 

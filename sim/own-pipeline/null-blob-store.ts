@@ -3,8 +3,8 @@
  * matter.
  */
 import { stat } from 'node:fs/promises';
-import type { BlobPlace, NamedBlob } from '../../src/pipeline/files/param-files.ts';
-import { cidOf, DIGEST_BYTES } from '../../src/protocol/cid.ts';
+import type { BlobPlace, NamedBlob } from '../../src/pipeline/files/params/param-files.ts';
+import { cidOf, DIGEST_BYTES } from '../../src/protocol/blobs/cid.ts';
 
 const cid = cidOf('raw', new Uint8Array(DIGEST_BYTES));
 const named = (size: number): NamedBlob => ({ cid, size });

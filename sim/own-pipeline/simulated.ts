@@ -3,7 +3,7 @@
  * modules only take time.
  */
 import { isOwnTool } from '../../src/core/cell/spec/builtin-tools.ts';
-import { filesOfParam } from '../../src/core/cell/spec/files.ts';
+import { filesOfParam } from '../../src/core/cell/spec/files/files.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { commandOf } from '../workload/behaviour.ts';
 import { checkDurations, durationOf, type Durations } from './durations.ts';

@@ -12,7 +12,7 @@ import {
   type StoredImage,
 } from '../../src/ports/image-engine.ts';
 import type { ImageId } from '../../src/ports/images.ts';
-import { cidOf } from '../../src/protocol/cid.ts';
+import { cidOf } from '../../src/protocol/blobs/cid.ts';
 import type { BlobDisk } from './blob-store.ts';
 
 const LOOKUP_MS = 20;

@@ -1,5 +1,5 @@
 /** Compiles a simulated trigger, by listing the share in its parameter `files`. */
-import { filesOfParam } from '../../src/core/cell/spec/files.ts';
+import { filesOfParam } from '../../src/core/cell/spec/files/files.ts';
 import type { CompileTrigger } from '../../src/ports/trigger-compiler.ts';
 import type { Process } from '../kernel/kernel.ts';
 import type { SimNode } from '../sim-node.ts';

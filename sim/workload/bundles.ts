@@ -3,7 +3,7 @@
  * encoded in its name, so a bundle's content does not matter.
  */
 import type { FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { submittedBlobs } from '../../src/core/cell/spec/files.ts';
+import { submittedBlobs } from '../../src/core/cell/spec/files/files.ts';
 import { commandOf } from './behaviour.ts';
 import { simBlobOf, type SimBlob } from './files.ts';
 import type { Prng } from '../kernel/prng.ts';

@@ -4,7 +4,7 @@
  * which tests that checkpoints from outdated inputs are discarded.
  */
 import type { BlobFile, FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { encodeTree } from '../../src/protocol/tree-codec.ts';
+import { encodeTree } from '../../src/protocol/blobs/tree-codec.ts';
 import { behaviourText, behaviourOf, commandOf, VARIES_VARIABLE } from './behaviour.ts';
 import type { BlobDisk } from '../ports/blob-store.ts';
 import { isCorruptBlob, storeSimBlob, simBlobOf, type BlobAdded } from './files.ts';

@@ -1,5 +1,5 @@
 /** Gives simulated runs a `foreach` over submitted files, whose copies are spread in stripes. */
-import { filesOfParam } from '../../src/core/cell/spec/files.ts';
+import { filesOfParam } from '../../src/core/cell/spec/files/files.ts';
 import { STRIPES } from '../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { isRunFinal, type CellState } from '../../src/core/cell/state/state.ts';

@@ -7,9 +7,9 @@ import type { FilesRef, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import type { Execution } from '../../src/ports/executor.ts';
-import { cidOf, readCid } from '../../src/protocol/cid.ts';
+import { cidOf, readCid } from '../../src/protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
-import { encodeTree } from '../../src/protocol/tree-codec.ts';
+import { encodeTree } from '../../src/protocol/blobs/tree-codec.ts';
 import { ownName } from './behaviour.ts';
 import type { BlobDisk } from '../ports/blob-store.ts';
 

@@ -1,5 +1,5 @@
 /** Generates small random pipelines for the workload. */
-import type { ForeachSource } from '../../src/core/cell/spec/foreach-spec.ts';
+import type { ForeachSource } from '../../src/core/cell/spec/lists/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileCondition } from '../../src/pipeline/expressions/condition.ts';
 import {

@@ -2,8 +2,8 @@
 import type { StartNode } from '../start/running-node.ts';
 import type { Client } from './client/client.ts';
 import { clientFor } from './client/connect.ts';
-import { withNamedRun, type NameRule } from './client/named-run.ts';
-import { writer, type Write } from './client/write.ts';
+import { withNamedRun, type NameRule } from './client/names/named-run.ts';
+import { writer, type Write } from './client/writes/write.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { optionOf, type ArgumentsOf, type FlagsOf, type OptionRows } from './flags.ts';
 import type { CommandDoc, DocumentedCommand } from './help/documented-command.ts';

@@ -1,7 +1,7 @@
 /** Reads and applies the permissions and modification times that file lists record. */
 import type { BigIntStats } from 'node:fs';
 import { chmod, utimes } from 'node:fs/promises';
-import { marksOf } from '../core/cell/spec/files.ts';
+import { marksOf } from '../core/cell/spec/files/files.ts';
 import type { FileMarks } from '../core/cell/spec/types.ts';
 
 const windows = process.platform === 'win32';

@@ -3,7 +3,7 @@
  * still contain quotes, a carriage return or `~`, and shells do not expand the `~` in `--flag=~/x`.
  */
 import { homedir } from 'node:os';
-import { expandHome } from '../pipeline/files/find-files.ts';
+import { expandHome } from '../pipeline/files/params/find-files.ts';
 import { definitions } from './definitions.ts';
 import { invalid } from './values.ts';
 

@@ -10,7 +10,7 @@ import { expandPipeline as expandComplete } from './load.ts';
 import type { Origin, Pipeline, PipelineModule } from './model.ts';
 import type { Params } from './params/spec.ts';
 import { NOWHERE } from './text/problems.ts';
-import { withCacheOverrides, type CacheOverrides } from './compile/cache-overrides.ts';
+import { withCacheOverrides, type CacheOverrides } from './compile/cache/cache-overrides.ts';
 
 const pipelineDefaults = { concurrency: null, outputs: {}, source: [] };
 const originDefaults = { doubts: [], isPartial: false, sourceSpan: NOWHERE };

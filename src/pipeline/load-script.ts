@@ -10,7 +10,7 @@ import type { Plugin } from 'esbuild';
 import { errorMessage } from '../errors.ts';
 import { programPath } from '../programs.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
-import { bundleFailed } from './files/bundle.ts';
+import { bundleFailed } from './files/bundles/bundle.ts';
 import { isFile } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
 import { refuseFile } from './text/problems.ts';

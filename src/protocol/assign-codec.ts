@@ -13,11 +13,11 @@ import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts'
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef } from '../core/cell/spec/types.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
-import type { Reader } from './reader.ts';
+import type { Reader } from './encoding/reader.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 import { readParsedValue, readValues, valuesFields } from './values-codec.ts';
 import type { OutputValues } from '../core/lib/values/output-values.ts';
-import { utf8 } from './bytes.ts';
+import { utf8 } from './encoding/bytes.ts';
 
 /**
  * One claim assigned to a worker, with all the information that is not in the run's specification.
@@ -67,7 +67,7 @@ export interface AssignItem {
   readonly memory?: number;
   /**
    * The value of `SKEIN_IDEMPOTENCY_KEY`.
-   * @default `legacyKey` in `core/cell/state/idempotency.ts`
+   * @default `legacyKey` in `core/cell/state/requests/idempotency.ts`
    */
   readonly idempotencyKey?: string;
   /** The encrypted secrets that the module names, and their `secretsVersion`. */

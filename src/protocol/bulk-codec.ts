@@ -1,9 +1,9 @@
 /** Codecs for snapshot transfer messages and beacons. */
 import { readEntireList } from '../records/positional.ts';
-import { encodeMessage } from './message-bytes.ts';
+import { encodeMessage } from './encoding/message-bytes.ts';
 import { BEACON_BYTES_MAX } from './limits.ts';
 import { beaconShape, bulkMessage, type Beacon, type BulkMessage } from './messages.ts';
-import { decodeMessage, invalid } from './reader.ts';
+import { decodeMessage, invalid } from './encoding/reader.ts';
 import { messageCodecOf } from './record-codec.ts';
 
 const bulkCodec = messageCodecOf(bulkMessage);

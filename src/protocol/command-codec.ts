@@ -17,8 +17,8 @@ import {
   BLOB_CHUNK_BYTES,
   SUBMIT_PART_BYTES,
 } from './limits.ts';
-import { encodeWire, inKeyOrder } from './message-bytes.ts';
-import { decodeWire, invalid, type Reader } from './reader.ts';
+import { encodeWire, inKeyOrder } from './encoding/message-bytes.ts';
+import { decodeWire, invalid, type Reader } from './encoding/reader.ts';
 import { customCodec, codecOf } from './record-codec.ts';
 import {
   capabilitiesCodec,

@@ -3,7 +3,7 @@
  * neither file metadata nor the original spelling of numbers in `foreach` items, and logs below
  * level 2 have no execution timings.
  */
-import { bareFiles, bareOutcome, digestedOutputs } from '../core/cell/spec/files.ts';
+import { bareFiles, bareOutcome, digestedOutputs } from '../core/cell/spec/files/files.ts';
 import { withoutLongTexts } from '../core/cell/spec/lists/long-lists.ts';
 import { supports } from '../core/cell/spec/level.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';

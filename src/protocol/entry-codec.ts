@@ -10,9 +10,9 @@ import { decode, encode } from 'cborg';
 import { assert } from '../core/lib/assert.ts';
 import type { MemberId } from '../core/lib/ids.ts';
 import type { Config, Entry, EntryKind } from '../core/raft/types.ts';
-import { ByteReader, varintLength, writeVarint } from './bytes.ts';
+import { ByteReader, varintLength, writeVarint } from './encoding/bytes.ts';
 import { ENTRY_DATA_BYTES_MAX, NAME_LENGTH_MAX } from './limits.ts';
-import { invalid } from './reader.ts';
+import { invalid } from './encoding/reader.ts';
 
 /** Maximum size of an encoded config, enough for about 10,000 removed members. */
 export const CONFIG_BYTES_MAX = 1024 * 1024;

@@ -476,7 +476,7 @@ export const bulkMessage = union({
   }),
 });
 
-/** A former identity of a cell. See `core/cell/state/lineage.ts`. */
+/** A former identity of a cell. See `core/cell/state/lineage/lineage.ts`. */
 const formerCell = struct({ id: cell, last: count, agreed: count });
 
 /**

@@ -8,11 +8,11 @@
 import { supports } from '../core/cell/spec/level.ts';
 import type { CellId, MemberId, NodeId } from '../core/lib/ids.ts';
 import type { RaftMessage } from '../core/raft/types.ts';
-import { encodeMessage } from './message-bytes.ts';
-import { nameToken } from './names.ts';
+import { encodeMessage } from './encoding/message-bytes.ts';
+import { nameToken } from './encoding/names.ts';
 import { decodeEntries, encodeEntries } from './entry-codec.ts';
 import { MESSAGE_BYTES_MAX } from './limits.ts';
-import { decodeMessage, type Reader } from './reader.ts';
+import { decodeMessage, type Reader } from './encoding/reader.ts';
 
 /**
  * CBOR options for Raft messages. Strings use the name cache, because they are all IDs. Floats

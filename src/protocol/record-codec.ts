@@ -11,7 +11,7 @@ import {
 } from '../records/positional.ts';
 import type { CustomCodecShape, FieldsShape, Infer, NumberShape } from '../records/shape.ts';
 import { LIST_LENGTH_MAX, NAME_LENGTH_MAX, TEXT_LENGTH_MAX, VALUE_BYTES_MAX } from './limits.ts';
-import { flat, invalid, type Reader } from './reader.ts';
+import { flat, invalid, type Reader } from './encoding/reader.ts';
 
 export type RecordCodec<T> = Positional<T, Reader>;
 

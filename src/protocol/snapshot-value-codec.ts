@@ -6,9 +6,9 @@ import { decode, encode } from 'cborg';
 import type { EncodedValue } from '../core/lib/encoded-value.ts';
 import type { Slice } from '../core/lib/slice.ts';
 import { errorMessage } from '../errors.ts';
-import { invalid } from './reader.ts';
-import { SlicedWriter } from './sliced-writer.ts';
-import { CborCursor } from './wire-cbor.ts';
+import { invalid } from './encoding/reader.ts';
+import { SlicedWriter } from './encoding/sliced-writer.ts';
+import { CborCursor } from './encoding/wire-cbor.ts';
 
 export function encodeSnapshotValue(plain: EncodedValue): Uint8Array {
   return encode(plain);

@@ -5,7 +5,7 @@
  */
 import { IMAGES_PER_RUN_MAX, PINNED_NAME_LENGTH_MAX, type ImagePin } from '../records/image-pin.ts';
 import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from '../records/limits.ts';
-import { errorFields, moduleError } from '../core/cell/spec/module-error.ts';
+import { errorFields, moduleError } from '../core/cell/spec/encoding/module-error.ts';
 import type {
   Beginning,
   FilesRef,
@@ -27,19 +27,24 @@ import {
   LISTED_NAMES_LENGTH_MAX,
   LOG_INDEX_INLINE_LENGTH_MAX,
 } from '../core/cell/spec/limits.ts';
-import { bundleBlobs, encodeLogRef, knownFields, submittedFiles } from '../core/cell/spec/files.ts';
+import {
+  bundleBlobs,
+  encodeLogRef,
+  knownFields,
+  submittedFiles,
+} from '../core/cell/spec/files/files.ts';
 import { jsonText } from '../core/lib/json-text.ts';
 import { runToCompletion, type Slice } from '../core/lib/slice.ts';
 import type { Cid } from '../core/lib/ids.ts';
-import { readCid } from './cid.ts';
+import { readCid } from './blobs/cid.ts';
 import { MODULES_MAX, TEXT_LENGTH_MAX, VALUE_BYTES_MAX } from './limits.ts';
-import { flat, invalid, type Reader, type Surplus } from './reader.ts';
+import { flat, invalid, type Reader, type Surplus } from './encoding/reader.ts';
 import { codecOf } from './record-codec.ts';
-import { SlicedReader } from './sliced-reader.ts';
-import { SlicedWriter } from './sliced-writer.ts';
+import { SlicedReader } from './encoding/sliced-reader.ts';
+import { SlicedWriter } from './encoding/sliced-writer.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
 import { readValues, valuesFields } from './values-codec.ts';
-import { CborCursor } from './wire-cbor.ts';
+import { CborCursor } from './encoding/wire-cbor.ts';
 
 const template = codecOf(moduleTemplate);
 const restCodec = codecOf(runRest);

@@ -3,7 +3,7 @@ import { runToCompletion, type Slice } from '../core/lib/slice.ts';
 import { IrregularJson } from '../core/lib/values/json-scanner.ts';
 import { isOpaque, type OpaqueJson } from '../core/lib/values/opaque-json.ts';
 import type { OutputValues } from '../core/lib/values/output-values.ts';
-import { invalid } from './reader.ts';
+import { invalid } from './encoding/reader.ts';
 
 /** A command or a work message. Their declarations import this file, so it cannot import them. */
 interface Message {

@@ -5,8 +5,8 @@
 import type { Json } from '../core/cell/spec/types.ts';
 import { isOpaque } from '../core/lib/values/opaque-json.ts';
 import { plainValue, valueOfText, type OutputValues } from '../core/lib/values/output-values.ts';
-import { utf8 } from './bytes.ts';
-import { flat, invalid, type Reader } from './reader.ts';
+import { utf8 } from './encoding/bytes.ts';
+import { flat, invalid, type Reader } from './encoding/reader.ts';
 
 export function valuesFields(values: OutputValues): unknown[] {
   return flat(values, (value) => (isOpaque(value) ? utf8(value.text) : value));

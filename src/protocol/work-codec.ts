@@ -12,9 +12,9 @@ import {
   withoutValueTypes,
   withPlainValues,
 } from './downgrade.ts';
-import { encodeMessage, inKeyOrder } from './message-bytes.ts';
+import { encodeMessage, inKeyOrder } from './encoding/message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
-import { decodeMessage } from './reader.ts';
+import { decodeMessage } from './encoding/reader.ts';
 import { messageCodecOf } from './record-codec.ts';
 import { readEntireList } from '../records/positional.ts';
 import { checked } from './values-check.ts';

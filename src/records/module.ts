@@ -267,7 +267,7 @@ const foreachSource = union({
    */
   param: struct({
     param: name,
-    /** The file names, one per line (`core/cell/spec/file-names.ts`). */
+    /** The file names, one per line (`core/cell/spec/files/file-names.ts`). */
     names: added(3, text(limits.LISTED_NAMES_LENGTH_MAX)),
   }),
   list: struct({

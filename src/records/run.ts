@@ -178,7 +178,7 @@ export const runRest = struct({
   concurrency: added(3, concurrency),
   /** The git checkout that the run was submitted from. It does not affect how the run executes. */
   git: added(5, gitFacts),
-  /** The finished run whose results this run reuses (`core/cell/rules/resume.ts`). */
+  /** The finished run whose results this run reuses (`core/cell/rules/reuse/resume.ts`). */
   resumes: added(5, resumes),
   /**
    * The local paths of each file parameter as the user wrote them, one per line, or '' if the

@@ -3,7 +3,7 @@
  * and `Infer` gives its TypeScript type. Everything else is derived from the shape:
  *
  * - field lists (`positional.ts`), used for the wire (`protocol/record-codec.ts`) and for snapshots
- *   and hashes (`core/cell/spec/record-encoding.ts`)
+ *   and hashes (`core/cell/spec/encoding/record-encoding.ts`)
  * - the reducer's validation (`core/cell/spec/record-check.ts`)
  * - the schemas of HTTP requests (`json-schema.ts`)
  *

@@ -278,7 +278,7 @@ export const tables = {
       isLinkOnly: added(7, flag),
     }),
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/state/tombstones.ts`). */
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/state/lineage/tombstones.ts`). */
   removedRuns: {
     kind: 'object',
     key: 'start of a digest',

@@ -5,7 +5,7 @@ import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import type { NoteLevel } from '../ports/observer.ts';
 import type { Timer } from '../ports/clock.ts';
-import { encodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
+import { encodeBlob, type BlobMessage } from '../protocol/blobs/blob-codec.ts';
 import { MESSAGE_BYTES_MAX } from '../protocol/limits.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { encodeWork } from '../protocol/work-codec.ts';

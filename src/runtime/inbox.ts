@@ -2,7 +2,7 @@
 import type { CellId, NodeId } from '../core/lib/ids.ts';
 import { isSkeinError, type SkeinError } from '../errors.ts';
 import type { Channel } from '../ports/transport.ts';
-import { decodeBlob, type BlobMessage, type ShareMessage } from '../protocol/blob-codec.ts';
+import { decodeBlob, type BlobMessage, type ShareMessage } from '../protocol/blobs/blob-codec.ts';
 import { decodeBulk } from '../protocol/bulk-codec.ts';
 import type { LeaderHint, WorkMessage } from '../protocol/messages.ts';
 import { decodeRaft, withNodes } from '../protocol/raft-codec.ts';

@@ -79,7 +79,7 @@ import { StateBlobs } from './blobs/state-blobs.ts';
 import { PackStore } from './packs/pack-store.ts';
 import { CutOff } from './cluster/cut-off.ts';
 import type { CellState } from '../core/cell/state/state.ts';
-import type { ShareMessage } from '../protocol/blob-codec.ts';
+import type { ShareMessage } from '../protocol/blobs/blob-codec.ts';
 import { soleVoterMs } from './fencing/sole-voter.ts';
 import type { Preloaded } from './member/preload.ts';
 

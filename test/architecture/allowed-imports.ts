@@ -161,7 +161,7 @@ export const exceptions = new Set([
   'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
   'src/web/new-run/source-directory.ts → src/core/patterns/selection.ts',
-  'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
+  'src/web/new-run/source-directory.ts → src/pipeline/files/source/ignore-patterns.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
   'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
   'src/web/overview/in-progress.tsx → src/core/lib/module-counts.ts',

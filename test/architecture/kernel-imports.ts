@@ -18,7 +18,7 @@ export const KERNEL_IMPORTS = 89;
  * are direct on purpose: replaying a log depends on their order, and hooks would hide it.
  */
 export const kernelImports: Readonly<Record<string, readonly string[]>> = {
-  'cli/client/remote-blobs.ts': ['shares/cli/remote-shares.ts'],
+  'cli/client/submission/remote-blobs.ts': ['shares/cli/remote-shares.ts'],
   'cli/commands/runs.ts': ['history/cli/client.ts', 'history/cli/history.ts'],
   'cli/commands/runs/view.ts': ['history/cli/client.ts', 'history/cli/history.ts'],
   'cli/commands/setup/join.ts': ['elastic/io/power-source.ts'],
@@ -37,14 +37,14 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
   'core/cell/merge/released/runs.ts': ['notifications/core/causes.ts'],
   'core/cell/merge/removals.ts': ['history/core/deletions.ts'],
   'core/cell/merge/runs.ts': ['notifications/core/causes.ts', 'triggers/core/occasions/results.ts'],
-  'core/cell/rules/carried-claims.ts': ['http-workers/core/registrations.ts'],
+  'core/cell/rules/partitions/carried-claims.ts': ['http-workers/core/registrations.ts'],
   'core/cell/rules/finish.ts': [
     'notifications/core/causes.ts',
     'notifications/core/statuses.ts',
     'triggers/core/occasions/results.ts',
   ],
   'core/cell/rules/pause.ts': ['notifications/core/statuses.ts'],
-  'core/cell/rules/rerun.ts': [
+  'core/cell/rules/rerun/rerun.ts': [
     'triggers/core/occasions/results.ts',
     'triggers/core/occasions/stand-ins.ts',
   ],
@@ -58,7 +58,7 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
   'core/cell/rules/table-rows.ts': ['notifications/core/outbox.ts'],
   'core/plan/explain/sleepers.ts': ['elastic/core/wake.ts'],
   'core/plan/explain/workers.ts': ['http-workers/core/registrations.ts'],
-  'core/plan/problems/placement-check.ts': ['elastic/core/wake.ts'],
+  'core/plan/placement-check.ts': ['elastic/core/wake.ts'],
   'http/automation/secrets.ts': ['triggers/io/secret-users.ts'],
   'http/compat/agents.ts': ['http-workers/runtime/api.ts'],
   'http/compat/job-views.ts': ['http-workers/runtime/api.ts', 'http-workers/runtime/views.ts'],

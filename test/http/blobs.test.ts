@@ -14,7 +14,7 @@ import {
 } from '../../src/http/views/blobs.ts';
 import { problemSchema } from '../../src/http/views/common.ts';
 import { PACK_FILES_MAX, PACKED_BYTES_MAX, unpacked } from '../../src/io/blobs/pack.ts';
-import { encodePack } from '../../src/protocol/pack-codec.ts';
+import { encodePack } from '../../src/protocol/blobs/pack-codec.ts';
 import { compileTextWith } from '../../src/io/submissions/compile-text.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
 import { testServer } from './support.ts';

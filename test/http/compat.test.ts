@@ -9,7 +9,7 @@ import type { RunListOptions } from '../../src/runtime/api.ts';
 import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { module, spec } from '../core/cell/support/cells.ts';
 import { within } from '../runtime/within.ts';
-import { accessCluster, createToken, OWNER, serve, type Call } from './access-cluster.ts';
+import { accessCluster, createToken, OWNER, serve, type Call } from './auth/access-cluster.ts';
 import { testServer } from './support.ts';
 
 const API = '/api/distributed';

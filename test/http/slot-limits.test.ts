@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { modulesOf } from '../../sim/runner/stage.ts';
 import type { QueueJson } from '../../src/http/views/queue.ts';
-import { accessCluster, createToken, OWNER } from './access-cluster.ts';
+import { accessCluster, createToken, OWNER } from './auth/access-cluster.ts';
 
 const modules = modulesOf(3, { kind: 'ok', durationMs: 5000 }, { timeoutMs: 60_000 });
 const spec = { name: 'work', params: {}, env: {}, bundles: {}, modules };

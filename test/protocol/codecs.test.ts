@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { encode } from 'cborg';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { isSkeinError } from '../../src/errors.ts';
-import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
+import { decodeBlob, encodeBlob } from '../../src/protocol/blobs/blob-codec.ts';
 import {
   decodeBeacon,
   decodeBulk,

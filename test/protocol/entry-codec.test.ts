@@ -3,7 +3,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import type { Config, Entry, EntryKind } from '../../src/core/raft/types.ts';
 import { isSkeinError } from '../../src/errors.ts';
-import { ByteReader, varintLength, writeVarint } from '../../src/protocol/bytes.ts';
+import { ByteReader, varintLength, writeVarint } from '../../src/protocol/encoding/bytes.ts';
 import {
   CONFIG_MEMBERS_MAX,
   decodeConfig,

@@ -17,7 +17,7 @@ import {
   commandAtLevel,
   withoutLogDetails,
 } from '../../src/protocol/downgrade.ts';
-import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
+import { decodeBlob, encodeBlob } from '../../src/protocol/blobs/blob-codec.ts';
 import {
   decodeBeacon,
   decodeBulk,

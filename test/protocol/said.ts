@@ -2,7 +2,7 @@
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { encodeHello } from '../../src/io/libp2p/channels/hello.ts';
 import { WIRE_VERSION } from '../../src/io/libp2p/limits.ts';
-import { encodeBlob } from '../../src/protocol/blob-codec.ts';
+import { encodeBlob } from '../../src/protocol/blobs/blob-codec.ts';
 import { encodeBeacon, encodeBulk } from '../../src/protocol/bulk-codec.ts';
 import { encodeCommand } from '../../src/protocol/command-codec.ts';
 import { encodeRaft } from '../../src/protocol/raft-codec.ts';

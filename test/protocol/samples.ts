@@ -1,6 +1,6 @@
 /** One or more messages of every kind, with the odd values that real ones have. */
 import type { Cid } from '../../src/core/lib/ids.ts';
-import type { BlobMessage } from '../../src/protocol/blob-codec.ts';
+import type { BlobMessage } from '../../src/protocol/blobs/blob-codec.ts';
 import { cellId, memberId, nodeId, type RunId } from '../../src/core/lib/ids.ts';
 import type {
   Capabilities,

@@ -1,9 +1,9 @@
 /** Goal: the logs and failures of services survive every encoding, and older levels never see them. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { encodeLogRef, readLogRef } from '../../src/core/cell/spec/files.ts';
+import { encodeLogRef, readLogRef } from '../../src/core/cell/spec/files/files.ts';
 import type { LogRef, Outcome } from '../../src/core/cell/spec/types.ts';
-import { blobsOfLog } from '../../src/core/cell/state/execution-log.ts';
+import { blobsOfLog } from '../../src/core/cell/state/files/execution-log.ts';
 import type { EncodedValue } from '../../src/core/lib/encoded-value.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { blobMessages, workMessages } from './samples.ts';

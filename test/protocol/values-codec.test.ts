@@ -26,7 +26,7 @@ import { cellName as cell, succeeded } from '../core/cell/support/cells.ts';
 import { largeValue, smallValue } from '../core/lib/value-arbitraries.ts';
 import { FakeContext } from '../runtime/fake-context.ts';
 import { workMessages } from './samples.ts';
-import { withItemText } from '../../src/runtime/leader/item-values.ts';
+import { withItemText } from '../../src/runtime/leader/claims/item-values.ts';
 import { Slice } from '../../src/core/lib/slice.ts';
 import {
   encodeSnapshotValue,

@@ -1,7 +1,7 @@
 /** A work message above the transport's limit is split for nodes that can reassemble it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { fileNames } from '../../src/core/cell/spec/file-names.ts';
+import { fileNames } from '../../src/core/cell/spec/files/file-names.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../../src/core/cell/spec/limits.ts';
 import { nodeId } from '../../src/core/lib/ids.ts';
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';

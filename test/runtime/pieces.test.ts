@@ -9,7 +9,7 @@ import type { Command } from '../../src/core/cell/spec/types.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 import { encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { Assembler } from '../../src/runtime/client/assembler.ts';
-import { isMajority, pollClocks } from '../../src/runtime/leader/clock-poll.ts';
+import { isMajority, pollClocks } from '../../src/runtime/leader/sessions/clock-poll.ts';
 import { LoopLag } from '../../src/runtime/cluster/loop-lag.ts';
 import { LogClock } from '../../src/runtime/member/log-clock.ts';
 import { Proposals, PROPOSALS_MAX } from '../../src/runtime/member/proposals.ts';

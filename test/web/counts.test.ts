@@ -1,7 +1,7 @@
 /** The API, the queue, the command line and the web UI count the modules of a run alike. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { RunTracker } from '../../src/cli/client/tracker.ts';
+import { RunTracker } from '../../src/cli/client/following/tracker.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { finishedCount, isCounted } from '../../src/core/lib/module-counts.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
-import { findSource } from '../../src/pipeline/files/find-source.ts';
+import { findSource } from '../../src/pipeline/files/source/find-source.ts';
 import { SourceDirectory } from '../../src/web/new-run/source-directory.ts';
 
 const tree = {

@@ -14,7 +14,7 @@ import { progressOf } from '../../../src/features/triggers/core/occasions/progre
 import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { Command, RunPhase } from '../../../src/core/cell/spec/types.ts';
-import { originsOf } from '../../../src/core/cell/state/lineage.ts';
+import { originsOf } from '../../../src/core/cell/state/lineage/lineage.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import { isFired } from '../../../src/core/cell/state/trigger-runs.ts';
 import type { Occurrence } from '../../../src/records/automation/notifications.ts';

@@ -11,8 +11,8 @@
 import { nodeOfMember, type CellId, type Cid, type RunId } from '../../../src/core/lib/ids.ts';
 import { isFinal, isRunFinal } from '../../../src/core/cell/state/state.ts';
 import type { ModuleRecord, RunRecord } from '../../../src/core/cell/state/state.ts';
-import { blobsOf } from '../../../src/core/cell/spec/files.ts';
-import { blobsOfLog } from '../../../src/core/cell/state/execution-log.ts';
+import { blobsOf } from '../../../src/core/cell/spec/files/files.ts';
+import { blobsOfLog } from '../../../src/core/cell/state/files/execution-log.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Applied, Checker, NodeView, ReplicaView } from '../checker.ts';

@@ -9,7 +9,7 @@ import type { CellId, NodeId } from '../../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../../src/core/lib/ids.ts';
 import type { Command, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Channel } from '../../../src/ports/transport.ts';
-import { decodeBlob, encodeBlob } from '../../../src/protocol/blob-codec.ts';
+import { decodeBlob, encodeBlob } from '../../../src/protocol/blobs/blob-codec.ts';
 import { decodeBulk, encodeBulk } from '../../../src/protocol/bulk-codec.ts';
 import { decodeCommand } from '../../../src/protocol/command-codec.ts';
 import { decodeSnapshotValue } from '../../../src/protocol/snapshot-value-codec.ts';

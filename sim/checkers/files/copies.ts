@@ -19,7 +19,7 @@ import type {
 } from '../../../src/core/cell/spec/types.ts';
 import { beginsAs } from '../../../src/core/cell/spec/sentences.ts';
 import type { CellId, Cid, NodeId } from '../../../src/core/lib/ids.ts';
-import { decodeTree } from '../../../src/protocol/tree-codec.ts';
+import { decodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { BlobDisk } from '../../ports/blob-store.ts';
 import { isCorruptBlob } from '../../workload/files.ts';
 import type { Ledger } from '../../ledger.ts';

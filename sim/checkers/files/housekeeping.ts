@@ -9,12 +9,12 @@
  *   is short and all wall clocks agree.
  */
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
-import { submittedBlobs } from '../../../src/core/cell/spec/files.ts';
+import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { FilesRef } from '../../../src/core/cell/spec/types.ts';
 import type { CellId, Cid } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { decodeTree } from '../../../src/protocol/tree-codec.ts';
+import { decodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { BlobDisk } from '../../ports/blob-store.ts';
 import { isCorruptBlob } from '../../workload/files.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';

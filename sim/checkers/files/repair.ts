@@ -6,14 +6,14 @@
  *   within 120 s of healing. This is not checked if the retention is short, or only one node is
  *   healthy.
  */
-import { filesOfParam, submittedBlobs } from '../../../src/core/cell/spec/files.ts';
+import { filesOfParam, submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import { STRIPES } from '../../../src/core/cell/spec/limits.ts';
-import { SOURCE_PREFIX } from '../../../src/core/cell/spec/source.ts';
+import { SOURCE_PREFIX } from '../../../src/core/cell/spec/files/source.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { decodeTree } from '../../../src/protocol/tree-codec.ts';
+import { decodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { Core } from '../../runner/core-heal.ts';
 import { isCorruptBlob } from '../../workload/files.ts';

@@ -15,7 +15,7 @@
  * @invariant S22 Nothing is claimed after a run ends (unless a merge reopens it), after a cancel
  *   (except as S39 allows), or from a list after a `fail-fast` failure.
  */
-import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
+import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
 import { supports } from '../../../src/core/cell/spec/level.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { isRejected, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';

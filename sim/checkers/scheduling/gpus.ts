@@ -4,7 +4,7 @@
  * @invariant S83 Two executions never use one GPU at the same time.
  * @invariant S84 An execution gets as many GPUs as it requests, each with enough memory.
  */
-import { requiresOfItems } from '../../../src/core/cell/spec/foreach-spec.ts';
+import { requiresOfItems } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import type { ExecutionRecord } from '../../ledger.ts';
 import type { Report } from '../checker.ts';

@@ -8,7 +8,7 @@
 import { apply } from '../../../src/core/cell/cell.ts';
 import { holdEffects } from '../../../src/core/cell/lost-history.ts';
 import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
-import { runProblem } from '../../../src/core/cell/state/admission.ts';
+import { runProblem } from '../../../src/core/cell/state/scheduling/admission.ts';
 import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
 import { scheduledRun, TriggerClient } from '../../workload/triggering.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,7 +1,7 @@
 /** A schedule over a share meets a lost share, a partition, a lost leader and a backfill. */
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import { seriesOf } from '../../../src/features/triggers/core/occasions/series.ts';
-import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
+import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
 import { runsOfKey } from '../../../src/core/cell/state/requests/duplicates.ts';
 import { timeKey } from '../../../src/features/triggers/core/backfill/statuses.ts';
 import { every } from '../../ports/schedule.ts';

@@ -2,7 +2,7 @@
  * A request to recover and vouch is interrupted after it has confirmed the last absent node. Its
  * retry finds nothing left to do, and must still report success.
  */
-import { absentNodes } from '../../../src/core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../../src/core/cell/rules/partitions/diverged-cells.ts';
 import { recoverAndVouch } from '../../../src/runtime/cluster/vouched-recovery.ts';
 import { run } from '../../../src/runtime/flow.ts';
 import { modulesOf } from '../../runner/stage.ts';

@@ -3,7 +3,7 @@
  * runs, its return, and a drain.
  */
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
-import { itemName } from '../../../src/core/cell/state/item-names.ts';
+import { itemName } from '../../../src/core/cell/state/names/item-names.ts';
 import type { OfflinePolicy } from '../../../src/records/module.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import type { SimNode } from '../../sim-node.ts';

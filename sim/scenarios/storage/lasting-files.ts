@@ -5,7 +5,7 @@
  * @invariant S131 The logs of the last runs, the files of kept runs and the artifacts that
  *   `cache-age` retains keep two copies beyond the retention of files, and other files expire.
  */
-import { blobRefs, logRefs } from '../../../src/core/cell/state/blob-refs.ts';
+import { blobRefs, logRefs } from '../../../src/core/cell/state/files/blob-refs.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import { send } from '../apart.ts';

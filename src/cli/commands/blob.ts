@@ -8,7 +8,7 @@ import { SourceFile } from '../../io/blobs/source-file.ts';
 import type { DiskUsageJson } from '../../http/routes/disk-usage.ts';
 import type { BlobListJson, BlobStoredJson, BlobSweepJson } from '../../http/views/blobs.ts';
 import type { Client } from '../client/client.ts';
-import { collectWhenFree } from '../client/collect-when-free.ts';
+import { collectWhenFree } from '../client/waits/collect-when-free.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
 import { saveBlob } from '../download/save-blob.ts';
@@ -18,7 +18,7 @@ import { ageCell, type Column } from '../output/table.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { defineCommand, type Session } from '../command.ts';
 import { connectionOptions, outputAs, readOptions } from '../options.ts';
-import { waitForBlob } from '../client/remote-blobs.ts';
+import { waitForBlob } from '../client/submission/remote-blobs.ts';
 import { formats } from '../output/output.ts';
 import { blobReference, gcReference, listReference } from './reference/storage.ts';
 

@@ -3,7 +3,7 @@ import { SkeinError, usageError } from '../../errors.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
-import { listedName } from '../client/module-name.ts';
+import { listedName } from '../client/names/module-name.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { printError } from '../errors.ts';
 import { line, type CliIo } from '../io.ts';
@@ -17,8 +17,8 @@ import {
   serviceNotes,
   withModuleName,
   type Print,
-} from '../client/run-logs.ts';
-import { finalPhases } from '../client/tracker.ts';
+} from '../client/following/run-logs.ts';
+import { finalPhases } from '../client/following/tracker.ts';
 import { clientFor } from '../client/connect.ts';
 import { LogSearch } from './logs/grep.ts';
 import { compileSearch } from './logs/line-matcher.ts';

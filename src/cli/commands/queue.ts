@@ -13,7 +13,7 @@ import { table, type Column } from '../output/table.ts';
 import { defineCommand } from '../command.ts';
 import { readOptions, writeOptions } from '../options.ts';
 import { isHumanReadable } from '../output/output.ts';
-import { warnIfUndone } from '../client/undone-write.ts';
+import { warnIfUndone } from '../client/writes/undone-write.ts';
 import { askActiveRuns } from '../client/waits/active-runs.ts';
 import { drainedRows, formatRows, waitingRows, type Row } from '../output/work-rows.ts';
 import { runTitle } from '../../core/text/run-title.ts';

@@ -2,10 +2,14 @@
 import type { Json } from '../../core/cell/spec/types.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
 import { isFileType } from '../../pipeline/params/given-files.ts';
-import { putFiles, findParamFiles, paramNotices } from '../../pipeline/files/submit-files.ts';
+import {
+  putFiles,
+  findParamFiles,
+  paramNotices,
+} from '../../pipeline/files/params/submit-files.ts';
 import type { Client } from '../client/client.ts';
 import { line, type CliIo } from '../io.ts';
-import { uploading } from '../client/remote-blobs.ts';
+import { uploading } from '../client/submission/remote-blobs.ts';
 
 /**
  * Returns the parameters with each local file replaced by its uploaded blob.

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
-import { submittedBlobs } from '../../core/cell/spec/files.ts';
+import { submittedBlobs } from '../../core/cell/spec/files/files.ts';
 import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
 import { needsLongLists } from '../../core/cell/spec/lists/long-lists.ts';
 import {
@@ -20,15 +20,15 @@ import type { AcceptedJson } from '../../http/views/runs.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
-import { remoteBlobStore } from '../client/remote-blobs.ts';
-import { olderNodeWarnings } from '../client/older-nodes.ts';
-import { withReaderNode } from '../client/reader-node.ts';
-import { RunUpload } from '../client/run-upload.ts';
-import { sameWorkWarnings } from '../client/same-work.ts';
+import { remoteBlobStore } from '../client/submission/remote-blobs.ts';
+import { olderNodeWarnings } from '../client/submission/older-nodes.ts';
+import { withReaderNode } from '../client/submission/reader-node.ts';
+import { RunUpload } from '../client/submission/run-upload.ts';
+import { sameWorkWarnings } from '../client/submission/same-work.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
-import { withoutNumberTypesTool } from '../../core/cell/spec/python/number-types.ts';
+import { checkLogs, followOptionsOf, followRun } from '../client/following/follow.ts';
+import { withoutNumberTypesTool } from '../../core/cell/spec/python-number-types.ts';
 import { line, type CliIo } from '../io.ts';
 import { oneLine } from '../output/format.ts';
 import {
@@ -44,20 +44,20 @@ import {
 import { printData, isHumanReadable, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
 import { readAll, textOf } from '../read-text.ts';
-import { newRequestKey } from '../client/request-key.ts';
+import { newRequestKey } from '../client/writes/request-key.ts';
 import { downloadAfter, outputDirectory, prefetching } from '../download/results.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
 import { downloadedInto } from '../download/download-record.ts';
 import { downloadBeforeExit } from '../local/artifacts.ts';
 import { localOption, prepareLocalRun, withClient } from '../local/local-node.ts';
-import { repeatAdvice, withAdvice } from '../client/write.ts';
+import { repeatAdvice, withAdvice } from '../client/writes/write.ts';
 import type { Resumption } from './resume/resume.ts';
 import { HashedFiles } from '../../io/blobs/hashed-files.ts';
-import { sendWithFallback } from '../../pipeline/compile/fallback.ts';
+import { sendWithFallback } from '../../pipeline/compile/partial-runs/fallback.ts';
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
-import { runsOnEveryNode } from '../../core/cell/spec/foreach-spec.ts';
+import { runsOnEveryNode } from '../../core/cell/spec/lists/foreach-spec.ts';
 import { skipUnplaceableReference } from './reference/skip-unplaceable.ts';
 import { runReference } from './reference/run.ts';
 import { askWaits } from '../client/waits/active-runs.ts';
@@ -289,7 +289,7 @@ async function preparer(
 async function placeableOf(client: Client, io: CliIo, spec: RunSpec): Promise<RunSpec> {
   const { assertSomethingRuns, skipUnplaceable } =
     await import('../../pipeline/placement/skip-unplaceable.ts');
-  const { probedNodes } = await import('../client/probed-nodes.ts');
+  const { probedNodes } = await import('../client/submission/probed-nodes.ts');
   const placeable = skipUnplaceable(spec, await probedNodes(client, spec));
   assertSomethingRuns(placeable, warnerOf(io));
   return placeable;
@@ -397,10 +397,10 @@ async function compileSource(
     { withGiven },
   ] = await Promise.all([
     import('../../pipeline/compile/compile.ts'),
-    import('../../pipeline/compile/only.ts'),
+    import('../../pipeline/compile/partial-runs/only.ts'),
     import('../../pipeline/compile/origin.ts'),
     import('../../pipeline/check/warnings.ts'),
-    import('../../pipeline/compile/param-paths.ts'),
+    import('../../pipeline/compile/params/param-paths.ts'),
     import('../../pipeline/params/given.ts'),
   ]);
   const given = (await resumption?.params(pipeline, typed)) ?? typed;

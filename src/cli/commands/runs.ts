@@ -10,7 +10,7 @@ import { rerun } from './rerun.ts';
 import { results } from './runs/results.ts';
 import { summaries } from './runs/summary.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
+import { checkLogs, followOptionsOf, followRun } from '../client/following/follow.ts';
 import { oneLine, painter, pausedText } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { summaryBlock } from '../output/render.ts';
@@ -23,7 +23,7 @@ import { list } from './runs/list.ts';
 import { keep, kept, release } from './runs/keep.ts';
 import { approve, reject, signal } from './automation/answers.ts';
 import { availableRun, printedIncomplete } from '../client/available.ts';
-import { withNamedRun } from '../client/named-run.ts';
+import { withNamedRun } from '../client/names/named-run.ts';
 import type { Client } from '../client/client.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import { defineCommand, type CommandRow } from '../command.ts';
@@ -38,7 +38,7 @@ import {
   writeOptions,
 } from '../options.ts';
 import { formats } from '../output/output.ts';
-import { warnIfUndone } from '../client/undone-write.ts';
+import { warnIfUndone } from '../client/writes/undone-write.ts';
 import { failureAdvice } from '../hints/failure-advice.ts';
 
 const cancel = defineCommand({

@@ -13,8 +13,8 @@ import { defaultOptions, resolveOptions, type NodeOptions } from '../../options.
 import { loadConfig } from '../../options/config-file.ts';
 import { parseAddress } from '../../options/values.ts';
 import { Client } from '../client/client.ts';
-import { findEndpoints } from '../client/endpoints.ts';
-import { runningNodeKey } from '../client/node-key.ts';
+import { findEndpoints } from '../client/connection/endpoints.ts';
+import { runningNodeKey } from '../client/connection/node-key.ts';
 import type { CliIo } from '../io.ts';
 import { automationChecks } from './automation-checks.ts';
 import { fail, pass, skip, type Check } from './check.ts';

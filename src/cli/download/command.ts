@@ -121,7 +121,8 @@ async function downloadAll(
   const { found, modules } = await findModules(client, run, flags);
   const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
   if (found.name === 'exec') {
-    const { downloadExecRun, isExecSpec } = await import('../commands/exec/download-run.ts');
+    const { downloadExecRun, isExecSpec } =
+      await import('../commands/exec/delivery/download-run.ts');
     const spec = await client
       .call('GET /api/v1/runs/{run}/spec', { run: found.runId })
       .catch((error: unknown) => {

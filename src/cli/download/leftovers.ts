@@ -1,7 +1,7 @@
 /** Names or removes the files that an earlier download of the same results has left in a directory. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import {
   resultIdentities,
   type LeftoverAction,

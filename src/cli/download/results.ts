@@ -125,7 +125,8 @@ export async function downloadResults(
   const view = await availableRun(client, run, { query: { consistency: 'strong' } });
   const spec = known.spec ?? (await specOf(client, view));
   if (view.name === 'exec') {
-    const { downloadExecRun, isExecSpec } = await import('../commands/exec/download-run.ts');
+    const { downloadExecRun, isExecSpec } =
+      await import('../commands/exec/delivery/download-run.ts');
     if (isExecSpec(spec))
       return downloadExecRun(io, client, { view, spec, folder, only, leftovers: action });
   }

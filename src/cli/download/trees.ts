@@ -1,5 +1,5 @@
 /** Lists the files of many artifacts with few requests. */
-import { withoutLinked } from '../../core/cell/spec/files.ts';
+import { withoutLinked } from '../../core/cell/spec/files/files.ts';
 import type { BlobFolder } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
 import { inParallel } from '../../io/in-parallel.ts';

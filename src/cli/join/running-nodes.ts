@@ -5,7 +5,7 @@ import { fingerprintOf } from '../../io/key/cluster-key.ts';
 import type { JoinRequest } from '../../io/key/join-request.ts';
 import { programName } from '../../io/program-name.ts';
 import type { Client } from '../client/client.ts';
-import { runningNodeKey } from '../client/node-key.ts';
+import { runningNodeKey } from '../client/connection/node-key.ts';
 import { isRunning } from '../commands/service/local-node.ts';
 import { line, type CliIo } from '../io.ts';
 import { hasJoined, OWN_INVITATION_ADVICE } from './membership.ts';

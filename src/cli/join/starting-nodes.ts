@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isSkeinError } from '../../errors.ts';
 import { Client } from '../client/client.ts';
-import { findEndpoints } from '../client/endpoints.ts';
+import { findEndpoints } from '../client/connection/endpoints.ts';
 import { isRunning } from '../commands/service/local-node.ts';
 import { line, type CliIo } from '../io.ts';
 

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { cacheRoot } from '../../io/paths.ts';
-import { strictCacheAdvice } from '../../pipeline/compile/strict-cache.ts';
+import { strictCacheAdvice } from '../../pipeline/compile/cache/strict-cache.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { line, type CliIo } from '../io.ts';
 

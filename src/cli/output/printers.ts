@@ -8,7 +8,7 @@ import { oneLine, painter } from './format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { printData } from './output.ts';
 import { hedgeLine, liveBlock, openingLine, progressLine, transitionLine } from './render.ts';
-import type { RunTracker, Transition } from '../client/tracker.ts';
+import type { RunTracker, Transition } from '../client/following/tracker.ts';
 import { PreparationLines } from './preparation-lines.ts';
 
 export interface FollowPrinter {

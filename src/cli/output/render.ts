@@ -15,7 +15,7 @@ import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { oneLine, pausedText, timeOf, type Colour } from './format.ts';
 import { EXPLAINED_NODES_MAX } from '../limits.ts';
 import { table, type Column } from './table.ts';
-import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts';
+import type { RunTracker, TrackedModule, Transition } from '../client/following/tracker.ts';
 import { beginsAs, valuesIn, warningIn } from '../../core/cell/spec/sentences.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 import { updateTriggerCommand } from '../../core/text/trigger-command.ts';

@@ -4,7 +4,7 @@ import { grouped } from '../../core/text/count.ts';
 import { wholeDuration } from '../../core/text/duration.ts';
 import { commaList } from '../../core/text/list.ts';
 import { shortSize } from '../../core/text/size.ts';
-import type { SourceProgress } from '../../pipeline/files/submit-files.ts';
+import type { SourceProgress } from '../../pipeline/files/params/submit-files.ts';
 import { line, type CliIo } from '../io.ts';
 import { ProgressLine } from './progress-line.ts';
 

@@ -3,7 +3,7 @@ import { Hasher } from '../lib/hash.ts';
 import { isForkBuild } from './secrets/builds.ts';
 import { trustScopeOf } from './secrets/trust.ts';
 import { supports } from './spec/level.ts';
-import { originOf } from './state/lineage.ts';
+import { originOf } from './state/lineage/lineage.ts';
 import type { CellState, RunRecord } from './state/state.ts';
 
 /** Returns the value of `RunRecord.tokenId` for a run that this actor submits now. */

@@ -9,9 +9,9 @@ import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
 import { supports } from './spec/level.ts';
-import { forgetPredecessors, advanceEvents, renameUncertain } from './state/lineage.ts';
+import { forgetPredecessors, advanceEvents, renameUncertain } from './state/lineage/lineage.ts';
 import { raiseLevel } from './merge/migration.ts';
-import { addAbsent } from './rules/diverged-cells.ts';
+import { addAbsent } from './rules/partitions/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 import { settleHeld } from './rules/requests/duplicates.ts';
 

@@ -3,8 +3,8 @@
  * would fail to fetch them and requeue the module.
  */
 import { specOf } from '../cell/state/accessors.ts';
-import { isNeverRebuilt, presentHolders } from '../cell/state/copies.ts';
-import { filesOf } from '../cell/spec/files.ts';
+import { isNeverRebuilt, presentHolders } from '../cell/state/files/copies.ts';
+import { filesOf } from '../cell/spec/files/files.ts';
 import { listedFile } from '../cell/state/foreach.ts';
 import { readyAt } from '../cell/state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';

@@ -5,9 +5,9 @@
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
-import { sessionFits } from '../cell/state/node-capacity.ts';
+import { sessionFits } from '../cell/state/scheduling/node-capacity.ts';
 import { modulePolicy, runPolicy } from '../cell/spec/policy.ts';
-import { limitsOf } from '../cell/state/permits.ts';
+import { limitsOf } from '../cell/state/scheduling/permits.ts';
 import {
   isFinal,
   type CellState,

@@ -1,6 +1,6 @@
 /** Data locality: computes how much of a module's input data a node would have to fetch. */
 import { specOf } from '../cell/state/accessors.ts';
-import { filesOf, filesOfParam } from '../cell/spec/files.ts';
+import { filesOf, filesOfParam } from '../cell/spec/files/files.ts';
 import { listedFile } from '../cell/state/foreach.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { FilesRef, ResultItem } from '../cell/spec/types.ts';

@@ -2,7 +2,7 @@
  * Selects a node for a module. Among the nodes that meet its requirements and have capacity, it
  * prefers the earliest finish, then the placement policy's choice, and then the lowest load.
  */
-import { sessionFits } from '../cell/state/node-capacity.ts';
+import { sessionFits } from '../cell/state/scheduling/node-capacity.ts';
 import { gpusOn, MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
 import type { GpuHolder } from '../../records/gpus.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../cell/state/state.ts';

@@ -10,7 +10,7 @@
 import type { PlacementPolicy } from '../../records/placement.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';
 import { specOf } from '../cell/state/accessors.ts';
-import { sessionFits } from '../cell/state/node-capacity.ts';
+import { sessionFits } from '../cell/state/scheduling/node-capacity.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../cell/state/state.ts';
 import type { ResultItem } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
@@ -52,7 +52,7 @@ import type { ReadyModules } from './ready.ts';
 import { preferKeeper, pullLocalItem } from './spread/local-items.ts';
 import type { Spreads } from './spread/spreads.ts';
 import { triedNodes } from './tried.ts';
-import { isQueued } from '../cell/state/ahead/queued.ts';
+import { isQueued } from '../cell/state/scheduling/queued-ahead.ts';
 
 export interface NodeEstimate extends Estimate {
   readonly node: string;

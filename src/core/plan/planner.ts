@@ -4,8 +4,8 @@
  * stale planner costs time but never correctness. One call takes O(claims made + nodes × distinct
  * requirements of waiting modules).
  */
-import { queueIsPaused } from '../cell/state/admission.ts';
-import { limitIsFull } from '../cell/state/permits.ts';
+import { queueIsPaused } from '../cell/state/scheduling/admission.ts';
+import { limitIsFull } from '../cell/state/scheduling/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent, ClaimItem, Command, ResultItem } from '../cell/spec/types.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';

@@ -3,7 +3,7 @@
  * retry, or part of a proposed claim. A run whose modules cannot be claimed is set aside ("parked")
  * until an event unblocks it.
  */
-import { runProblem } from '../cell/state/admission.ts';
+import { runProblem } from '../cell/state/scheduling/admission.ts';
 import {
   isRunFinal,
   type CellState,

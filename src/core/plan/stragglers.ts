@@ -3,8 +3,8 @@
  * and whose module sets `hedge`. Each claim gets at most one hedge, even if that hedge fails.
  */
 import { isOverSlotLimit } from '../cell/state/users/slots.ts';
-import { runProblem } from '../cell/state/admission.ts';
-import { hedgeProblem, isHedgeable } from '../cell/rules/hedges.ts';
+import { runProblem } from '../cell/state/scheduling/admission.ts';
+import { hedgeProblem, isHedgeable } from '../cell/rules/executions/hedges.ts';
 import { specOf } from '../cell/state/accessors.ts';
 import { modulePolicy } from '../cell/spec/policy.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';

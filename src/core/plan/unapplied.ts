@@ -5,7 +5,7 @@
  * because a finished run drops most of its specification.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
-import { limitsOf } from '../cell/state/permits.ts';
+import { limitsOf } from '../cell/state/scheduling/permits.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import { addMilliCpu, chargeOf } from '../cell/state/users/slots.ts';
 import type { Limit } from '../cell/spec/types.ts';

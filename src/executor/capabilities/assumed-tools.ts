@@ -2,7 +2,7 @@
  * Returns the required tools that no node has looked for yet. Planning assumes that these tools
  * exist, because nodes look for most tools only when a run requires them.
  */
-import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
+import { requiresOf } from '../../core/cell/spec/lists/foreach-spec.ts';
 import { isNameTool, ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { standardTools } from './tools.ts';

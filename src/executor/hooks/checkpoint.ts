@@ -10,7 +10,7 @@ import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { errorMessage, SkeinError } from '../../errors.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
-import { isSafePath } from '../../protocol/tree-codec.ts';
+import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';

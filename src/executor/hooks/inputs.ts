@@ -1,6 +1,6 @@
 /** Places an execution's input files under `in/<variable>/<path>` before it starts. */
 import path from 'node:path';
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import { ITEM_PATH_VARIABLE, type PlacedInput } from '../shared/messages.ts';
 import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';

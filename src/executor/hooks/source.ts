@@ -2,7 +2,7 @@
  * Places the pipeline's source files in the working directory, where the module may change them.
  * If possible, it restores the working directory of an earlier execution instead of copying.
  */
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 import { checkNames } from '../workdir/check-names.ts';
 import { copyFiles } from '../workdir/copy-files.ts';

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import { emptyHashRemark, hashFilesMatcher } from '../../core/patterns/selection.ts';
 import { SkeinError } from '../../errors.ts';
 import type { EvaluateCacheKeys } from '../../ports/cache-keys.ts';

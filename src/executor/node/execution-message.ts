@@ -4,7 +4,7 @@
  */
 import { hasContext, newerNamesOf } from '../../records/expression-names.ts';
 import { kindOf } from '../../records/actions.ts';
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { LOST_FILES_TEXT, succeededNeed } from '../../core/cell/state/dependency-results.ts';
@@ -13,7 +13,7 @@ import type { EvaluatedItem, EvaluateEnv, ModuleExpressionContext } from '../sha
 import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
 import { executionPaths, inputPath } from '../workdir/working-directory.ts';
 import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.ts';
-import { itemBase } from '../../core/cell/spec/item-files.ts';
+import { itemBase } from '../../core/cell/spec/files/item-files.ts';
 import { itemFileOf } from '../../core/lib/paths/item-file.ts';
 import { driverTypeOf } from '../../records/actions.ts';
 import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';

@@ -3,7 +3,7 @@
  * Long ones are sent ahead of it, one part per turn of the event loop, because encoding 100,000
  * files at once would stall the node. A long source list is sent only once.
  */
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import type { BlobFile, BlobFolder } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionInput } from '../../ports/executor.ts';
 import { inputsWithItem, placedFile, type BlobFileStore } from './files.ts';

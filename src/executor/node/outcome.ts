@@ -3,7 +3,7 @@
  * so every field is checked.
  */
 import { errorCodes } from '../../errors.ts';
-import { moduleError } from '../../core/cell/spec/module-error.ts';
+import { moduleError } from '../../core/cell/spec/encoding/module-error.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import { isRecord } from '../../records/json.ts';
 import { ERROR_MESSAGE_BYTES_MAX, STEP_NAME_BYTES_MAX, TAIL_BYTES_MAX } from '../shared/limits.ts';

@@ -4,7 +4,7 @@
  */
 import { rm } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';

@@ -10,7 +10,7 @@ import { usageError } from '../../errors.ts';
 import { SEAL } from '../../io/blobs/layout.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { programPath } from '../../programs.ts';
-import { isSafePath } from '../../protocol/tree-codec.ts';
+import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
 import { programOf } from '../drivers/command/program.ts';
 import type { HookTools, Variables } from '../hooks/hook.ts';
 import { inputsHook } from '../hooks/inputs.ts';

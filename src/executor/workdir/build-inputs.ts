@@ -8,9 +8,9 @@ import { lstatSync, lutimesSync, readdirSync, realpathSync, statSync } from 'nod
 import { rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, posix } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import { isWithin } from '../../pipeline/files/links.ts';
-import { isSafePath } from '../../protocol/tree-codec.ts';
+import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
 import { removeTree } from '../../io/disk/remove-tree.ts';
 import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { applyFileMetadata, secondsOf } from '../../io/file-metadata.ts';

@@ -13,7 +13,7 @@ import { escapePattern } from '../../core/patterns/pattern.ts';
 import { globOf, GlobSearch, type FileKind } from '../../pipeline/files/glob.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { suggest } from '../../pipeline/text/suggest.ts';
-import { isSafePath } from '../../protocol/tree-codec.ts';
+import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
 import { readFileMetadata } from '../../io/file-metadata.ts';
 import { STAMPS_PER_TURN } from './file-stamps.ts';
 import { listPinned, RefusedEntry, withPinned } from './isolation/pinned-files.ts';

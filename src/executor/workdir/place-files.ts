@@ -6,7 +6,7 @@ import { chmod, copyFile, link, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { SkeinError } from '../../errors.ts';
-import { sameOnWindows, windowsProblem } from '../../protocol/tree-codec.ts';
+import { sameOnWindows, windowsProblem } from '../../protocol/blobs/tree-codec.ts';
 import { isSealed, isUnsynced } from '../../io/blobs/layout.ts';
 import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { applyFileMetadata } from '../../io/file-metadata.ts';

@@ -1,7 +1,7 @@
 /** Finds the registered pipeline for a scenario or job type, and compiles jobs into runs. */
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { sourceParam } from '../../core/cell/spec/source.ts';
+import { sourceParam } from '../../core/cell/spec/files/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { checkPipeline } from '../../pipeline/check/check.ts';

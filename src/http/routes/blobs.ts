@@ -5,7 +5,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
-import { checkedCid } from '../../protocol/cid.ts';
+import { checkedCid } from '../../protocol/blobs/cid.ts';
 import { BLOB_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import { PACK_BYTES_MAX } from '../../io/blobs/pack.ts';

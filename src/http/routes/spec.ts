@@ -2,7 +2,7 @@
  * Routes for the specification and pipeline file of a run, and for the specification of a module.
  */
 import * as z from 'zod';
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { newerNamesIn, ownFunctions } from '../../records/expression-names.ts';
 import { evaluateEnv } from '../../pipeline/expressions/expressions.ts';

@@ -1,7 +1,7 @@
 /** The route through which a client reports on files that it uploads while their run is in progress. */
 import * as z from 'zod';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
-import { checkedCid } from '../../protocol/cid.ts';
+import { checkedCid } from '../../protocol/blobs/cid.ts';
 import {
   UPLOAD_FAILURES_MAX,
   UPLOAD_LISTS_MAX,

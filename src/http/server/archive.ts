@@ -7,7 +7,7 @@ import { safePath } from '../../io/artifact-paths.ts';
 import { abortOf } from './abort-signal.ts';
 import { attachment } from './attachment.ts';
 import { zip, zipLength, type ZipEntry } from '../../io/zip.ts';
-import { fileOf } from '../../core/cell/spec/files.ts';
+import { fileOf } from '../../core/cell/spec/files/files.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NamedTree, OutputTree } from '../../io/results/result-tree.ts';

@@ -14,14 +14,14 @@ import {
   RETRY_ATTEMPTS_MAX,
 } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
-import { bundleBlobs, filesOfParam } from '../../core/cell/spec/files.ts';
+import { bundleBlobs, filesOfParam } from '../../core/cell/spec/files/files.ts';
 import { topologicalOrder } from '../../core/cell/spec/needs.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { folderFault } from '../../pipeline/fields/module/checkpoint.ts';
 import { outputPattern, variablePattern } from '../../pipeline/fields/module/files.ts';
 import * as pipeline from '../../pipeline/limits.ts';
-import { readCid } from '../../protocol/cid.ts';
+import { readCid } from '../../protocol/blobs/cid.ts';
 import { JSON_DEPTH_MAX, PATH_LENGTH_MAX } from '../../protocol/limits.ts';
 import { fieldSchemas } from '../../records/json-schema.ts';
 import { moduleTemplate } from '../../records/module.ts';

@@ -2,9 +2,9 @@
  * Predicts the schedule of a run on the cluster's current nodes, assuming that they are otherwise
  * idle.
  */
-import { consumedFiles } from '../../core/cell/state/copies.ts';
-import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
-import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
+import { consumedFiles } from '../../core/cell/state/files/copies.ts';
+import { filesOf, filesOfParam } from '../../core/cell/spec/files/files.ts';
+import { requiresOf } from '../../core/cell/spec/lists/foreach-spec.ts';
 import { anyRequires, lacking, requirementOf } from '../../core/cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import type { SimulatedFile } from '../../core/plan/preview/simulated-files.ts';

@@ -6,7 +6,7 @@ import {
   hasApproval,
   oldApprovalText,
   repeatsOnOldApproval,
-} from '../../pipeline/compile/old-approvals.ts';
+} from '../../pipeline/compile/partial-runs/old-approvals.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { SubmitAnswer } from '../../runtime/api.ts';
 import { resumingSpec } from '../../runtime/client/chains/resuming-spec.ts';

@@ -5,11 +5,11 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { headerOf } from '../../core/cell/snapshot/restore.ts';
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import { runToCompletion } from '../../core/lib/slice.ts';
 import { isSkeinError } from '../../errors.ts';
 import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
-import { decodeTreeInSlices } from '../../protocol/tree-codec.ts';
+import { decodeTreeInSlices } from '../../protocol/blobs/tree-codec.ts';
 import { rootsOfTrigger } from '../../runtime/blobs/roots.ts';
 import { cellHooks } from '../../runtime/member/snapshot-image.ts';
 import { decodeBackup, type BackupSummary, type BackupVisitor } from './format.ts';

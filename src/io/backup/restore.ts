@@ -17,7 +17,7 @@ import {
 import { buffer } from 'node:stream/consumers';
 import { join } from 'node:path';
 import { apply } from '../../core/cell/cell.ts';
-import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
+import { isSilent } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import { holdEffects, stopForRehearsal, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import { succeed } from '../../core/cell/successor.ts';

@@ -28,8 +28,8 @@ import type {
   StoredPart,
 } from '../../ports/blobs.ts';
 import type { DiskSpace } from '../../ports/disk.ts';
-import { needsManifest } from '../../protocol/blob-manifest.ts';
-import { readCid } from '../../protocol/cid.ts';
+import { needsManifest } from '../../protocol/blobs/blob-manifest.ts';
+import { readCid } from '../../protocol/blobs/cid.ts';
 import { inParallel } from '../in-parallel.ts';
 import { diskSpaceFromStatfs } from '../disk/disk-space.ts';
 import { needsSyncs } from '../disk/durability.ts';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Cid } from '../../core/lib/ids.ts';
-import type { LocalFile } from '../../pipeline/files/find-source.ts';
+import type { LocalFile } from '../../pipeline/files/source/find-source.ts';
 
 const VERSION = 1;
 /** A cache file is deleted when it has been unused for this long. */

@@ -1,9 +1,9 @@
 /** A `BlobPlace` for `skein run --dry-run`, which gives files their real CIDs and uploads nothing. */
 import type { BlobFile, FileTree } from '../../core/cell/spec/types.ts';
 import { runToCompletion } from '../../core/lib/slice.ts';
-import type { NamedBlob } from '../../pipeline/files/param-files.ts';
-import { decodeDetailsInSlices } from '../../protocol/details-codec.ts';
-import { decodeTree } from '../../protocol/tree-codec.ts';
+import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
+import { decodeDetailsInSlices } from '../../protocol/blobs/details-codec.ts';
+import { decodeTree } from '../../protocol/blobs/tree-codec.ts';
 import { inParallel } from '../in-parallel.ts';
 import { hashBytes, hashFile } from './import-file.ts';
 import type { BlobClient } from './upload/blob-client.ts';

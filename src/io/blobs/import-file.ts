@@ -12,8 +12,8 @@ import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError, tryOr } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
 import { isDiskFull } from '../../ports/disk.ts';
-import { encodeManifest, needsManifest } from '../../protocol/blob-manifest.ts';
-import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
+import { encodeManifest, needsManifest } from '../../protocol/blobs/blob-manifest.ts';
+import { cidOf, DIGEST_BYTES } from '../../protocol/blobs/cid.ts';
 import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 import { needsSyncs } from '../disk/durability.ts';
 import { writeParts } from '../disk/sparse-files.ts';
@@ -28,7 +28,7 @@ import {
 import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
 import { promised } from './file-operations.ts';
 import { isSealed, isUnsynced, SEAL, UNSYNCED } from './layout.ts';
-import type { NamedBlob } from '../../pipeline/files/param-files.ts';
+import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 import { readSmallFile, SMALL_BYTES_MAX, syncsLater } from './small-io.ts';
 
 /** A file that was written this recently is in the page cache, so reading it does not block. */

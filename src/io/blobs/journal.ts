@@ -12,7 +12,7 @@ import { open, rm, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid } from '../../core/lib/ids.ts';
-import { cidOf, DIGEST_BYTES, readCid } from '../../protocol/cid.ts';
+import { cidOf, DIGEST_BYTES, readCid } from '../../protocol/blobs/cid.ts';
 import { syncDirectory, syncNow } from './file-operations.ts';
 
 const HEAD_BYTES = DIGEST_BYTES + 4;

@@ -2,7 +2,7 @@
  * The blob interface for the library, the HTTP API and the CLI. It imports and exports files, and
  * fetches missing blobs from other nodes.
  */
-import { withoutLinked } from '../../core/cell/spec/files.ts';
+import { withoutLinked } from '../../core/cell/spec/files/files.ts';
 import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
 import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
@@ -11,13 +11,16 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { LocalFile } from '../../pipeline/files/find-source.ts';
-import type { BlobPlace, NamedBlob, ShareAccess } from '../../pipeline/files/param-files.ts';
+import type { LocalFile } from '../../pipeline/files/source/find-source.ts';
+import type { BlobPlace, NamedBlob, ShareAccess } from '../../pipeline/files/params/param-files.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
-import { checkedCid } from '../../protocol/cid.ts';
-import { decodeDetailsInSlices, encodeDetailsInSlices } from '../../protocol/details-codec.ts';
-import { encodePack, packedBytes } from '../../protocol/pack-codec.ts';
-import { decodeTreeInSlices, encodeTreeInSlices } from '../../protocol/tree-codec.ts';
+import { checkedCid } from '../../protocol/blobs/cid.ts';
+import {
+  decodeDetailsInSlices,
+  encodeDetailsInSlices,
+} from '../../protocol/blobs/details-codec.ts';
+import { encodePack, packedBytes } from '../../protocol/blobs/pack-codec.ts';
+import { decodeTreeInSlices, encodeTreeInSlices } from '../../protocol/blobs/tree-codec.ts';
 import type { Blobs } from '../../runtime/blobs/blobs.ts';
 import { fetchAll } from '../../runtime/blobs/transfer/fetch-all.ts';
 import { run } from '../../runtime/flow.ts';

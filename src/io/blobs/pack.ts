@@ -1,16 +1,16 @@
 /**
- * A pack carries many small files in one request (see protocol/pack-codec.ts). A request or a disk
+ * A pack carries many small files in one request (see protocol/blobs/pack-codec.ts). A request or a disk
  * sync per file would take longer than transferring the file.
  */
 import { hash } from 'node:crypto';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import { isDiskFull } from '../../ports/disk.ts';
-import { cidOf } from '../../protocol/cid.ts';
-import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/pack-codec.ts';
+import { cidOf } from '../../protocol/blobs/cid.ts';
+import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/blobs/pack-codec.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
 import { promised } from './file-operations.ts';
-import type { NamedBlob } from '../../pipeline/files/param-files.ts';
+import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 
 /** The largest file that a pack may contain. Larger files are sent separately. */
 export const PACKED_BYTES_MAX = 128 * 1024;

@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { SkeinError } from '../../errors.ts';
-import type { BlobLayout } from '../../protocol/blob-manifest.ts';
+import type { BlobLayout } from '../../protocol/blobs/blob-manifest.ts';
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 import type { RemoteBlobs } from '../../runtime/blobs/transfer/remote-blobs.ts';
 import { run, type Flow } from '../../runtime/flow.ts';

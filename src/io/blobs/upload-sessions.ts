@@ -10,7 +10,7 @@ import type { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
 import { IncomingFile } from './import-file.ts';
-import type { NamedBlob } from '../../pipeline/files/param-files.ts';
+import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 import { UPLOAD_KEPT_MS, UPLOADS_MAX } from './limits.ts';
 
 /** The progress of an upload. */

@@ -3,8 +3,8 @@
  * results have the same name, each is prefixed with its module's name. This also applies if two
  * modules declare the same file name but only one of them produced the file.
  */
-import { intermediateFiles } from '../../core/cell/state/copies.ts';
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { intermediateFiles } from '../../core/cell/state/files/copies.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { belowPattern, isVariable } from '../../core/lib/paths/output-pattern.ts';
 import type { ResultMaker } from '../artifact-paths.ts';

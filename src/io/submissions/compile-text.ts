@@ -8,7 +8,7 @@ import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.
 import { loadPipeline } from '../../pipeline/load.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { withOrigin, type AttachedFiles } from '../../pipeline/compile/origin.ts';
-import type { BlobPlace } from '../../pipeline/files/param-files.ts';
+import type { BlobPlace } from '../../pipeline/files/params/param-files.ts';
 import type { LocalFiles } from './local-files.ts';
 import { sentFilesOf } from './sent-files.ts';
 import { withGiven } from '../../pipeline/params/given.ts';

@@ -1,6 +1,6 @@
 /** Submits a run that may already be encoded to a cluster that may not have reached level 6. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { allowsFallback, sendOlderForm } from '../../pipeline/compile/fallback.ts';
+import { allowsFallback, sendOlderForm } from '../../pipeline/compile/partial-runs/fallback.ts';
 import { decodeSpecInSlices, type EncodedSpec } from '../../protocol/spec-codec.ts';
 import { inSlices } from '../in-slices.ts';
 

@@ -5,7 +5,7 @@ import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { submitWithFallback } from './fallback.ts';
-import type { ShareAccess } from '../../pipeline/files/param-files.ts';
+import type { ShareAccess } from '../../pipeline/files/params/param-files.ts';
 import { refuseOldListing } from './share-listings.ts';
 import { outdatedRun } from './share-reruns.ts';
 

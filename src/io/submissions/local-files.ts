@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import * as z from 'zod';
-import { toSlashes } from '../../pipeline/files/source-filter.ts';
+import { toSlashes } from '../../pipeline/files/source/source-filter.ts';
 import { SOURCE_FILES_MAX } from '../../pipeline/limits.ts';
 import type { PythonFiles } from '../../pipeline/python/python-files.ts';
 import { PATH_LENGTH_MAX } from '../../protocol/limits.ts';

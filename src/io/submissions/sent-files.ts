@@ -5,10 +5,10 @@ import { SkeinError } from '../../errors.ts';
 import type { SentFiles } from '../../pipeline/compile/compile.ts';
 import { fileActionOf, isPythonPath } from '../../pipeline/fields/module/action/action.ts';
 import { bundleFiles } from '../../pipeline/compile/function-files.ts';
-import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
-import { unfetchedSources } from '../../pipeline/files/remote-source.ts';
-import { sourceTree } from '../../pipeline/files/source-tree.ts';
-import { putTree } from '../../pipeline/files/submit-files.ts';
+import type { BlobPlace, NamedBlob } from '../../pipeline/files/params/param-files.ts';
+import { unfetchedSources } from '../../pipeline/files/source/remote-source.ts';
+import { sourceTree } from '../../pipeline/files/source/source-tree.ts';
+import { putTree } from '../../pipeline/files/params/submit-files.ts';
 import { SOURCE_BYTES_MAX, SOURCE_DIRECTORIES_MAX } from '../../pipeline/limits.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { isFileType, readGivenFiles } from '../../pipeline/params/given-files.ts';
@@ -17,7 +17,7 @@ import { Problems, quote, type Span } from '../../pipeline/text/problems.ts';
 import { inParallel } from '../in-parallel.ts';
 import { SentPythonFiles, type LocalFiles } from './local-files.ts';
 import { selectionsOf } from '../../pipeline/fields/module/source.ts';
-import { selectedTree } from '../../pipeline/files/source-selection.ts';
+import { selectedTree } from '../../pipeline/files/source/source-selection.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
 
 /** The node has not read the source files, so their code may read anything about the run. */

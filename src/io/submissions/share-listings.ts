@@ -3,7 +3,7 @@ import { shareFilesText } from '../../core/cell/spec/shares/share-files.ts';
 import { filesOnShares } from '../../core/cell/spec/shares/share-inputs.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import type { ShareAccess, ShareQuery } from '../../pipeline/files/param-files.ts';
+import type { ShareAccess, ShareQuery } from '../../pipeline/files/params/param-files.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 
 export interface ListingCheck {

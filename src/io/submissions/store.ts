@@ -1,5 +1,5 @@
 /** Gives submissions access to the node's blob store and to the files of runs and triggers. */
-import { isSourceParam } from '../../core/cell/spec/source.ts';
+import { isSourceParam } from '../../core/cell/spec/files/source.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { authoredOfRun } from './run-origin.ts';

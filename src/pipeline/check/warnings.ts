@@ -2,7 +2,7 @@
  * Finds settings that are valid but probably a mistake. They are warnings and not errors because
  * earlier versions accepted them.
  */
-import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { fieldsOfItems } from '../../core/cell/spec/lists/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { conditionText } from '../../core/cell/state/conditions.ts';
 import { results } from '../../core/cell/state/dependency-results.ts';

@@ -3,7 +3,7 @@ import {
   needsIndexes,
   requiresOfItems,
   runsOnEveryNode,
-} from '../../core/cell/spec/foreach-spec.ts';
+} from '../../core/cell/spec/lists/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import { newerNamesOf } from '../../records/expression-names.ts';
 import {
@@ -27,12 +27,12 @@ import {
   TABLES_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
 import { hasLongDigests } from '../../core/cell/spec/lists/long-lists.ts';
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import type { ModuleSpec, Requires, RunSpec } from '../../core/cell/spec/types.ts';
-import { usesItemPaths } from '../../core/cell/spec/item-files.ts';
+import { usesItemPaths } from '../../core/cell/spec/files/item-files.ts';
 import { containersOf } from '../../records/container.ts';
 import { usesTables } from '../../core/cell/spec/lists/rows.ts';
-import { filesOfParam } from '../../core/cell/spec/files.ts';
+import { filesOfParam } from '../../core/cell/spec/files/files.ts';
 import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
 import { hasNewerTable } from '../../core/cell/spec/lists/table-outputs.ts';
 import { textsIn } from '../../core/cell/cache/released/scope.ts';

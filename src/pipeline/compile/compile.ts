@@ -1,7 +1,7 @@
 /**
  * Compiles a checked pipeline and its parameters into the run specification that a node accepts.
  */
-import { fileNames } from '../../core/cell/spec/file-names.ts';
+import { fileNames } from '../../core/cell/spec/files/file-names.ts';
 import { selectionOf } from '../fields/module/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
@@ -11,12 +11,16 @@ import { fileParam } from '../fields/module/items/foreach.ts';
 import { withAwaitedStop } from '../fields/module/condition.ts';
 import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
-import type { Bundle } from '../files/bundle.ts';
+import type { Bundle } from '../files/bundles/bundle.ts';
 import { bundleFiles } from './function-files.ts';
-import type { FoundSource } from '../files/find-source.ts';
-import { checkMissingSources } from '../files/missing-sources.ts';
-import { unfetchedSources, withRemoteSource, type FetchOptions } from '../files/remote-source.ts';
-import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
+import type { FoundSource } from '../files/source/find-source.ts';
+import { checkMissingSources } from '../files/source/missing-sources.ts';
+import {
+  unfetchedSources,
+  withRemoteSource,
+  type FetchOptions,
+} from '../files/source/remote-source.ts';
+import { putBundles, type AttachedBundle } from '../files/bundles/submit-bundles.ts';
 import {
   paramNotices,
   pathsOfFiles,
@@ -24,13 +28,13 @@ import {
   findParamFiles,
   type FileOptions,
   type ParamFiles,
-} from '../files/submit-files.ts';
-import { foundSource, putSource } from '../files/submit-source.ts';
+} from '../files/params/submit-files.ts';
+import { foundSource, putSource } from '../files/source/submit-source.ts';
 import { GitReader } from '../git/reader.ts';
 import type { Checkout } from '../git/remote-checkout.ts';
-import { withComputedDefaults } from './computed-defaults.ts';
-import { refuseCachedNodeName } from './cached-node-name.ts';
-import { resolveGit, type GitContextOptions } from './git-context.ts';
+import { withComputedDefaults } from './params/computed-defaults.ts';
+import { refuseCachedNodeName } from './cache/cached-node-name.ts';
+import { resolveGit, type GitContextOptions } from './contexts/git-context.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { withWrittenNumbers, writtenNumbers, typedParams } from '../params/number-params.ts';
@@ -47,21 +51,21 @@ import {
 } from '../python/script-block.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
 import { withItemFiles } from './item-files.ts';
-import { cacheHintsOf } from './cache-hints.ts';
-import { withOnlyItems } from './only-items.ts';
-import { onlyModules, selectedItems } from './only.ts';
+import { cacheHintsOf } from './cache/cache-hints.ts';
+import { withOnlyItems } from './partial-runs/only-items.ts';
+import { onlyModules, selectedItems } from './partial-runs/only.ts';
 import type { AttachedFiles } from './origin.ts';
-import { withRefKey } from './ref-key.ts';
+import { withRefKey } from './contexts/ref-key.ts';
 import { withTodos } from './todo.ts';
-import { withEmptyTrigger } from './trigger-context.ts';
+import { withEmptyTrigger } from './contexts/trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
-import { withheldWarnings } from './strict-cache.ts';
-import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
+import { withheldWarnings } from './cache/strict-cache.ts';
+import { withNumberTypes } from '../../core/cell/spec/python-number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 import { checkDestinations, withPublishers } from './publishers.ts';
 import type { TablePreview } from '../tables/read/table.ts';
-import { sidecarWarnings, withShareParams } from './share-params.ts';
+import { sidecarWarnings, withShareParams } from './params/share-params.ts';
 import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
 import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
 import { withListColumns } from '../tables/groups/list-columns.ts';

@@ -12,7 +12,7 @@ import { suggestFile } from '../reusable/suggest-file.ts';
 import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 import { currentBoundary } from '../disk.ts';
-import { bundleWithin, type Bundle } from '../files/bundle.ts';
+import { bundleWithin, type Bundle } from '../files/bundles/bundle.ts';
 
 export interface FunctionFileOptions {
   /**

@@ -1,6 +1,6 @@
 /** Adds what the cluster needs to compute `item.relpath` and to evaluate `if` for file items. */
-import { exactPaths } from '../../core/cell/spec/file-names.ts';
-import { filtersFiles, readsPathParts } from '../../core/cell/spec/item-files.ts';
+import { exactPaths } from '../../core/cell/spec/files/file-names.ts';
+import { filtersFiles, readsPathParts } from '../../core/cell/spec/files/item-files.ts';
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import { constantPrefix } from '../../core/lib/paths/output-pattern.ts';
 import { scriptOf } from '../../records/actions.ts';

@@ -7,14 +7,14 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
 import type { FilesRef, Json, RunSpec } from '../../core/cell/spec/types.ts';
-import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
+import { declaredParams, isSourceParam } from '../../core/cell/spec/files/source.ts';
 import type { CacheHints } from '../../records/module.ts';
 import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
 import type { Origin, Pipeline } from '../model.ts';
 import { pipelineToJson } from '../print/to-json.ts';
 import { writtenNumbers } from '../params/number-params.ts';
-import type { BlobPlace } from '../files/param-files.ts';
-import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
+import type { BlobPlace } from '../files/params/param-files.ts';
+import { putBundles, type AttachedBundle } from '../files/bundles/submit-bundles.ts';
 import { defaultFilesOf, type DefaultFiles } from '../params/given.ts';
 
 /** The bundles and source files from the pipeline's directory that were submitted with a run. */
@@ -23,7 +23,7 @@ export interface AttachedFiles {
   readonly uvBundles?: readonly string[];
   /** The bundles, by their path as written in `uses`. */
   readonly bundles: Readonly<Record<string, AttachedBundle>>;
-  /** The source files, by parameter name. See `core/cell/spec/source.ts`. */
+  /** The source files, by parameter name. See `core/cell/spec/files/source.ts`. */
   readonly sources: Readonly<Record<string, Json>>;
   /** The file parameters that had their defaults. Passing them again does not make them given. */
   readonly defaultFiles?: DefaultFiles;

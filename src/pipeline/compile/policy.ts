@@ -2,7 +2,7 @@
 import { runPolicy } from '../../core/cell/spec/policy.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { compileRunPolicy } from '../fields/pipeline/policy.ts';
-import { withCacheOverrides, type CacheOverrides } from './cache-overrides.ts';
+import { withCacheOverrides, type CacheOverrides } from './cache/cache-overrides.ts';
 
 /** The values of `--priority`, `--max-parallel`, `--keep-failed`, `--no-cache` and `--rerun`. */
 export interface PolicyOverrides extends CacheOverrides {

@@ -3,7 +3,7 @@
  * its inputs. The user's module stays as it is, and so does its cache key.
  */
 import { LEFTOVERS_TOOL } from '../../core/cell/spec/builtin-tools.ts';
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { FILES_PER_MODULE_MAX, NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { anyRequires } from '../../core/cell/spec/matching.ts';
 import { topologicalOrder } from '../../core/cell/spec/needs.ts';
@@ -30,9 +30,9 @@ import { literal } from '../expressions/renaming.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import { localDestinationHint } from '../fields/module/publish.ts';
 import type { PipelineModule } from '../model.ts';
-import type { ShareAccess } from '../files/param-files.ts';
+import type { ShareAccess } from '../files/params/param-files.ts';
 import { quote } from '../text/problems.ts';
-import { evaluateSharePath } from './share-params.ts';
+import { evaluateSharePath } from './params/share-params.ts';
 
 interface Published {
   readonly module: number;

@@ -1,21 +1,21 @@
 /** Compiles a pipeline into what `skein trigger add` registers. */
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
-import { sourceParam } from '../../core/cell/spec/source.ts';
+import { sourceParam } from '../../core/cell/spec/files/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { FilesTrigger } from '../../records/automation/files.ts';
 import { recompiles, suppliedParams, type PipelineOn } from '../fields/pipeline/on/on.ts';
-import type { BlobPlace } from '../files/param-files.ts';
-import { putTree } from '../files/submit-files.ts';
+import type { BlobPlace } from '../files/params/param-files.ts';
+import { putTree } from '../files/params/submit-files.ts';
 import { watchMatcher } from '../files/watch-patterns.ts';
 import type { Pipeline } from '../model.ts';
 import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
 import { givenNames } from '../params/given.ts';
-import { withStandIns, withTrialListings } from '../files/share-stand-ins.ts';
-import { withComputedDefaults } from './computed-defaults.ts';
+import { withStandIns, withTrialListings } from '../files/params/share-stand-ins.ts';
+import { withComputedDefaults } from './params/computed-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';
 

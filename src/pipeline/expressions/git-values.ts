@@ -37,7 +37,7 @@ export const gitNames: readonly string[] = [
   ...eventNames,
 ];
 
-/** The property that only the name of a concurrency group may read (`compile/ref-key.ts`). */
+/** The property that only the name of a concurrency group may read (`compile/contexts/ref-key.ts`). */
 export const REF_KEY = 'ref-key';
 
 export function gitValues(facts: GitFacts): Readonly<Record<string, string | number | boolean>> {

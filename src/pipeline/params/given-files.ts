@@ -1,5 +1,5 @@
 /** Parses the value of a file parameter: a path, a pattern, or a blob that was uploaded earlier. */
-import { filesOfParam } from '../../core/cell/spec/files.ts';
+import { filesOfParam } from '../../core/cell/spec/files/files.ts';
 import type { FilesRef } from '../../core/cell/spec/types.ts';
 import type { Json } from '../../records/json.ts';
 import { PARAM_PATHS_MAX } from '../limits.ts';

@@ -1,6 +1,6 @@
 /** Records which parameters of a run were given, so that a repeat can evaluate the other defaults. */
-import { filesOfParam } from '../../core/cell/spec/files.ts';
-import { declaredParams } from '../../core/cell/spec/source.ts';
+import { filesOfParam } from '../../core/cell/spec/files/files.ts';
+import { declaredParams } from '../../core/cell/spec/files/source.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { own } from '../../core/lib/own.ts';
 import { isGiven, type Params } from './spec.ts';

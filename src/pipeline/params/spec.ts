@@ -26,7 +26,7 @@ export interface ParamSpec {
   readonly default: ParamValue | null;
   /**
    * The `default` as written, if it has expressions over `git` or `params`. Such a parameter counts
-   * as required until the compiler has found its value (`compile/computed-defaults.ts`).
+   * as required until the compiler has found its value (`compile/params/computed-defaults.ts`).
    */
   readonly computed?: string;
   /** Why `computed` has no value, for the error message. */

@@ -1,6 +1,6 @@
 /** Lists the nodes for `--skip-unplaceable`, after they have searched for the tools of a run. */
 import { isProgramTool } from '../../core/cell/spec/builtin-tools.ts';
-import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
+import { requiresOf } from '../../core/cell/spec/lists/foreach-spec.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { WANTED_TOOLS_MAX, type FoundTools, type WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ListedNode } from './skip-unplaceable.ts';

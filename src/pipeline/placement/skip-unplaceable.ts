@@ -14,7 +14,7 @@ import { UNPLACEABLE_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../../records/limi
 import { functionsOf, parseCondition, referencesOf } from '../expressions/syntax.ts';
 import { skipsEverything } from '../check/skipped-run.ts';
 import { dependentsOf, reachable } from '../compile/dependents.ts';
-import { itemTitles, withItems } from '../compile/only-items.ts';
+import { itemTitles, withItems } from '../compile/partial-runs/only-items.ts';
 import { withBuiltinTools } from '../compile/builtin-tools.ts';
 import { compileCondition } from '../expressions/condition.ts';
 

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import { commaList } from '../../core/text/list.ts';
-import type { ShareMount } from '../files/param-files.ts';
+import type { ShareMount } from '../files/params/param-files.ts';
 import { quote } from '../text/problems.ts';
 
 const LISTED_PATHS_MAX = 3;

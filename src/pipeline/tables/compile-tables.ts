@@ -1,5 +1,5 @@
 /** Compiles the modules that iterate over a table, and those that write one. */
-import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { requiresOfItems } from '../../core/cell/spec/lists/foreach-spec.ts';
 import { sharesOfRow, submittedRows } from '../../core/cell/spec/lists/rows.ts';
 import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';

@@ -1,17 +1,17 @@
 /** Reads the table parameters that a run's modules iterate over. It is imported only if there are any. */
 import { hash } from 'node:crypto';
 import path from 'node:path';
-import { filesOfParam } from '../../core/cell/spec/files.ts';
-import { sourceParam } from '../../core/cell/spec/source.ts';
+import { filesOfParam } from '../../core/cell/spec/files/files.ts';
+import { sourceParam } from '../../core/cell/spec/files/source.ts';
 import type { FilesRef, Json } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
-import { filesIn } from '../files/selected-files.ts';
+import { filesIn } from '../files/source/selected-files.ts';
 import { selectionOf } from '../fields/module/source.ts';
-import { checkUnchanged, FilesProblem, type FoundFile } from '../files/find-files.ts';
-import type { FoundSource } from '../files/find-source.ts';
-import type { BlobPlace } from '../files/param-files.ts';
-import type { ParamFiles } from '../files/submit-files.ts';
+import { checkUnchanged, FilesProblem, type FoundFile } from '../files/params/find-files.ts';
+import type { FoundSource } from '../files/source/find-source.ts';
+import type { BlobPlace } from '../files/params/param-files.ts';
+import type { ParamFiles } from '../files/params/submit-files.ts';
 import type { PipelineModule } from '../model.ts';
 import type { GivenParams, Params } from '../params/spec.ts';
 import { quote } from '../text/problems.ts';

@@ -17,9 +17,9 @@ import {
   findFiles,
   hasPattern,
   type FoundFile,
-} from '../files/find-files.ts';
-import type { BlobPlace, ShareProblem, ShareQuery } from '../files/param-files.ts';
-import { putTree } from '../files/submit-files.ts';
+} from '../files/params/find-files.ts';
+import type { BlobPlace, ShareProblem, ShareQuery } from '../files/params/param-files.ts';
+import { putTree } from '../files/params/submit-files.ts';
 import { readGivenFiles } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { fileColumnsOf, type TableSpec } from '../params/table-spec.ts';

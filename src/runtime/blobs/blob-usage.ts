@@ -3,7 +3,7 @@
  * refer to, and local file lists are read to find the files in them. If either step fails, the
  * result is an error for all blobs.
  */
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { BlobFile, Json } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';

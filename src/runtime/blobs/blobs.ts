@@ -1,11 +1,11 @@
 /** Tracks the blobs that a node stores or is fetching, and dispatches blob messages. */
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredBlob } from '../../ports/blobs.ts';
-import type { BlobMessage, TransferMessage } from '../../protocol/blob-codec.ts';
-import { readCid } from '../../protocol/cid.ts';
+import type { BlobMessage, TransferMessage } from '../../protocol/blobs/blob-codec.ts';
+import { readCid } from '../../protocol/blobs/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, type Flow } from '../flow.ts';

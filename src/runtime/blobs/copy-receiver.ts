@@ -3,11 +3,11 @@
  * complete and synced, how far it has progressed, or why it failed. Requests are not persisted, so
  * a requester that is unsure sends its request again.
  */
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
 import { isTransientError } from '../../ports/blobs.ts';
-import type { BlobMessage, KeptState } from '../../protocol/blob-codec.ts';
+import type { BlobMessage, KeptState } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { GroupedReplies } from './grouped-replies.ts';
 import type { LocalBlobs } from './local-blobs.ts';

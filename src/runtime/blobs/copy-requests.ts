@@ -2,9 +2,9 @@
  * Asks other nodes to store copies of blobs and reports the outcome. A request is resent until it
  * is answered, and abandoned if the node disconnects or makes no progress.
  */
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
 import { COPY_RESPONSE_MS, COPY_RESEND_MS, COPY_STALL_MS } from './limits.ts';

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { Timer } from '../../ports/clock.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { COPY_REPLY_HOLD_MS } from './limits.ts';
 

@@ -2,10 +2,10 @@
  * Asks other nodes which blobs they have, or to fetch the ones they lack. A request is resent until
  * the final response arrives, and fails if the node is unresponsive or makes no progress.
  */
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';

@@ -2,8 +2,8 @@
  * Adds file digests and names to the result of a module whose outputs a `foreach` iterates over.
  * The log needs the number of files and each file's digest and display name.
  */
-import { exactPaths, fileNames } from '../../core/cell/spec/file-names.ts';
-import { digestedOutputs, digestsOfFiles } from '../../core/cell/spec/files.ts';
+import { exactPaths, fileNames } from '../../core/cell/spec/files/file-names.ts';
+import { digestedOutputs, digestsOfFiles } from '../../core/cell/spec/files/files.ts';
 import { DIGEST_BYTES } from '../../core/cell/spec/limits.ts';
 import type { BlobFile, Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
 import type { Slice } from '../../core/lib/slice.ts';

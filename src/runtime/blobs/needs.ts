@@ -2,8 +2,8 @@
  * Reports which blobs the runs and triggers of a cell refer to. Nodes that do not store the log obtain this by
  * query.
  */
-import type { BlobRef } from '../../core/cell/spec/files.ts';
-import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/blob-refs.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
+import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/files/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';

@@ -3,7 +3,7 @@
  * Sending the second copies to that node saves a third transfer of each file. This serves the runs
  * without a usable `readerNode`, such as those of older clients.
  */
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { READER_COPIES_MAX, READER_OUTPUTS_MAX, READER_RUNS_MAX } from './limits.ts';

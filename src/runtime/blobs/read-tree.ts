@@ -2,12 +2,12 @@
  * Reads locally stored file lists over several event loop turns. Decoding 100,000 entries at once
  * would delay heartbeats for too long.
  */
-import { fileOf } from '../../core/cell/spec/files.ts';
+import { fileOf } from '../../core/cell/spec/files/files.ts';
 import type { BlobFile, FilesRef, FileTree } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import { decodeDetailsInSlices } from '../../protocol/details-codec.ts';
-import { decodeTreeInSlices } from '../../protocol/tree-codec.ts';
+import { decodeDetailsInSlices } from '../../protocol/blobs/details-codec.ts';
+import { decodeTreeInSlices } from '../../protocol/blobs/tree-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
 import type { LocalBlobs } from './local-blobs.ts';

@@ -1,7 +1,7 @@
 /** Selects the roots whose copies the leader audits and repairs. */
 import { STRIPES } from '../../core/cell/spec/limits.ts';
 import { withoutUnsent } from '../../core/cell/state/requests/uploads.ts';
-import { rootsOf, SUBMITTED, type BlobRoot } from '../../core/cell/state/blob-refs.ts';
+import { rootsOf, SUBMITTED, type BlobRoot } from '../../core/cell/state/files/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import { isKept } from '../../core/cell/retention/kept.ts';
 import { retainsLogs } from '../../core/cell/retention/series.ts';
@@ -13,7 +13,7 @@ export type CountedRoot = BlobRoot & CountedRef;
 
 /**
  * Returns the roots of one part of a run, without the checkpoint of an unfinished module. That is
- * copied whenever it is written (`leader/untracked-copies.ts`).
+ * copied whenever it is written (`leader/copies/untracked-copies.ts`).
  * @param index A module index or SUBMITTED.
  */
 export function retainedBy(run: RunRecord, index: number): BlobRoot[] {

@@ -15,7 +15,7 @@ import {
   SUBMITTED,
   submittedWith,
   type BlobRoot,
-} from '../../core/cell/state/blob-refs.ts';
+} from '../../core/cell/state/files/blob-refs.ts';
 import { segmentsOf } from '../../features/history/core/segments.ts';
 import { lastsWithRun } from './retained.ts';
 

@@ -1,7 +1,7 @@
 /** Reads and writes blobs that hold a part of the cluster's state: result packs and the history. */
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
-import { cidOf } from '../../protocol/cid.ts';
+import { cidOf } from '../../protocol/blobs/cid.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
 import type { Blobs } from './blobs.ts';

@@ -3,11 +3,11 @@
  * them before it responds. The first module can therefore get them even if the node they were
  * uploaded to is gone.
  */
-import { bundleBlobs, submittedFiles } from '../../core/cell/spec/files.ts';
+import { bundleBlobs, submittedFiles } from '../../core/cell/spec/files/files.ts';
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
-import { checkedCid } from '../../protocol/cid.ts';
+import { checkedCid } from '../../protocol/blobs/cid.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from './blobs.ts';
 import { fetchAll } from './transfer/fetch-all.ts';

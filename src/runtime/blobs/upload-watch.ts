@@ -4,7 +4,7 @@
  */
 import { ITEMS_PER_ENTRY_MAX } from '../../core/cell/spec/limits.ts';
 import type { CellEvent } from '../../core/cell/spec/types.ts';
-import { yieldProblem } from '../../core/cell/state/remote-executions.ts';
+import { yieldProblem } from '../../core/cell/state/lineage/remote-executions.ts';
 import { countOf, isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import { arrivalOf, isWhole, uploadOf } from '../../core/cell/state/requests/uploads.ts';
 import type { RunNumber } from '../../core/lib/ids.ts';

@@ -10,8 +10,8 @@ import {
   layoutOfRaw,
   needsManifest,
   type BlobLayout,
-} from '../../protocol/blob-manifest.ts';
-import { readCid } from '../../protocol/cid.ts';
+} from '../../protocol/blobs/blob-manifest.ts';
+import { readCid } from '../../protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 
 /**

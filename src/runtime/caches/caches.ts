@@ -6,8 +6,8 @@
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/text/size.ts';
-import type { CacheMessage } from '../../protocol/blob-codec.ts';
-import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
+import type { CacheMessage } from '../../protocol/blobs/blob-codec.ts';
+import { cidOf, DIGEST_BYTES } from '../../protocol/blobs/cid.ts';
 import { CACHES_MAX } from '../../protocol/limits.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';

@@ -3,7 +3,7 @@
  * that forwarded it. Nodes of other versions send the same names, so never rename one.
  */
 import { pinnedImages } from '../../core/cell/images/pins.ts';
-import { type CarriedClaim, placeClaims } from '../../core/cell/rules/carried-claims.ts';
+import { type CarriedClaim, placeClaims } from '../../core/cell/rules/partitions/carried-claims.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';

@@ -1,7 +1,7 @@
 /** Decides whether two specifications ask for the same run, whichever versions compiled and stored them. */
 import { LONG_LISTS_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import { withoutLongTexts } from '../../core/cell/spec/lists/long-lists.ts';
-import { numberTypesText, withTools } from '../../core/cell/spec/python/number-types.ts';
+import { numberTypesText, withTools } from '../../core/cell/spec/python-number-types.ts';
 import { shellScriptOf } from '../../core/cell/spec/shell/shell-script.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { reducedTo, versionedFingerprint } from '../../core/cell/spec/versioned-fields.ts';

@@ -1,5 +1,5 @@
 /**
- * Derives write IDs (`core/cell/state/writes.ts`) from clients' request keys, and finds the writes
+ * Derives write IDs (`core/cell/state/requests/writes.ts`) from clients' request keys, and finds the writes
  * already made with a key. An ID is a hash of the key and the operation, followed by the run ID if
  * the target is a run. The run ID is not hashed, because a repeated request may no longer resolve
  * to it: the run may have been removed, or `latest` may refer to a newer one.

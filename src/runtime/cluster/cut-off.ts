@@ -3,7 +3,7 @@
  * cell until a client wants to write, so it usually rejoins through Raft, with nothing to merge.
  * Meanwhile it answers reads from its own log. See src/runtime/cluster/DESIGN.md.
  */
-import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';

@@ -5,7 +5,7 @@
  * this cell resumes unchanged. See src/core/cell/merge/DESIGN.md.
  */
 import { supports } from '../../core/cell/spec/level.ts';
-import { hasExclusiveDivergedCell } from '../../core/cell/state/remote-executions.ts';
+import { hasExclusiveDivergedCell } from '../../core/cell/state/lineage/remote-executions.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import {
   encodeMergeHeader,
@@ -16,7 +16,7 @@ import {
   type Sender,
   WITH_VALUES,
 } from '../../core/cell/merge/chunks.ts';
-import { originOf } from '../../core/cell/state/lineage.ts';
+import { originOf } from '../../core/cell/state/lineage/lineage.ts';
 import { isExclusive, modulePolicy } from '../../core/cell/spec/policy.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
@@ -35,7 +35,7 @@ import { MERGE_RETRY_MS, MergeAttempts } from './merge-attempts.ts';
 import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
 import type { PackAccess } from '../packs/pack-store.ts';
 import { withReadableValues } from '../packs/filled.ts';
-import { tombstoneHorizon } from '../../core/cell/state/tombstones.ts';
+import { tombstoneHorizon } from '../../core/cell/state/lineage/tombstones.ts';
 import { keptRuns } from '../../core/cell/retention/kept.ts';
 
 /**

@@ -3,7 +3,7 @@
  * long turn would cost this node its leadership.
  */
 import { runChunk, senderOf } from '../../core/cell/merge/chunks.ts';
-import { originsOf } from '../../core/cell/state/lineage.ts';
+import { originsOf } from '../../core/cell/state/lineage/lineage.ts';
 import { sectionOf } from '../../core/cell/snapshot/snapshot.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';

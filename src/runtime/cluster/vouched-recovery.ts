@@ -1,5 +1,5 @@
 /** Implements `skein cluster recover --vouch`: a recovery, followed by manual fencing. */
-import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';

@@ -6,7 +6,7 @@ import { supports } from '../../core/cell/spec/level.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { KeptDirectory } from '../../ports/executor.ts';
-import type { DiskMessage, DiskReport, Holding } from '../../protocol/blob-codec.ts';
+import type { DiskMessage, DiskReport, Holding } from '../../protocol/blobs/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { Housekeeper, SweepReport } from '../blobs/housekeeper.ts';
 import type { NodeContext } from '../context.ts';

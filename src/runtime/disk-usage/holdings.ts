@@ -1,5 +1,5 @@
 /** Groups a node's files by the run and the reason that hold them. */
-import type { Holding } from '../../protocol/blob-codec.ts';
+import type { Holding } from '../../protocol/blobs/blob-codec.ts';
 import { HOLDINGS_MAX, NAME_LENGTH_MAX } from '../../protocol/limits.ts';
 import { holdReasons, type HoldReason } from '../../records/disk-usage.ts';
 import { expiresAt, type BlobUsage, type RetentionTimes } from '../blobs/eviction.ts';

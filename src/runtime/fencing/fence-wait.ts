@@ -1,7 +1,7 @@
 /** How long a leader waits for the leases of lost nodes, and whether it has to. */
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
-import type { DivergedCell } from '../../core/cell/state/lineage-state.ts';
+import type { DivergedCell } from '../../core/cell/state/lineage/lineage-state.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { longestFenceMs } from '../../core/cell/tables/fence-timeout.ts';
 import type { SessionId } from '../../core/lib/ids.ts';

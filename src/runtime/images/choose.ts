@@ -1,7 +1,7 @@
 /** Chooses among the nodes' reports about an image. */
 import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
-import type { ImageReply } from '../../protocol/blob-codec.ts';
+import type { ImageReply } from '../../protocol/blobs/blob-codec.ts';
 
 export interface NodeReport extends Extract<ImageReply, { readonly type: 'imageReport' }> {
   readonly node: NodeId;

@@ -4,7 +4,7 @@
  */
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { ImageId, Images, LocalImage, ResolvedImage } from '../../ports/images.ts';
-import type { ImageReply, ImageRequest } from '../../protocol/blob-codec.ts';
+import type { ImageReply, ImageRequest } from '../../protocol/blobs/blob-codec.ts';
 import { IMAGE_NAME_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';

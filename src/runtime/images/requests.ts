@@ -3,7 +3,7 @@
  * so it has no time limit. It is repeated instead, and fails when the recipient stops confirming it.
  */
 import type { NodeId } from '../../core/lib/ids.ts';
-import type { ImageReply, ImageRequest } from '../../protocol/blob-codec.ts';
+import type { ImageReply, ImageRequest } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';

@@ -1,7 +1,7 @@
 /** Answers the requests of nodes, including this one, about this node's images. */
 import type { NodeId } from '../../core/lib/ids.ts';
 import { ImageError } from '../../ports/image-engine.ts';
-import type { ImageReply, ImageRequest } from '../../protocol/blob-codec.ts';
+import type { ImageReply, ImageRequest } from '../../protocol/blobs/blob-codec.ts';
 import { IMAGE_ERROR_LENGTH_MAX, IMAGE_LAYERS_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { run, type Flow } from '../flow.ts';

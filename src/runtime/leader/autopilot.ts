@@ -16,7 +16,7 @@ import { CellLevel } from './cell-level.ts';
 import type { NodeContext } from '../context.ts';
 import type { KnownNode } from '../cluster/beacons.ts';
 import { isRoaming } from '../cluster/roaming.ts';
-import type { SoftSession } from './leader-sessions.ts';
+import type { SoftSession } from './sessions/leader-sessions.ts';
 import type { Leader } from './leader.ts';
 import type { HealthyVoter, MemoryHandover } from '../member/memory-handover.ts';
 import type { Replica } from '../member/replica.ts';

@@ -12,16 +12,16 @@ import {
   valuesFor,
 } from '../../core/cell/state/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
-import { itemBase } from '../../core/cell/spec/item-files.ts';
+import { itemBase } from '../../core/cell/spec/files/item-files.ts';
 import { itemFileOf } from '../../core/lib/paths/item-file.ts';
 import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import { namesLengthMax } from '../../core/cell/spec/file-names.ts';
+import { namesLengthMax } from '../../core/cell/spec/files/file-names.ts';
 import { foreachItemsMax } from '../../core/cell/spec/lists/long-lists.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';
-import { awaitsStop } from '../../core/cell/state/permits.ts';
+import { awaitsStop } from '../../core/cell/state/scheduling/permits.ts';
 import { seenParams } from '../../core/cell/spec/visible-params.ts';
-import { declaredParams } from '../../core/cell/spec/source.ts';
+import { declaredParams } from '../../core/cell/spec/files/source.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { CellEvent, Decision } from '../../core/cell/spec/types.ts';
 import { awaitsCondition } from '../../core/cell/state/waves.ts';

@@ -1,11 +1,11 @@
 /**
  * Decides when to stop waiting for a diverged cell, which may be running the same modules as this
- * cell (`core/cell/rules/diverged-cells.ts`). Once a diverged cell can no longer elect a leader,
+ * cell (`core/cell/rules/partitions/diverged-cells.ts`). Once a diverged cell can no longer elect a leader,
  * its executions last at most until their leases end. That time is counted from when this leader
  * noticed.
  */
-import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
-import type { DivergedCell } from '../../core/cell/state/lineage-state.ts';
+import { isSilent } from '../../core/cell/rules/partitions/diverged-cells.ts';
+import type { DivergedCell } from '../../core/cell/state/lineage/lineage-state.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';

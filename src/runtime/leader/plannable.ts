@@ -1,7 +1,7 @@
 /** Selects the sessions that the planner may assign work to. */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { PlannableSession } from '../../core/plan/planner.ts';
-import type { LeaderSessions } from './leader-sessions.ts';
+import type { LeaderSessions } from './sessions/leader-sessions.ts';
 
 /** Per-core one-minute load averages that differ by less than this are treated as equal. */
 const LOAD_STEP = 0.5;

@@ -2,8 +2,8 @@
  * Completes ready modules from cached results. Such modules do not run, so they need no free slot.
  */
 import { resumable, reusable } from '../../core/cell/lookups/lookups.ts';
-import { isCached } from '../../core/cell/rules/cache.ts';
-import { isResumed } from '../../core/cell/rules/resume.ts';
+import { isCached } from '../../core/cell/rules/reuse/cache.ts';
+import { isResumed } from '../../core/cell/rules/reuse/resume.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import {
   isRunFinal,

@@ -4,7 +4,7 @@
  */
 import type { Cid, Fence, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { LogOptions } from '../api.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { Read } from '../client/queries.ts';

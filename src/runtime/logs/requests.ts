@@ -4,7 +4,7 @@
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
 import { LOG_RESPONSE_MS } from './limits.ts';

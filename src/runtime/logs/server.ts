@@ -5,7 +5,7 @@
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { LogPiece } from '../../ports/executor.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { LOG_PIECE_BYTES, LOG_POLL_MS, LOG_READERS_MAX, LOG_WAIT_MS } from './limits.ts';
 

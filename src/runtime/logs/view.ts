@@ -2,7 +2,7 @@
  * Lists where the output of each execution of a module is stored, according to the cell's state.
  */
 import { supports } from '../../core/cell/spec/level.ts';
-import { logOf } from '../../core/cell/state/execution-log.ts';
+import { logOf } from '../../core/cell/state/files/execution-log.ts';
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
@@ -11,7 +11,7 @@ import { scriptOf } from '../../records/actions.ts';
 import { decodeServices } from '../../records/stored-services.ts';
 import type { ModulePhaseShown } from '../api.ts';
 import { nodeName, shownPhase } from '../client/views/views.ts';
-import { isQueued } from '../../core/cell/state/ahead/queued.ts';
+import { isQueued } from '../../core/cell/state/scheduling/queued-ahead.ts';
 
 export interface ModuleLogs {
   readonly runId: RunId;

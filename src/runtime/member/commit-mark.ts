@@ -2,7 +2,7 @@
  * Persists the commit index (the commit mark), which Raft itself forgets on restart. A node that
  * takes over after a restart keeps the IDs of the runs up to that index. Later runs get new IDs,
  * because the old cell may have given theirs to other runs (`renameUncertain` in
- * `core/cell/state/lineage.ts`).
+ * `core/cell/state/lineage/lineage.ts`).
  */
 import type { CellId, LogIndex, Term } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';

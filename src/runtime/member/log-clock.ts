@@ -5,7 +5,7 @@
  * change, until a leader has supplied the time. See src/runtime/member/DESIGN.md.
  */
 import type { Clock } from '../../ports/clock.ts';
-import { CLOCKS_AGREE_MS } from '../leader/clock-poll.ts';
+import { CLOCKS_AGREE_MS } from '../leader/sessions/clock-poll.ts';
 
 export class LogClock {
   readonly #clock: Clock;

@@ -6,7 +6,7 @@
 import { isPackagePin, packagePinName } from '../../core/cell/images/package-pins.ts';
 import { sessionOf, specOf } from '../../core/cell/state/accessors.ts';
 import { isFiles } from '../../core/cell/state/foreach.ts';
-import { sessionFits } from '../../core/cell/state/node-capacity.ts';
+import { sessionFits } from '../../core/cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
@@ -15,7 +15,7 @@ import type { EvaluatePackages } from '../../ports/image-names.ts';
 import type { PackageRequest } from '../../ports/packages.ts';
 import { containersOf } from '../../records/container.ts';
 import type { ImagePin } from '../../records/image-pin.ts';
-import { assignItemOf } from '../leader/assigner.ts';
+import { assignItemOf } from '../leader/claims/assigner.ts';
 import { executionOf } from '../worker/execution.ts';
 
 /** The requests that the asking node has solved so far. */

@@ -7,7 +7,7 @@ import type { Progress } from '../../ports/executor.ts';
 import type { RunProgress } from '../api.ts';
 import type { StartTimesOf } from '../client/views/executions.ts';
 import { ETA_MODULES_MAX } from './limits.ts';
-import { isRunning } from '../../core/cell/state/ahead/queued.ts';
+import { isRunning } from '../../core/cell/state/scheduling/queued-ahead.ts';
 
 /**
  * Returns the progress and estimated remaining time of a run and its running modules.

@@ -1,5 +1,5 @@
 /** Shows, drains, fences, wakes and removes nodes. */
-import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { leadLoss, lossText } from '../../core/plan/explain/loss-text.ts';
 import { SkeinError } from '../../errors.ts';

@@ -12,7 +12,7 @@ import { checkValues, opaqueValuesIn } from '../../protocol/values-check.ts';
 import { decodeWorkUnchecked } from '../../protocol/work-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
-import { invalid } from '../../protocol/reader.ts';
+import { invalid } from '../../protocol/encoding/reader.ts';
 
 /** The size of one node's waiting messages. Further ones are dropped, and their sender resends them. */
 const WAITING_BYTES_MAX = 2 * LARGE_MESSAGE_BYTES_MAX;

@@ -21,10 +21,10 @@ import {
   VARINT_BYTES_MAX,
   writeU32,
   writeVarint,
-} from '../../protocol/bytes.ts';
+} from '../../protocol/encoding/bytes.ts';
 import { entriesLength, readEntries, writeEntries } from '../../protocol/entry-codec.ts';
 import { NAME_LENGTH_MAX } from '../../protocol/limits.ts';
-import { invalid } from '../../protocol/reader.ts';
+import { invalid } from '../../protocol/encoding/reader.ts';
 import { crc32c } from './crc.ts';
 
 export const FRAME_HEADER_BYTES = 32;

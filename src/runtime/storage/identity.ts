@@ -6,7 +6,7 @@ import { decode } from 'cborg';
 import { SkeinError } from '../../errors.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
-import { readU32 } from '../../protocol/bytes.ts';
+import { readU32 } from '../../protocol/encoding/bytes.ts';
 import { crc32c } from './crc.ts';
 import type { DiskGuard } from './disk-guard.ts';
 import { DROPPED_FILE, IDENTITY_FILE, listStorage, type DiskReader } from './names.ts';

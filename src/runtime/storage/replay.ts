@@ -1,7 +1,7 @@
 /** Reconstructs the log's state by replaying a sequence of frames. */
 import type { LogIndex, Term } from '../../core/lib/ids.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
-import { invalid } from '../../protocol/reader.ts';
+import { invalid } from '../../protocol/encoding/reader.ts';
 import type { FramePayload, LogPosition } from './frame.ts';
 
 /**

@@ -4,7 +4,7 @@
  */
 import { decode, encode } from 'cborg';
 import type { Disk, DiskDone } from '../../ports/disk.ts';
-import { readU32, writeU32 } from '../../protocol/bytes.ts';
+import { readU32, writeU32 } from '../../protocol/encoding/bytes.ts';
 import { crc32c } from './crc.ts';
 import { TEMPORARY_SUFFIX, type DiskReader } from './names.ts';
 

@@ -12,10 +12,16 @@
 import { assert } from '../../core/lib/assert.ts';
 import { wholeBytesReader, type Bytes } from '../../core/lib/patched-bytes.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
-import { ByteReader, readU32, varintLength, writeU32, writeVarint } from '../../protocol/bytes.ts';
+import {
+  ByteReader,
+  readU32,
+  varintLength,
+  writeU32,
+  writeVarint,
+} from '../../protocol/encoding/bytes.ts';
 import { decodeConfig, encodeConfig } from '../../protocol/entry-codec.ts';
 import { SNAPSHOT_BYTES_MAX } from '../../protocol/limits.ts';
-import { invalid } from '../../protocol/reader.ts';
+import { invalid } from '../../protocol/encoding/reader.ts';
 import { crc32c } from './crc.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 

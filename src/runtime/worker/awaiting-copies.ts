@@ -5,7 +5,7 @@
  * the nodes that failed, and the leader accepts it with the copies that exist. See
  * src/core/cell/README.md.
  */
-import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
+import { blobsOfOutcome } from '../../core/cell/spec/files/files.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
 import type { Outcome, ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';

@@ -3,7 +3,7 @@
  * has probably imported their runs, and hours of work should not be repeated. They are kept until
  * the new cell has mapped them to its own run numbers.
  */
-import type { CarriedClaim } from '../../core/cell/rules/carried-claims.ts';
+import type { CarriedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
 import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber } from '../../core/lib/ids.ts';
 

@@ -1,5 +1,5 @@
 /** Determines which files a claim refers to, and turns them into the execution's inputs. */
-import { blobsOf, filesOf, withoutLinked } from '../../core/cell/spec/files.ts';
+import { blobsOf, filesOf, withoutLinked } from '../../core/cell/spec/files/files.ts';
 import type {
   BlobFile,
   BlobFolder,
@@ -13,7 +13,7 @@ import type { Execution, ExecutionInput } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { bundleHashOf } from '../../records/actions.ts';
 import { withheldFile } from '../../core/cell/cache/scope.ts';
-import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 
 export const EMPTY_TREE: FileTree = { files: [], folders: [] };
 

@@ -2,7 +2,7 @@
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { own as entryOf } from '../../core/lib/own.ts';
-import { indexOfItem, requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { indexOfItem, requiresOfItems } from '../../core/cell/spec/lists/foreach-spec.ts';
 import type {
   Json,
   ModuleSpec,
@@ -14,7 +14,7 @@ import type { RunId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
 import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
-import { legacyKey } from '../../core/cell/state/idempotency.ts';
+import { legacyKey } from '../../core/cell/state/requests/idempotency.ts';
 import {
   cacheScope,
   visibleParams,
@@ -32,7 +32,7 @@ import {
   typeOfNumber,
   typesOf,
 } from '../../core/lib/value-types.ts';
-import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
+import { typeOfParam } from '../../core/cell/spec/python-number-types.ts';
 import {
   cellsOf,
   filesOfRow,
@@ -40,7 +40,7 @@ import {
   type RowFile,
   rowNeeds,
 } from '../../core/cell/spec/lists/rows.ts';
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { gathersRows } from '../../core/cell/spec/lists/groups.ts';
 import { withBooleanColumns } from '../../core/cell/spec/lists/cell-conversions.ts';
 

@@ -3,10 +3,10 @@
  * with the leader; this class decides what to accept, start, stop and requeue.
  */
 import { secretDenial } from '../../core/cell/secrets/builds.ts';
-import { copiesWanted } from '../../core/cell/state/copies.ts';
+import { copiesWanted } from '../../core/cell/state/files/copies.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
 import { graceMsOf, isExclusive } from '../../core/cell/spec/policy.ts';
-import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/carried-claims.ts';
+import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { Outcome, ResultItem, RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';

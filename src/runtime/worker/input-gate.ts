@@ -5,7 +5,7 @@
  * alone cancels them and releases what they hold.
  */
 import { pinnedKinds } from '../../core/cell/images/pins.ts';
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { isExclusive, timeoutText } from '../../core/cell/spec/policy.ts';
 import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';

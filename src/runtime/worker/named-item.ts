@@ -3,7 +3,7 @@
  * or value failed.
  */
 import { clip } from '../../core/cell/state/mutate.ts';
-import { fieldsOfItems, type ForeachSpec } from '../../core/cell/spec/foreach-spec.ts';
+import { fieldsOfItems, type ForeachSpec } from '../../core/cell/spec/lists/foreach-spec.ts';
 import { valueNames, rowNames } from '../../core/cell/state/names/value-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';

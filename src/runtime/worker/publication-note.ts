@@ -1,5 +1,5 @@
 /** Words the note of a publisher that has succeeded. */
-import { shortened } from '../../core/cell/spec/file-names.ts';
+import { shortened } from '../../core/cell/spec/files/file-names.ts';
 import { NOTE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';

@@ -1,5 +1,5 @@
 /** Decides which files a publisher writes, so that only those are fetched. */
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import {
   foldedPath,
   joinPath,

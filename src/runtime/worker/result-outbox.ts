@@ -7,7 +7,7 @@
 import type { Fence } from '../../core/lib/ids.ts';
 import type { ResultItem, ResultVerdict, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
-import { sizeOf, TEXT_PER_MESSAGE } from '../leader/result-intake.ts';
+import { sizeOf, TEXT_PER_MESSAGE } from '../leader/results/result-intake.ts';
 import type { Routine } from '../routine.ts';
 import { backoffMs } from '../../core/lib/backoff.ts';
 

@@ -1,5 +1,5 @@
 /** Finds the files of a claim that stay on shares, and their paths on this node. */
-import { filesOf } from '../../core/cell/spec/files.ts';
+import { filesOf } from '../../core/cell/spec/files/files.ts';
 import type { ShareFiles } from '../../core/cell/spec/run-types.ts';
 import type { BlobFile, FileTree, ModuleSpec } from '../../core/cell/spec/types.ts';
 import type { Execution, InputFile } from '../../ports/executor.ts';

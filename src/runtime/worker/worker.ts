@@ -3,13 +3,13 @@
  * runs them and resends each result until the leader confirms it. It does not use the log, so it
  * works the same way on nodes without one.
  */
-import { blobsOfResult } from '../../core/cell/state/execution-log.ts';
+import { blobsOfResult } from '../../core/cell/state/files/execution-log.ts';
 import type { CellId, MemberId, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
-import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/carried-claims.ts';
-import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
+import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
-import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/clock-poll.ts';
+import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/sessions/clock-poll.ts';
 import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';

@@ -5,7 +5,11 @@
 import ignore, { type Ignore } from 'ignore';
 import { exclusionMatcher, sourceMatcher } from '../../core/patterns/selection.ts';
 import { grouped } from '../../core/text/count.ts';
-import { IGNORED_BY_DEFAULT, patternsIn, rebased } from '../../pipeline/files/ignore-patterns.ts';
+import {
+  IGNORED_BY_DEFAULT,
+  patternsIn,
+  rebased,
+} from '../../pipeline/files/source/ignore-patterns.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../../pipeline/limits.ts';
 
 const PIPELINE_FILES = ['pipeline.yaml', 'pipeline.yml', 'pipeline.json', '.skein/pipeline.yaml'];

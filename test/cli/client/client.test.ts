@@ -13,7 +13,7 @@ import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { Client, isOutcomeUnknown } from '../../../src/cli/client/client.ts';
-import type { Endpoint } from '../../../src/cli/client/endpoints.ts';
+import type { Endpoint } from '../../../src/cli/client/connection/endpoints.ts';
 import { remoteShares } from '../../../src/features/shares/cli/remote-shares.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { TestBed } from '../harness.ts';

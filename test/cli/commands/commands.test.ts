@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
+import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
 import { parse } from 'yaml';
 import { SkeinError } from '../../../src/errors.ts';
 import { rememberDataDir } from '../../../src/io/data-dir/known-dirs.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { filesOfParam } from '../../../src/core/cell/spec/files.ts';
+import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../../src/errors.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';

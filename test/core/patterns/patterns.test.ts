@@ -19,9 +19,9 @@ import { collectOutputs } from '../../../src/executor/hooks/outputs.ts';
 import { packCache } from '../../../src/executor/workdir/cache-archive.ts';
 import { NothingFound, OutputFinder } from '../../../src/executor/workdir/find-outputs.ts';
 import { watchMatcher } from '../../../src/pipeline/files/watch-patterns.ts';
-import { findFiles } from '../../../src/pipeline/files/find-files.ts';
+import { findFiles } from '../../../src/pipeline/files/params/find-files.ts';
 import { globMatcher, globOf, GlobSearch } from '../../../src/pipeline/files/glob.ts';
-import { exclusionsFrom, patternFrom } from '../../../src/pipeline/files/ignore-rules.ts';
+import { exclusionsFrom, patternFrom } from '../../../src/pipeline/files/source/ignore-rules.ts';
 import table from './cases.json' with { type: 'json' };
 
 function treeOf(t: TestContext, files: readonly string[]): string {

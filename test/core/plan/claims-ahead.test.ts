@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import { isQueued } from '../../../src/core/cell/state/ahead/queued.ts';
+import { isQueued } from '../../../src/core/cell/state/scheduling/queued-ahead.ts';
 import { executionsOf } from '../../../src/core/cell/state/history/execution-history.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
@@ -13,7 +13,7 @@ import { jobOf } from '../../../src/runtime/client/views/job-view.ts';
 import { queueView } from '../../../src/runtime/client/views/queue-view.ts';
 import { runTable } from '../../../src/runtime/client/views/run-table.ts';
 import { runView } from '../../../src/runtime/client/views/views.ts';
-import { ClaimDeadlines } from '../../../src/runtime/leader/claim-deadlines.ts';
+import { ClaimDeadlines } from '../../../src/runtime/leader/claims/claim-deadlines.ts';
 import { failed, hooks, module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
 

@@ -2,7 +2,10 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { usageBlock } from '../../../src/cli/output/render.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import { encodeOutcome, readOutcome } from '../../../src/core/cell/spec/outcome-encoding.ts';
+import {
+  encodeOutcome,
+  readOutcome,
+} from '../../../src/core/cell/spec/encoding/outcome-encoding.ts';
 import { EncodedReader, type EncodedValue } from '../../../src/core/lib/encoded-value.ts';
 import {
   cpuCell,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { RunJson } from '../../../src/http/views/runs.ts';
 import { traceIdOf } from '../../../src/io/tracing/ids.ts';
-import { CLOCKS_AGREE_MS } from '../../../src/runtime/leader/clock-poll.ts';
+import { CLOCKS_AGREE_MS } from '../../../src/runtime/leader/sessions/clock-poll.ts';
 import { runCli } from '../support/cli.ts';
 import { programsWithoutTools } from '../support/programs.ts';
 import { scenario } from '../support/scenario.ts';

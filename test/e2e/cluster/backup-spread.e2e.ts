@@ -5,7 +5,7 @@ import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { STRIPES } from '../../../src/core/cell/spec/limits.ts';
 import type { AcceptedJson } from '../../../src/http/views/runs.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';

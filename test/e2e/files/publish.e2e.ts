@@ -5,7 +5,7 @@ import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { write } from '../../pipeline/git/checkout.ts';
 import { scenario } from '../support/scenario.ts';
 import { script } from '../support/test-node.ts';

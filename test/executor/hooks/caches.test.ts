@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/files/source.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { unpackCache } from '../../../src/executor/workdir/cache-archive.ts';

@@ -18,7 +18,7 @@ import { setImmediate } from 'node:timers/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/files/source.ts';
 import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';

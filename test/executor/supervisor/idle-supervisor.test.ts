@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/files/source.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { importFile } from '../../../src/io/blobs/import-file.ts';
 import type { ExecutorInit } from '../../../src/executor/node/executor-init.ts';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/files/source.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import type { BlobFileStore } from '../../../src/executor/node/files.ts';
 import type { ExecutionInput } from '../../../src/ports/executor.ts';

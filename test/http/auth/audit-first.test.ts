@@ -12,7 +12,7 @@ import { AUDIT_PENDING_MAX, AuditOutbox } from '../../../src/runtime/audit/outbo
 import { listAudit } from '../../../src/runtime/client/access-queries.ts';
 import { ClusterAccess } from '../../../src/runtime/client/cluster-access.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
-import { OWNER, serve } from '../access-cluster.ts';
+import { OWNER, serve } from './access-cluster.ts';
 
 const STOP = 'POST /api/v1/node:stop';
 

@@ -9,7 +9,7 @@ import { isSkeinError } from '../../../src/errors.ts';
 import { pipelineCheckSchema, type PipelineCheckJson } from '../../../src/http/views/pipelines.ts';
 import { checkPipelineText } from '../../../src/http/submissions/check.ts';
 import { SubmissionThreads } from '../../../src/http/submissions/threads.ts';
-import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';
+import type { BlobPlace } from '../../../src/pipeline/files/params/param-files.ts';
 import { FakeNode } from '../../support/fake-node.ts';
 
 const nodes: readonly OfferedNode[] = new FakeNode(['anser', 'branta']).members.map(

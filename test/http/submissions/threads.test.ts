@@ -9,7 +9,7 @@ import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../../src/http/submissions/read.ts';
 import { SubmissionThreads } from '../../../src/http/submissions/threads.ts';
-import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';
+import type { BlobPlace } from '../../../src/pipeline/files/params/param-files.ts';
 import { decodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 

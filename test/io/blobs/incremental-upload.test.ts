@@ -6,12 +6,12 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import test, { type TestContext } from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { marksOf } from '../../../src/core/cell/spec/files.ts';
+import { marksOf } from '../../../src/core/cell/spec/files/files.ts';
 import { hashBytes } from '../../../src/io/blobs/import-file.ts';
 import { FileHashCache } from '../../../src/io/blobs/file-hash-cache.ts';
 import { PACKED_BYTES_MAX } from '../../../src/io/blobs/pack.ts';
 import { putKnown, type UploadTarget } from '../../../src/io/blobs/incremental-upload.ts';
-import type { LocalFile } from '../../../src/pipeline/files/find-source.ts';
+import type { LocalFile } from '../../../src/pipeline/files/source/find-source.ts';
 
 interface Bed {
   readonly folder: string;

@@ -13,7 +13,7 @@ import { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { BlobJournal, SEGMENT_BLOBS_MAX } from '../../../src/io/blobs/journal.ts';
 import { isSealed, JOURNAL, UNSYNCED, WHOLE, wholeFile } from '../../../src/io/blobs/layout.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 
 const options = { skip: process.platform === 'win32' && 'Windows syncs every blob itself' };
 

@@ -13,9 +13,9 @@ import { importBytes } from '../../../src/io/blobs/import-file.ts';
 import { JOURNAL, LISTS, WHOLE } from '../../../src/io/blobs/layout.ts';
 import { SLOT_BYTES } from '../../../src/io/blobs/list-table.ts';
 import type { SealState } from '../../../src/ports/blobs.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
-import { encodeDetailsInSlices } from '../../../src/protocol/details-codec.ts';
-import { encodeTree } from '../../../src/protocol/tree-codec.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
+import { encodeDetailsInSlices } from '../../../src/protocol/blobs/details-codec.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 
 const options = { skip: process.platform === 'win32' && 'Windows gives every blob a file' };
 

@@ -30,7 +30,7 @@ import type { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.t
 import { importBytes, importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { manifestFile, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { MissingFiles } from '../../../src/io/blobs/missing-files.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 

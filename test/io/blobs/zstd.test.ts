@@ -12,7 +12,7 @@ import { zstdCompressor } from '../../../src/io/blobs/zstd.ts';
 import type { Compressor } from '../../../src/ports/compressor.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { BLOB_PIECE_BYTES } from '../../../src/protocol/limits.ts';
-import { decodePiece, encodePiece } from '../../../src/protocol/piece-codec.ts';
+import { decodePiece, encodePiece } from '../../../src/protocol/blobs/piece-codec.ts';
 
 const found = zstdCompressor();
 const skip = found === undefined ? 'this Node.js has no zstd' : false;

@@ -4,7 +4,7 @@ import {
   resultIdentities,
   type SavedResult,
 } from '../../../src/core/cell/spec/shares/result-identity.ts';
-import type { ForeachSpec } from '../../../src/core/cell/spec/foreach-spec.ts';
+import type { ForeachSpec } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import {
   isResultRecord,
   RECORDED_FILES_MAX,

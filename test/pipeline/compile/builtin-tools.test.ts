@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { requiresOf } from '../../../src/core/cell/spec/foreach-spec.ts';
+import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { lacking, requirementOf } from '../../../src/core/cell/spec/matching.ts';
 import { ownTools, SOURCE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';

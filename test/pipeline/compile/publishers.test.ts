@@ -20,7 +20,7 @@ import {
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
 import { runResults } from '../../../src/runtime/client/views/results.ts';
-import { assignItemOf } from '../../../src/runtime/leader/assigner.ts';
+import { assignItemOf } from '../../../src/runtime/leader/claims/assigner.ts';
 import { capabilities, failed, succeeded } from '../../core/cell/support/cells.ts';
 import { cid, Files, left } from '../../core/cell/support/files-cells.ts';
 import { cell as cellId } from '../../protocol/samples.ts';

@@ -5,7 +5,7 @@ import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import { usesShares } from '../../../src/core/cell/spec/shares/uses-shares.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRegistration } from '../../../src/pipeline/compile/registration.ts';
-import type { ShareAccess } from '../../../src/pipeline/files/param-files.ts';
+import type { ShareAccess } from '../../../src/pipeline/files/params/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 
 const emptyShare: ShareAccess = {

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import test from 'node:test';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { pipelineToStore } from '../../../src/pipeline/compile/only.ts';
+import { pipelineToStore } from '../../../src/pipeline/compile/partial-runs/only.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { scriptOf } from '../../../src/records/actions.ts';
 import { folderWith, load } from '../helpers.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { onlyModules } from '../../../src/pipeline/compile/only.ts';
+import { onlyModules } from '../../../src/pipeline/compile/partial-runs/only.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import type { Pipeline } from '../../../src/pipeline/model.ts';
 import { failure, folderWith, load } from '../helpers.ts';

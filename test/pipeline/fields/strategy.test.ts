@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { moduleTitle } from '../../../src/core/cell/state/item-names.ts';
+import { moduleTitle } from '../../../src/core/cell/state/names/item-names.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Json } from '../../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';

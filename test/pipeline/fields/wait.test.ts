@@ -7,7 +7,7 @@ import test from 'node:test';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { planResume } from '../../../src/pipeline/compile/resume-plan.ts';
+import { planResume } from '../../../src/pipeline/compile/partial-runs/resume-plan.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../../src/pipeline/print/to-json.ts';
 

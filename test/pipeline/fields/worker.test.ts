@@ -10,7 +10,7 @@ import { evaluateJson } from '../../../src/pipeline/expressions/json-templates.t
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../../src/pipeline/print/to-json.ts';
 import { folderWith } from '../helpers.ts';
-import { indexOfItem } from '../../../src/core/cell/spec/foreach-spec.ts';
+import { indexOfItem } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 
 function evaluated({ action, env }: ModuleSpec, context: Partial<ExpressionContext>): Json {
   assert.ok(action.type === 'worker');

@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { exactPaths, namesIn, pathsIn } from '../../../src/core/cell/spec/file-names.ts';
+import { exactPaths, namesIn, pathsIn } from '../../../src/core/cell/spec/files/file-names.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { findFiles } from '../../../src/pipeline/files/find-files.ts';
+import { findFiles } from '../../../src/pipeline/files/params/find-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 
 function directory(t: TestContext, files: Readonly<Record<string, string>>): string {

@@ -8,7 +8,7 @@ import test from 'node:test';
 import { downloadedInto, recordDownloads } from '../../../src/cli/download/download-record.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { findSource } from '../../../src/pipeline/files/find-source.ts';
+import { findSource } from '../../../src/pipeline/files/source/find-source.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { checkout, git, home, skip, write } from './checkout.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { findSource } from '../../../src/pipeline/files/find-source.ts';
+import { findSource } from '../../../src/pipeline/files/source/find-source.ts';
 import { byTier } from '../../support/tiers.ts';
 import { checkout, commit, git, home, skip, write } from './checkout.ts';
 

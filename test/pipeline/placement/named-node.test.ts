@@ -1,9 +1,9 @@
 /** Tests `requires.node` and the check of `skein exec --node`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkNodeName } from '../../../src/cli/client/named-node.ts';
+import { checkNodeName } from '../../../src/cli/client/names/named-node.ts';
 import { nameTool, requiredNodeName } from '../../../src/core/cell/spec/builtin-tools.ts';
-import { requiresOf } from '../../../src/core/cell/spec/foreach-spec.ts';
+import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { unplaceable, type OfferedNode } from '../../../src/core/plan/explain/unplaceable.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';

@@ -11,9 +11,12 @@ import type { Cid, RunId } from '../../../src/core/lib/ids.ts';
 import { Slice } from '../../../src/core/lib/slice.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
-import { planResume, type Verdict } from '../../../src/pipeline/compile/resume-plan.ts';
+import {
+  planResume,
+  type Verdict,
+} from '../../../src/pipeline/compile/partial-runs/resume-plan.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
-import type { ShareAccess } from '../../../src/pipeline/files/param-files.ts';
+import type { ShareAccess } from '../../../src/pipeline/files/params/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { isSameRun } from '../../../src/runtime/client/same-run.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';

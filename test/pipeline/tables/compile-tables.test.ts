@@ -3,14 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { requiresOf } from '../../../src/core/cell/spec/foreach-spec.ts';
+import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { filesOfRow, hasShareRows, submittedRows } from '../../../src/core/cell/spec/lists/rows.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { rowNames } from '../../../src/core/cell/state/names/value-names.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
-import type { ShareAccess } from '../../../src/pipeline/files/param-files.ts';
+import type { ShareAccess } from '../../../src/pipeline/files/params/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../../src/pipeline/print/to-json.ts';
 

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { requiresOf } from '../../../src/core/cell/spec/foreach-spec.ts';
+import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { submittedRows } from '../../../src/core/cell/spec/lists/rows.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { planResume } from '../../../src/pipeline/compile/resume-plan.ts';
+import { planResume } from '../../../src/pipeline/compile/partial-runs/resume-plan.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { folderWith } from '../helpers.ts';
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { encodeManifest } from '../../../src/protocol/blob-manifest.ts';
-import type { BlobMessage } from '../../../src/protocol/blob-codec.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { encodeManifest } from '../../../src/protocol/blobs/blob-manifest.ts';
+import type { BlobMessage } from '../../../src/protocol/blobs/blob-codec.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
 import type { FetchOptions } from '../../../src/runtime/blobs/local-blobs.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';

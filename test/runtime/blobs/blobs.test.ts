@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { isSkeinError } from '../../../src/errors.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
 import { RESPONSE_STALL_MS, FIND_TIMEOUT_MS } from '../../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';

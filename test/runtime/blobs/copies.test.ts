@@ -9,8 +9,8 @@ import type { ModuleFiles, ModuleSpec } from '../../../src/core/cell/spec/types.
 import type { ModuleRecord, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Cid, NodeId } from '../../../src/core/lib/ids.ts';
 import { explain } from '../../../src/core/plan/explain/explain.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
-import { encodeTree } from '../../../src/protocol/tree-codec.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { CopyOutcome } from '../../../src/runtime/blobs/copy-requests.ts';
 import {
   COPY_RESPONSE_MS,

@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
-import { decodeBlob } from '../../../src/protocol/blob-codec.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
+import { decodeBlob } from '../../../src/protocol/blobs/blob-codec.ts';
 import type { FetchDone } from '../../../src/runtime/blobs/transfer/fetch-queue.ts';
 import type { FetchOptions } from '../../../src/runtime/blobs/local-blobs.ts';
-import { encodeTree } from '../../../src/protocol/tree-codec.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import { CopyReceiver } from '../../../src/runtime/blobs/copy-receiver.ts';
 import {
   COPY_REPLY_HOLD_MS,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { blobRefs } from '../../../src/core/cell/state/blob-refs.ts';
+import { blobRefs } from '../../../src/core/cell/state/files/blob-refs.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';

@@ -1,7 +1,7 @@
 /** The node that a run names as its reader gets the second copies, but no result depends on it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { blobsOfOutcome } from '../../../src/core/cell/spec/files.ts';
+import { blobsOfOutcome } from '../../../src/core/cell/spec/files/files.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { hasDurably } from '../../../sim/checkers/files/copies.ts';
 import { modulesOf, Stage } from '../../../sim/runner/stage.ts';

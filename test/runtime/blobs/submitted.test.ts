@@ -9,8 +9,8 @@ import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import type { FilesRef, Json, ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
-import { encodeTree } from '../../../src/protocol/tree-codec.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
 

@@ -9,7 +9,7 @@ import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { nodeId, type CellId, type NodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import type { Command, Json, Reply } from '../../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../../src/errors.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import type { LeaderHint, WorkMessage } from '../../../src/protocol/messages.ts';
 import { runRest } from '../../../src/records/run.ts';
 import { encodeSpec, type EncodedSpec } from '../../../src/protocol/spec-codec.ts';

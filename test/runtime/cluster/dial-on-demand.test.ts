@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import { decodeBlob } from '../../../src/protocol/blob-codec.ts';
+import { decodeBlob } from '../../../src/protocol/blobs/blob-codec.ts';
 import type { NodeView } from '../../../src/runtime/api.ts';
 import { FULL_MESH } from '../../../src/runtime/cluster/connections.ts';
 import { requestWake } from '../../../src/features/elastic/runtime/wake-request.ts';

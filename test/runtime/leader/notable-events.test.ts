@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { notableEvents } from '../../../src/runtime/leader/events/notable-events.ts';
+import { notableEvents } from '../../../src/runtime/leader/notable-events.ts';
 import { module, TestCell } from '../../core/cell/support/cells.ts';
 import { over } from '../../core/cell/support/foreach-cells.ts';
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
-import { LeaderSessions } from '../../../src/runtime/leader/leader-sessions.ts';
+import { LeaderSessions } from '../../../src/runtime/leader/sessions/leader-sessions.ts';
 import { plannable } from '../../../src/runtime/leader/plannable.ts';
 import { module, TestCell } from '../../core/cell/support/cells.ts';
 

@@ -6,7 +6,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import { imageReader } from '../../../sim/ports/disk.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { writeU32 } from '../../../src/protocol/bytes.ts';
+import { writeU32 } from '../../../src/protocol/encoding/bytes.ts';
 import { crc32c } from '../../../src/runtime/storage/crc.ts';
 import {
   FRAME_HEADER_BYTES,

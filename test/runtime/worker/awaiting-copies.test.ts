@@ -5,7 +5,7 @@ import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { nodeId, type NodeId } from '../../../src/core/lib/ids.ts';
 import type { ResultItem } from '../../../src/core/cell/spec/types.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
 import { AwaitingCopies } from '../../../src/runtime/worker/awaiting-copies.ts';
 import type { CopyOutcome, CopyRequest } from '../../../src/runtime/blobs/copy-requests.ts';

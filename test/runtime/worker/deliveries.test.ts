@@ -1,7 +1,7 @@
 /** Tests what a worker resends until the leader has it. For results, see results.test.ts. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { Deliveries } from '../../../src/runtime/worker/deliveries.ts';
 import { OutputReaders } from '../../../src/runtime/blobs/output-readers.ts';
 import { FakeContext } from '../fake-context.ts';

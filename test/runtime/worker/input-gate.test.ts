@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
-import { encodeTree } from '../../../src/protocol/tree-codec.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { Caches } from '../../../src/runtime/caches/caches.ts';
 import type { ClaimImages } from '../../../src/runtime/pins/claim-images.ts';
 import type { ClaimFiles } from '../../../src/runtime/worker/claim-files.ts';

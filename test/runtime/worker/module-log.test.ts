@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { MODULES_LOGGED_PER_SECOND_MAX } from '../../../src/runtime/limits.ts';
 import { ModuleLog } from '../../../src/runtime/worker/module-log.ts';
-import { ownFailure } from '../../../src/core/cell/rules/outcome.ts';
+import { ownFailure } from '../../../src/core/cell/rules/executions/outcome.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 
 const execution = { runId: 'r' as RunId, runName: 'ci', attempt: 1, spec: { name: 'build' } };

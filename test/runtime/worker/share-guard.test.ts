@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { simBlobOf } from '../../../sim/workload/files.ts';
-import { ownFailure } from '../../../src/core/cell/rules/outcome.ts';
+import { ownFailure } from '../../../src/core/cell/rules/executions/outcome.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { run } from '../../../src/runtime/flow.ts';
 import { SHARE_LOST, ShareGuard } from '../../../src/runtime/worker/share-guard.ts';

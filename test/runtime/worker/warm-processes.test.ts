@@ -10,7 +10,7 @@ import { newRow } from '../../../src/core/cell/tables/table.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
 import type { NodeContext } from '../../../src/runtime/context.ts';
-import { assignItemOf } from '../../../src/runtime/leader/assigner.ts';
+import { assignItemOf } from '../../../src/runtime/leader/claims/assigner.ts';
 import { executionOf } from '../../../src/runtime/worker/execution.ts';
 import { GpuPool } from '../../../src/runtime/worker/gpu-pool.ts';
 import {

@@ -10,8 +10,8 @@ import type {
   ResultVerdict,
 } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type NodeId, type RunId } from '../../../src/core/lib/ids.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
-import { encodeTree } from '../../../src/protocol/tree-codec.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import { CopyChecker } from '../../../sim/checkers/files/copies.ts';
 import { module, spec, succeeded } from '../../core/cell/support/cells.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';

@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
-import { encodeTree } from '../../../src/protocol/tree-codec.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import { HousekeepingChecker } from '../../../sim/checkers/files/housekeeping.ts';
 import { simBlobOf } from '../../../sim/workload/files.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';

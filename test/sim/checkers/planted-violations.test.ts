@@ -27,7 +27,7 @@ import {
   demandPurged,
   expire,
 } from '../../../sim/scenarios/history/script.ts';
-import { filesApart } from '../../../sim/scenarios/merged-runs/files-apart.ts';
+import { filesApart } from '../../../sim/scenarios/merged-runs/shares/files-apart.ts';
 import { playScenario } from '../../../sim/scenarios/play.ts';
 import type { Scene } from '../../../sim/scenarios/scene.ts';
 import { scheduledRun, TriggerClient } from '../../../sim/workload/triggering.ts';

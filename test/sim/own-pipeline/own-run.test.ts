@@ -7,7 +7,7 @@ import test, { type TestContext } from 'node:test';
 import { parseArguments } from '../../../sim/runner/arguments.ts';
 import { EXIT_OK, EXIT_PENDING, EXIT_USAGE } from '../../../sim/runner/exit-codes.ts';
 import { runPipeline } from '../../../sim/own-pipeline/main.ts';
-import { cidOf } from '../../../src/protocol/cid.ts';
+import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 
 const PIPELINE = `name: encode
 modules:

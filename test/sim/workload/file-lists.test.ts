@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { drawOptions } from '../../../sim/runner/options.ts';
 import { Simulation } from '../../../sim/runner/run.ts';
-import { decodeBlob } from '../../../src/protocol/blob-codec.ts';
+import { decodeBlob } from '../../../src/protocol/blobs/blob-codec.ts';
 
 test('spread lists keep their invariants through partitions, merges and other faults [full]', () => {
   const counts = { stripeRequests: 0, merges: 0 };

@@ -20,7 +20,7 @@ import {
   wholeNumber,
   writeOptions,
 } from '../../options.ts';
-import { warnIfUndone } from '../../client/undone-write.ts';
+import { warnIfUndone } from '../../client/writes/undone-write.ts';
 import { scopeDoubts } from './scope-doubts.ts';
 import { slotsReference } from '../reference/slots.ts';
 import { createReference, tokenReference } from '../reference/access.ts';

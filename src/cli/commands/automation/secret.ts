@@ -15,7 +15,7 @@ import { readSecretValue } from './read-secret.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, repeatable, writeOptions } from '../../options.ts';
-import { warnIfUndone } from '../../client/undone-write.ts';
+import { warnIfUndone } from '../../client/writes/undone-write.ts';
 import { limitReference, secretReference } from '../reference/secrets.ts';
 
 /** Values below this size are reported as too short to mask. */

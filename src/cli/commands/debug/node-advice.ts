@@ -2,7 +2,7 @@
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
-import { isThisMachine } from '../../client/http-token.ts';
+import { isThisMachine } from '../../client/connection/http-token.ts';
 import { moduleArguments } from '../../output/failures.ts';
 
 /** Returns a heading, followed by the choices. */

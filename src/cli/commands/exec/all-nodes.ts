@@ -7,11 +7,11 @@ import { availableRun } from '../../client/available.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
-import { deliverByNode, nodeItems } from './node-results.ts';
+import { deliverByNode, nodeItems } from './delivery/node-results.ts';
 import { exitCodeOf, withoutItemName } from './outcome.ts';
 import type { Job, Session } from './session.ts';
 import { cancelRun, watchRun } from './watch.ts';
-import { labelledStdout } from './stdout.ts';
+import { labelledStdout } from './delivery/stdout.ts';
 
 /** Returns the exit code. */
 export async function followAllNodes(

@@ -1,12 +1,12 @@
 /** Compiles the command of `skein exec` to an ordinary run, and uploads its files. */
 import { resolve } from 'node:path';
-import { shortened } from '../../../core/cell/spec/file-names.ts';
+import { shortened } from '../../../core/cell/spec/files/file-names.ts';
 import {
   COMMAND_LENGTH_MAX,
   LEGACY_FOREACH_ITEMS_MAX,
   ITEM_NAME_LENGTH_MAX,
 } from '../../../core/cell/spec/limits.ts';
-import { sourceParam } from '../../../core/cell/spec/source.ts';
+import { sourceParam } from '../../../core/cell/spec/files/source.ts';
 import type {
   BlobFile,
   FilesRef,
@@ -19,14 +19,14 @@ import { listedPath, numberedValue } from '../../../core/lib/paths/exec-item.ts'
 import { isSkeinError, usageError } from '../../../errors.ts';
 import { compileRun } from '../../../pipeline/compile/compile.ts';
 import { withOverrides } from '../../../pipeline/compile/policy.ts';
-import { checkUnchanged, FilesProblem } from '../../../pipeline/files/find-files.ts';
-import type { BlobPlace, NamedBlob } from '../../../pipeline/files/param-files.ts';
-import { putTree } from '../../../pipeline/files/submit-files.ts';
+import { checkUnchanged, FilesProblem } from '../../../pipeline/files/params/find-files.ts';
+import type { BlobPlace, NamedBlob } from '../../../pipeline/files/params/param-files.ts';
+import { putTree } from '../../../pipeline/files/params/submit-files.ts';
 import { loadPipeline } from '../../../pipeline/load.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import type { Problem } from '../../../pipeline/text/problems.ts';
 import type { ExecFlags } from './flags.ts';
-import { remotePath, type Item, type LocalFiles } from './local-files.ts';
+import { remotePath, type Item, type LocalFiles } from './inputs/local-files.ts';
 import { itemVariables, legacyScriptOf } from './legacy-script.ts';
 import {
   FILES,
@@ -46,7 +46,7 @@ import { readEnvFile } from '../../../pipeline/files/env-files.ts';
 import { ROW_FILES, storedFile } from '../../../core/cell/spec/lists/rows.ts';
 import { asTemplate } from '../../../pipeline/expressions/renaming.ts';
 import { withRowShares } from '../../../pipeline/tables/compile-tables.ts';
-import { listShared } from './share-listing.ts';
+import { listShared } from './inputs/share-listing.ts';
 
 /** One run of the command: the only one, or that of an item. */
 export interface Task {

@@ -4,18 +4,18 @@ import { Readable } from 'node:stream';
 import { formatCount } from '../../../core/text/count.ts';
 import { usageError } from '../../../errors.ts';
 import type { Client } from '../../client/client.ts';
-import { newRequestKey } from '../../client/request-key.ts';
-import { withAdvice } from '../../client/write.ts';
+import { newRequestKey } from '../../client/writes/request-key.ts';
+import { withAdvice } from '../../client/writes/write.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { prepareLocalRun, withClient } from '../../local/local-node.ts';
 import { postRun } from '../run.ts';
 import { compilePlan, planRun, type Compiled } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
-import { listWarnings, readItems } from './items.ts';
-import { findLocalFiles, remotePath, type LocalFiles } from './local-files.ts';
-import { Batch, type Command, type OutputFile } from './batch.ts';
-import { Journal, type StoredBatch } from './journal.ts';
+import { listWarnings, readItems } from './inputs/items.ts';
+import { findLocalFiles, remotePath, type LocalFiles } from './inputs/local-files.ts';
+import { Batch, type Command, type OutputFile } from './batches/batch.ts';
+import { Journal, type StoredBatch } from './batches/journal.ts';
 import {
   checkItems,
   checkPresent,
@@ -32,19 +32,25 @@ import {
   takeOver,
   warnOfChangedShared,
   withoutResults,
-} from './resume.ts';
-import { withEarlierVersions } from './packages.ts';
+} from './batches/resume.ts';
+import { withEarlierVersions } from './batches/packages.ts';
 import { Session, type Job } from './session.ts';
-import { continueStdout, orderWarning, outputFileOf } from './stdout.ts';
-import { foreignPlaceholderWarning, hasPlaceholder, takesItems } from './placeholders.ts';
+import { continueStdout, orderWarning, outputFileOf } from './delivery/stdout.ts';
+import { foreignPlaceholderWarning, hasPlaceholder, takesItems } from './inputs/placeholders.ts';
 import type { Invocation } from './invocation.ts';
-import { namedBlob, uploading } from '../../client/remote-blobs.ts';
-import { withReaderNode } from '../../client/reader-node.ts';
-import { RunUpload } from '../../client/run-upload.ts';
-import { checkNodeName } from '../../client/named-node.ts';
+import { namedBlob, uploading } from '../../client/submission/remote-blobs.ts';
+import { withReaderNode } from '../../client/submission/reader-node.ts';
+import { RunUpload } from '../../client/submission/run-upload.ts';
+import { checkNodeName } from '../../client/names/named-node.ts';
 import { followAllNodes } from './all-nodes.ts';
-import { checkStamps, DeclaredShares, expandPatterns, hintAtIn, hintAtShares } from './shares.ts';
-import { splitArguments, type SplitArguments } from './argument-list.ts';
+import {
+  checkStamps,
+  DeclaredShares,
+  expandPatterns,
+  hintAtIn,
+  hintAtShares,
+} from './inputs/shares.ts';
+import { splitArguments, type SplitArguments } from './inputs/argument-list.ts';
 import { printCommands } from './dry-run.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;

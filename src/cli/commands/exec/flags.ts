@@ -10,7 +10,7 @@ import {
 } from '../../options.ts';
 import { localOption } from '../../local/local-node.ts';
 import type { FlagsOf } from '../../flags.ts';
-import { offlinePolicies } from '../../../core/cell/spec/foreach-spec.ts';
+import { offlinePolicies } from '../../../core/cell/spec/lists/foreach-spec.ts';
 
 export const execOptions = {
   '--in <path>': repeatable(

@@ -7,7 +7,7 @@ import type { InvocationSpec } from '../../../core/cell/spec/types.ts';
 import { usageError } from '../../../errors.ts';
 import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.ts';
 import { interpreterPattern } from '../../../pipeline/shell/interpreters.ts';
-import { PLACEHOLDER, variableOf } from './placeholders.ts';
+import { PLACEHOLDER, variableOf } from './inputs/placeholders.ts';
 
 export const FILES = 'files';
 /**

@@ -7,16 +7,16 @@ import type { Client } from '../../client/client.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo, type StopSignal } from '../../io.ts';
 import { warningLines } from '../../output/module-warnings.ts';
-import type { Batch } from './batch.ts';
+import type { Batch } from './batches/batch.ts';
 import type { Compiled, Plan } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
-import { layoutOfPlan } from './layout.ts';
+import { layoutOfPlan } from './delivery/layout.ts';
 import { reportFailures } from './outcome.ts';
-import { mixedBuildsWarning, recordPins } from './packages.ts';
-import { Delivery } from './results.ts';
-import { resumeCommand, warnOfEditedInputs } from './resume.ts';
+import { mixedBuildsWarning, recordPins } from './batches/packages.ts';
+import { Delivery } from './delivery/results.ts';
+import { resumeCommand, warnOfEditedInputs } from './batches/resume.ts';
 import type { Invocation } from './invocation.ts';
-import { OrderedStdout } from './stdout.ts';
+import { OrderedStdout } from './delivery/stdout.ts';
 import { cancelRun, watchRun } from './watch.ts';
 
 /** The commands that are to run. */

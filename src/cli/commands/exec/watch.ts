@@ -4,16 +4,16 @@ import type { RunEventJson } from '../../../http/views/events.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { availableRun } from '../../client/available.ts';
 import type { Client } from '../../client/client.ts';
-import { OutageWatch } from '../../client/outage-watch.ts';
-import { LogFollower, LogReader, namedLines, type Print } from '../../client/run-logs.ts';
+import { OutageWatch } from '../../client/following/outage-watch.ts';
+import { LogFollower, LogReader, namedLines, type Print } from '../../client/following/run-logs.ts';
 import { isCheckDue, PLACEMENT_CHECK_MS, stallReason } from '../../client/waits/stall-reason.ts';
-import { RunTracker } from '../../client/tracker.ts';
-import { writer } from '../../client/write.ts';
+import { RunTracker } from '../../client/following/tracker.ts';
+import { writer } from '../../client/writes/write.ts';
 import { printError } from '../../errors.ts';
 import { line, type CliIo } from '../../io.ts';
 import { LogLines } from '../../output/log-lines.ts';
 import type { Task } from './compile.ts';
-import type { Announced } from './results.ts';
+import type { Announced } from './delivery/results.ts';
 import { PreparationLines } from '../../output/preparation-lines.ts';
 
 /** The log of an item is followed once it has run for this long. Shorter items need no request. */

@@ -8,7 +8,7 @@ import { isSkeinError } from '../../../errors.ts';
 import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
 import type { RunJson, RunSummaryJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
-import { LogReader, modulesWithLogs } from '../../client/run-logs.ts';
+import { LogReader, modulesWithLogs } from '../../client/following/run-logs.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { GREP_MATCHES_DEFAULT } from '../../limits.ts';

@@ -1,7 +1,7 @@
 /** Searches the log of one module and of its services, and lists the parts that are unavailable. */
 import { isSkeinError } from '../../../errors.ts';
 import type { LogEventJson } from '../../../http/views/events.ts';
-import type { LogReader } from '../../client/run-logs.ts';
+import type { LogReader } from '../../client/following/run-logs.ts';
 import { LineMatcher, type Find } from './line-matcher.ts';
 
 export interface Match {

@@ -8,7 +8,7 @@ import {
   type Overrides,
   type StaleResults,
   type Verdict,
-} from '../../../pipeline/compile/resume-plan.ts';
+} from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import type { DryRunModuleJson } from '../../../http/views/dry-run.ts';
 import { subjectOf } from '../../../core/cell/cache/parts.ts';
 import { pluralize } from '../../../core/text/count.ts';

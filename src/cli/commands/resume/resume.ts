@@ -1,16 +1,20 @@
 /** `skein run FILE --resume RUN`: reads the earlier run, and links the new run to its results. */
 import { resolve } from 'node:path';
-import { digestsOfFiles, filesOfParam } from '../../../core/cell/spec/files.ts';
+import { digestsOfFiles, filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
-import { sendToAnyNode } from '../../../pipeline/compile/fallback.ts';
+import { sendToAnyNode } from '../../../pipeline/compile/partial-runs/fallback.ts';
 import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
-import { withRenewedApprovals } from '../../../pipeline/compile/renewed-approvals.ts';
+import { withRenewedApprovals } from '../../../pipeline/compile/partial-runs/renewed-approvals.ts';
 import { literal } from '../../../pipeline/expressions/renaming.ts';
-import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
+import {
+  FilesMissing,
+  FilesProblem,
+  findFiles,
+} from '../../../pipeline/files/params/find-files.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import { withoutDefaults } from '../../../pipeline/params/computed-default.ts';
 import { isFileType } from '../../../pipeline/params/given-files.ts';
@@ -25,16 +29,16 @@ import {
   type ComparedRun,
   type EarlierRun,
   type Overrides,
-} from '../../../pipeline/compile/resume-plan.ts';
+} from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import { cancelledEffectsWarning } from './cancelled-effects.ts';
 import { checkEffects, checkpointLines, reportLines } from './report.ts';
 import { staleResultsOf } from './stale.ts';
-import { withCacheOverrides } from '../../../pipeline/compile/cache-overrides.ts';
+import { withCacheOverrides } from '../../../pipeline/compile/cache/cache-overrides.ts';
 import type { DryRunJson } from '../../../http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
 import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
-import { withNamedRun } from '../../client/named-run.ts';
+import { withNamedRun } from '../../client/names/named-run.ts';
 import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 

@@ -2,7 +2,10 @@
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
-import { staleResults, type StaleResults } from '../../../pipeline/compile/resume-plan.ts';
+import {
+  staleResults,
+  type StaleResults,
+} from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import { availableRun } from '../../client/available.ts';
 import type { Client } from '../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';

@@ -1,6 +1,6 @@
 /** `skein runs results`: the values of a sweep as a table. */
 import { SkeinError, usageError } from '../../../errors.ts';
-import { listedName } from '../../client/module-name.ts';
+import { listedName } from '../../client/names/module-name.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { line } from '../../io.ts';
 import { RESULT_COLUMNS_MAX } from '../../limits.ts';

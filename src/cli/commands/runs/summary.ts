@@ -2,7 +2,7 @@
 import { text } from 'node:stream/consumers';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { availableRun } from '../../client/available.ts';
-import { listedName } from '../../client/module-name.ts';
+import { listedName } from '../../client/names/module-name.ts';
 import { defineCommand } from '../../command.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { line } from '../../io.ts';

@@ -1,6 +1,6 @@
 /** `skein runs view`. */
 import { paramText } from '../../../core/cell/spec/param-text.ts';
-import { declaredParams } from '../../../core/cell/spec/source.ts';
+import { declaredParams } from '../../../core/cell/spec/files/source.ts';
 import { hasGeneratedParams } from '../../../core/text/generated-runs.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';

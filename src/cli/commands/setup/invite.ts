@@ -5,7 +5,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { KeyJson } from '../../../http/views/key.ts';
 import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
 import { programName } from '../../../io/program-name.ts';
-import { runningNodeKey } from '../../client/node-key.ts';
+import { runningNodeKey } from '../../client/connection/node-key.ts';
 import { line, type CliIo } from '../../io.ts';
 import { isAnyRunning, waitUntilStarted } from '../../join/starting-nodes.ts';
 import { isLoopbackAddress } from '../../output/banner.ts';

@@ -6,7 +6,7 @@ import { sentence } from '../spec/sentences.ts';
 import type { CellEvent, Outcome } from '../spec/types.ts';
 import { notifyApproval } from '../../../features/notifications/core/causes.ts';
 import { endModule, maybeEndRun, moduleEvent } from '../rules/finish.ts';
-import { ownFailure } from '../rules/outcome.ts';
+import { ownFailure } from '../rules/executions/outcome.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { specOf } from '../state/accessors.ts';
 import { editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
@@ -23,7 +23,7 @@ import {
   waitOf,
   waitsOf,
 } from '../waits/status.ts';
-import { takeEarlier } from '../rules/reuse.ts';
+import { takeEarlier } from '../rules/reuse/reuse.ts';
 import { plainValue } from '../../lib/values/output-values.ts';
 
 export function advanceWaits(state: CellState, { runs }: CommandOf<'waits'>): Applied {

@@ -7,7 +7,7 @@ import { VALUES_PER_RUN_BYTES_MAX } from '../spec/limits.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { sentence, shownNote } from '../spec/sentences.ts';
 import type { CellEvent, Outcome } from '../spec/types.ts';
-import { ownFailure } from '../rules/outcome.ts';
+import { ownFailure } from '../rules/executions/outcome.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { isRejected, moduleName } from '../state/accessors.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';

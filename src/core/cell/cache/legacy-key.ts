@@ -7,7 +7,7 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { paramsThatCount } from '../spec/files.ts';
+import { paramsThatCount } from '../spec/files/files.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { seenParams } from '../spec/visible-params.ts';
 import { specOf } from '../state/accessors.ts';

@@ -5,7 +5,7 @@
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import type { ForeachSource } from '../spec/foreach-spec.ts';
+import type { ForeachSource } from '../spec/lists/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { producingItem } from '../state/foreach.ts';

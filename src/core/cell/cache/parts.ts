@@ -5,14 +5,14 @@
 import { CONTEXT_BITS } from './context-bits.ts';
 import { scriptOf } from '../../../records/actions.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { contentText, filesOf, filesOfParam } from '../spec/files.ts';
-import { itemBase } from '../spec/item-files.ts';
-import { SOURCE_VARIABLE } from '../spec/source.ts';
+import { contentText, filesOf, filesOfParam } from '../spec/files/files.ts';
+import { itemBase } from '../spec/files/item-files.ts';
+import { SOURCE_VARIABLE } from '../spec/files/source.ts';
 import type { FilesRef, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { filesText, paramDigest, sorted } from './released/parts.ts';
 import { level5Fields } from './released/scope.ts';
 import { cacheScope, withheldFile } from './scope.ts';
-import { getsTypes, typeOfParam } from '../spec/python/number-types.ts';
+import { getsTypes, typeOfParam } from '../spec/python-number-types.ts';
 import { CPUS_TOOL } from '../spec/builtin-tools.ts';
 import { wholeCpus } from './cpu-count.ts';
 

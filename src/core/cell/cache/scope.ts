@@ -6,7 +6,7 @@ import { bundleHashOf, scriptOf } from '../../../records/actions.ts';
 import { hasContext, newerNamesOf } from '../../../records/expression-names.ts';
 import type { ModuleTemplate } from '../../../records/module.ts';
 import { restOf, type RunRest } from '../../../records/run.ts';
-import { declaredParams } from '../spec/source.ts';
+import { declaredParams } from '../spec/files/source.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import {
   level5Scope,

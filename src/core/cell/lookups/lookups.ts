@@ -9,15 +9,15 @@ import { Slice, STEPS_PER_SLICE } from '../../lib/slice.ts';
 import { prepareWork } from '../cache/run-parts.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { REUSE_REQUESTED } from '../images/pins.ts';
-import { basisOf, isCached, platformText } from '../rules/cache.ts';
-import { isResumed } from '../rules/resume.ts';
-import { canTake, resultForImages } from '../rules/reuse.ts';
+import { basisOf, isCached, platformText } from '../rules/reuse/cache.ts';
+import { isResumed } from '../rules/reuse/resume.ts';
+import { canTake, resultForImages } from '../rules/reuse/reuse.ts';
 import { REPLACED_KEYS_MAX, type Lookup } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import type { ClaimItem, Command, ResultItem } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { sessionFits } from '../state/node-capacity.ts';
+import { sessionFits } from '../state/scheduling/node-capacity.ts';
 import {
   isFinal,
   moduleAt,
@@ -29,8 +29,8 @@ import { hitsOf, keyOf, storedPackages, type NodeFacts } from './keys.ts';
 import { ALL_CONTEXT_BITS } from '../cache/context-bits.ts';
 import type { Fence } from '../../lib/ids.ts';
 import { REUSABLE_PACKAGES_MAX } from '../spec/limits.ts';
-import { filesOf } from '../spec/files.ts';
-import { isNeverRebuilt, presentHolders } from '../state/copies.ts';
+import { filesOf } from '../spec/files/files.ts';
+import { isNeverRebuilt, presentHolders } from '../state/files/copies.ts';
 import { keyToStore, mustExecute } from './replacing.ts';
 import { resumedResult } from './resumed.ts';
 import { producersFor } from '../state/lists/same-row.ts';

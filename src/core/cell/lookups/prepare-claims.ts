@@ -3,7 +3,7 @@
  * list. Like those of `state/reading/long-lists.ts`, they do not change the state.
  */
 import type { Slice } from '../../lib/slice.ts';
-import { earlierResult, isResumed } from '../rules/resume.ts';
+import { earlierResult, isResumed } from '../rules/reuse/resume.ts';
 import { specOf } from '../state/accessors.ts';
 import { countingNeeds } from '../state/conditions.ts';
 import { omitsFailedValues } from '../state/failed-values/rule.ts';

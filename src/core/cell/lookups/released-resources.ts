@@ -7,7 +7,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { resourceParts, subjectOf } from '../cache/parts.ts';
-import { requiresOf } from '../spec/foreach-spec.ts';
+import { requiresOf } from '../spec/lists/foreach-spec.ts';
 import type { ModuleAction } from '../spec/types.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Decides whether a module takes its result from the run that its run resumes. `rules/resume.ts`
+ * Decides whether a module takes its result from the run that its run resumes. `rules/reuse/resume.ts`
  * finds that result, and rejects it if a dependency has done other work. What the dependencies give
  * the module is then compared by the parts of its cache key.
  */
@@ -8,14 +8,14 @@ import { ALL_CONTEXT_BITS, isIndexUnread, CONTEXT_BITS } from '../cache/context-
 import type { CachePart } from '../cache/parts.ts';
 import { receivedParts } from '../cache/run-parts.ts';
 import { mayUseIndex, cacheScope } from '../cache/scope.ts';
-import { earlierResult, entryOf, type EarlierResult } from '../rules/resume.ts';
+import { earlierResult, entryOf, type EarlierResult } from '../rules/reuse/resume.ts';
 import { supports } from '../spec/level.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { namesOfModule } from '../state/names/legacy-names.ts';
 import type { CellState, Expansion, ModuleRecord, RunRecord } from '../state/state.ts';
-import { filesOf } from '../spec/files.ts';
+import { filesOf } from '../spec/files/files.ts';
 import { scriptOf } from '../../../records/actions.ts';
 import { hasSameTable } from '../spec/lists/rows.ts';
 

@@ -4,11 +4,11 @@ import type { CellId, NodeId } from '../../lib/ids.ts';
 import { readPause } from '../snapshot/restore.ts';
 import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
 import { encodeAuditLog } from '../state/audit.ts';
-import type { DivergedCell, Origin } from '../state/lineage-state.ts';
-import { encodeDivergedCell, eventPosition, readDivergedCell } from '../state/lineage.ts';
-import type { ForeignRequest } from '../state/requests.ts';
+import type { DivergedCell, Origin } from '../state/lineage/lineage-state.ts';
+import { encodeDivergedCell, eventPosition, readDivergedCell } from '../state/lineage/lineage.ts';
+import type { ForeignRequest } from '../state/requests/requests.ts';
 import type { CellState, Pause } from '../state/state.ts';
-import { encodeWrites } from '../state/writes.ts';
+import { encodeWrites } from '../state/requests/writes.ts';
 import { encodeTables } from '../tables/snapshot.ts';
 
 /** The cluster-wide state of the source cell, which a merge sends before the runs. */

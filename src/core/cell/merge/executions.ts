@@ -1,10 +1,10 @@
 /** Forms the union of the executions that one module had in two cells, by fence. */
 import type { Fence } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { requeueClaim, undoLoss } from '../rules/attempts.ts';
-import { reserveForNode } from '../rules/carried-claims.ts';
+import { requeueClaim, undoLoss } from '../rules/executions/attempts.ts';
+import { reserveForNode } from '../rules/partitions/carried-claims.ts';
 import { moduleEvent } from '../rules/finish.ts';
-import { isValidSuccess, keepHistory } from '../rules/foreign-results.ts';
+import { isValidSuccess, keepHistory } from '../rules/partitions/foreign-results.ts';
 import { PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';

@@ -6,7 +6,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { isMixed } from '../images/pins.ts';
 import { fullSpecOf } from '../rules/reopen.ts';
 import { cancelledFor, isRejected, specOf } from '../state/accessors.ts';
-import { isValidSuccess } from '../rules/foreign-results.ts';
+import { isValidSuccess } from '../rules/partitions/foreign-results.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { FAILURE, isExcused, isFault, SUCCESS } from '../state/conditions.ts';
@@ -24,7 +24,7 @@ import { outlives } from './executions.ts';
 import { counterpart, hasBegun, isInProgress, lastFence, sameResults } from './pairs.ts';
 import { hasUsedOwnResult } from './used-results.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
-import { hasNoteCode } from '../state/note-codes.ts';
+import { hasNoteCode } from '../state/notes/note-codes.ts';
 
 export interface Fate {
   /** The record that is kept. */

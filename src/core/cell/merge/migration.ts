@@ -23,7 +23,7 @@ import { cancelledFor } from '../state/accessors.ts';
 import { recordCancel } from '../state/requests/facts.ts';
 import { resolveKey, settleHeld, settleRequest } from '../rules/requests/duplicates.ts';
 import { recordRerun } from '../rules/requests/reruns.ts';
-import { originOf } from '../state/lineage.ts';
+import { originOf } from '../state/lineage/lineage.ts';
 import { recordEarlierResults } from '../../../features/triggers/core/occasions/results.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { migrateRemovedRuns } from './released/removed-runs.ts';

@@ -1,7 +1,7 @@
 /** Matches an imported run to the local one by its origins. */
 import type { RunNumber } from '../../lib/ids.ts';
-import type { Origin } from '../state/lineage-state.ts';
-import { isSameOrigin, numberOf, originOf, originsOf } from '../state/lineage.ts';
+import type { Origin } from '../state/lineage/lineage-state.ts';
+import { isSameOrigin, numberOf, originOf, originsOf } from '../state/lineage/lineage.ts';
 import type { CellState } from '../state/state.ts';
 
 /**

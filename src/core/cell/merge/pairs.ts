@@ -1,6 +1,6 @@
 /** Matches and compares the modules in two records of one run. */
 import { jsonText } from '../../lib/json-text.ts';
-import { wasRunning } from '../rules/carried-claims.ts';
+import { wasRunning } from '../rules/partitions/carried-claims.ts';
 import { producersOf } from '../state/foreach.ts';
 import { valuesKey } from '../state/packs/refs.ts';
 import { isFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';

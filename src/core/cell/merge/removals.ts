@@ -14,15 +14,15 @@ import { specOf } from '../state/accessors.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isWanted, runsOfKey } from '../state/requests/duplicates.ts';
-import type { Origin } from '../state/lineage-state.ts';
-import { numberOf, originsOf } from '../state/lineage.ts';
+import type { Origin } from '../state/lineage/lineage-state.ts';
+import { numberOf, originsOf } from '../state/lineage/lineage.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import {
   addTombstones,
   findTombstone,
   hasRemovedDuplicate,
   type Removal,
-} from '../state/tombstones.ts';
+} from '../state/lineage/tombstones.ts';
 import type { MergeHeader } from './chunks.ts';
 import { isKept } from '../retention/kept.ts';
 import { keepLastOf } from '../retention/series.ts';

@@ -1,5 +1,5 @@
 /** Keeps cached results replaced when a merge discards one of the two records of a run. */
-import { forgetResult, giveKey } from '../rules/cache.ts';
+import { forgetResult, giveKey } from '../rules/reuse/cache.ts';
 import { splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { keepEpoch } from '../state/cache/epochs.ts';

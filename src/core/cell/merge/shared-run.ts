@@ -7,7 +7,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { typesName } from '../../lib/value-types.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
-import { giveKey } from '../rules/cache.ts';
+import { giveKey } from '../rules/reuse/cache.ts';
 import {
   endModule,
   expandAs,
@@ -16,7 +16,12 @@ import {
   moduleEvent,
   resumeItems,
 } from '../rules/finish.ts';
-import { addEndedItems, isOutdated, keepResult, resultOf } from '../rules/foreign-results.ts';
+import {
+  addEndedItems,
+  isOutdated,
+  keepResult,
+  resultOf,
+} from '../rules/partitions/foreign-results.ts';
 import { supersedeClaims } from '../rules/reopen.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { topologicalOrder } from '../spec/needs.ts';
@@ -24,10 +29,10 @@ import { sentence } from '../spec/sentences.ts';
 import type { CellEvent, RunSpec } from '../spec/types.ts';
 import { childrenOf, moduleName, specOf } from '../state/accessors.ts';
 import { isFault } from '../state/conditions.ts';
-import { keepHolders } from '../state/copies.ts';
+import { keepHolders } from '../state/files/copies.ts';
 import { itemsOf, producersOf } from '../state/foreach.ts';
 import { editModule, keepPast, setNote, setOutcome } from '../state/mutate.ts';
-import { hasNoteCode } from '../state/note-codes.ts';
+import { hasNoteCode } from '../state/notes/note-codes.ts';
 import {
   isFinal,
   type CellState,

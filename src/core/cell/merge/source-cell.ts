@@ -1,11 +1,11 @@
 /** Records a merge source, and the cells that it waits for, as diverged cells of the target. */
 import type { CellId, NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { absentNodes, addAbsent, setDivergedCell } from '../rules/diverged-cells.ts';
+import { absentNodes, addAbsent, setDivergedCell } from '../rules/partitions/diverged-cells.ts';
 import { supports } from '../spec/level.ts';
 import type { CellEvent } from '../spec/types.ts';
-import type { Imports } from '../state/lineage-state.ts';
-import { namesOf } from '../state/lineage.ts';
+import type { Imports } from '../state/lineage/lineage-state.ts';
+import { namesOf } from '../state/lineage/lineage.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import type { MergeHeader } from './chunks.ts';
 

@@ -6,8 +6,8 @@ import type { RunSpec } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
 import { producersOf } from '../state/foreach.ts';
 import { clip, setNote } from '../state/mutate.ts';
-import { hasNoteCode } from '../state/note-codes.ts';
-import { NAME_SHOWN_MAX, withWarning } from '../state/note-warnings.ts';
+import { hasNoteCode } from '../state/notes/note-codes.ts';
+import { NAME_SHOWN_MAX, withWarning } from '../state/notes/note-warnings.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { lastFence, sameResults } from './pairs.ts';
 

@@ -2,9 +2,9 @@
 import { mutant } from '../../lib/mutants.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
-import { wasRunning } from '../rules/carried-claims.ts';
+import { wasRunning } from '../rules/partitions/carried-claims.ts';
 import { endModule, failList, failRun } from '../rules/finish.ts';
-import { ownFailure } from '../rules/outcome.ts';
+import { ownFailure } from '../rules/executions/outcome.ts';
 import { childrenOf, moduleName } from '../state/accessors.ts';
 import { producersOf } from '../state/foreach.ts';
 import { editModule, setOutcome } from '../state/mutate.ts';

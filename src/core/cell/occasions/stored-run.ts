@@ -2,7 +2,7 @@
 import { isSkeinError } from '../../../errors.ts';
 import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runToCompletion } from '../../lib/slice.ts';
-import { encodeSpecInSlices, readSpec } from '../spec/spec-encoding.ts';
+import { encodeSpecInSlices, readSpec } from '../spec/encoding/spec-encoding.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { reducedTo, unknownAt } from '../spec/versioned-fields.ts';
 

@@ -3,17 +3,17 @@
  * entries by the digest of their content, so a repeated or late command cannot alter a result.
  */
 import { jsonProblem } from '../../lib/json-text.ts';
-import { forgetDerived, replaceOutcome } from '../rules/foreign-results.ts';
+import { forgetDerived, replaceOutcome } from '../rules/partitions/foreign-results.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { Outcome, PackRef } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
-import { withoutTail, type Printed } from '../state/execution-log.ts';
+import { withoutTail, type Printed } from '../state/files/execution-log.ts';
 import { setExecutions } from '../state/mutate.ts';
 import { logEntry, parsePack, withValues } from '../state/packs/contents.ts';
 import { entryKey } from '../state/packs/refs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
-import { forgetResult } from '../rules/cache.ts';
+import { forgetResult } from '../rules/reuse/cache.ts';
 
 type RefOf = (entry: Outcome['values']) => PackRef | undefined;
 

@@ -2,7 +2,7 @@
 import type { CommandOf } from '../spec/commands.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
-import { addPart, lastPartOf } from '../state/requests.ts';
+import { addPart, lastPartOf } from '../state/requests/requests.ts';
 import type { CellState } from '../state/state.ts';
 
 type Part = CommandOf<'commandPart'>;

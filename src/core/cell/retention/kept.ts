@@ -9,14 +9,14 @@ import { supports } from '../spec/level.ts';
 import { KEPT_BYTES_MAX, KEPT_MODULES_MAX, KEPT_RUNS_MAX } from '../spec/limits.ts';
 import { ok, rejected, type Applied } from '../spec/reply.ts';
 import { runIdOf } from '../spec/run-id.ts';
-import { originsOf } from '../state/lineage.ts';
+import { originsOf } from '../state/lineage/lineage.ts';
 import { clip } from '../state/mutate.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { findTombstone } from '../state/tombstones.ts';
+import { findTombstone } from '../state/lineage/tombstones.ts';
 import { createRow, deleteRows } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
 import { loadOf } from './load.ts';
-import type { Origin } from '../state/lineage-state.ts';
+import type { Origin } from '../state/lineage/lineage-state.ts';
 
 export interface Keep {
   readonly reason: string;

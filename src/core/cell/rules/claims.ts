@@ -7,29 +7,29 @@ import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex, type NodeId } from '..
 import { mutant } from '../../lib/mutants.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
-import { admissionProblem } from '../state/admission.ts';
-import { declineClaim, failAttempt, loseClaim, requeueClaim } from './attempts.ts';
-import { claimEnded } from './claim-ended.ts';
+import { admissionProblem } from '../state/scheduling/admission.ts';
+import { declineClaim, failAttempt, loseClaim, requeueClaim } from './executions/attempts.ts';
+import { claimEnded } from './executions/claim-ended.ts';
 import { moduleEvent } from './finish.ts';
-import { endOneOfTwo, isOneOfTwo } from './hedges.ts';
-import { fenceAt } from '../state/lineage.ts';
+import { endOneOfTwo, isOneOfTwo } from './executions/hedges.ts';
+import { fenceAt } from '../state/lineage/lineage.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { dropClaim, editModule, editRun, keepPast, setClaim } from '../state/mutate.ts';
-import { nodeProblem, queueProblem } from '../state/node-capacity.ts';
-import { ownFailure } from './outcome.ts';
+import { nodeProblem, queueProblem } from '../state/scheduling/node-capacity.ts';
+import { ownFailure } from './executions/outcome.ts';
 import { keepsTimes, readyAt } from '../state/history/execution-history.ts';
 import { isExclusive } from '../spec/policy.ts';
 import { type Applied, rejected } from '../spec/reply.ts';
-import { byPosition } from './cache.ts';
-import { tryReuse } from './reuse.ts';
-import { endingIsOver } from '../state/permits.ts';
+import { byPosition } from './reuse/cache.ts';
+import { tryReuse } from './reuse/reuse.ts';
+import { endingIsOver } from '../state/scheduling/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ModuleSpec, ReleaseReason } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
-import { workerTail } from '../state/execution-log.ts';
-import { inheritCheckpoint } from './checkpoints.ts';
-import { mayQueue } from '../state/ahead/queued.ts';
+import { workerTail } from '../state/files/execution-log.ts';
+import { inheritCheckpoint } from './executions/checkpoints.ts';
+import { mayQueue } from '../state/scheduling/queued-ahead.ts';
 
 /**
  * Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner

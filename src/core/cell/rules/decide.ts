@@ -17,7 +17,7 @@ import { inputsHashOfModule } from '../state/inputs.ts';
 import { ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { foreachItemsMax } from '../spec/lists/long-lists.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
-import { ownFailure } from './outcome.ts';
+import { ownFailure } from './executions/outcome.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Decision } from '../spec/types.ts';

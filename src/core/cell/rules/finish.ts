@@ -32,16 +32,16 @@ import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../s
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
 import { pauseOfRun } from '../state/requests/facts.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
-import { leaveGroup, waitsForTurn } from '../state/groups.ts';
+import { leaveGroup, waitsForTurn } from '../state/scheduling/groups.ts';
 import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';
 import { oweFinalStatus } from '../../../features/notifications/core/statuses.ts';
-import { claimEnded } from './claim-ended.ts';
+import { claimEnded } from './executions/claim-ended.ts';
 import { decideCleanUp } from './endings/clean-up.ts';
 import { decideRunResult } from './endings/run-result.ts';
 import { decideSkipReason, type SkipFacts } from './endings/skip-reason.ts';
-import { recordDeferred } from './foreign-results.ts';
-import { ownFailure } from './outcome.ts';
-import { titleInLog } from '../state/item-names.ts';
+import { recordDeferred } from './partitions/foreign-results.ts';
+import { ownFailure } from './executions/outcome.ts';
+import { titleInLog } from '../state/names/item-names.ts';
 import {
   isFinal,
   isRunFinal,
@@ -71,8 +71,8 @@ import { awaitsCondition, nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
 import { recordResult } from '../../../features/triggers/core/occasions/results.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
-import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
-import { runsOnEveryNode } from '../spec/foreach-spec.ts';
+import { coded, NOTE_CODES, type Note } from '../state/notes/note-codes.ts';
+import { runsOnEveryNode } from '../spec/lists/foreach-spec.ts';
 import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';

@@ -4,7 +4,7 @@ import { maybeEndRun } from './finish.ts';
 import { HOLDERS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { CellEvent, HolderItem } from '../spec/types.ts';
-import { keepHolders } from '../state/copies.ts';
+import { keepHolders } from '../state/files/copies.ts';
 import { editRun } from '../state/mutate.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 

@@ -6,12 +6,12 @@
  * dependencies has failed since.
  */
 import type { CommandOf } from '../spec/commands.ts';
-import { logOf, storedLength } from '../state/execution-log.ts';
+import { logOf, storedLength } from '../state/files/execution-log.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { childrenOf, moduleName, openNeeds, specOf } from '../state/accessors.ts';
-import { forgetResult } from './cache.ts';
+import { forgetResult } from './reuse/cache.ts';
 import { judge } from '../state/conditions.ts';
-import { isAwaitedLeftOver, mustRebuildIfLost, presentHolders } from '../state/copies.ts';
+import { isAwaitedLeftOver, mustRebuildIfLost, presentHolders } from '../state/files/copies.ts';
 import { failRun, moduleEvent } from './finish.ts';
 import { valuesBytes } from './summary.ts';
 import { expansionOf, producersOf } from '../state/foreach.ts';

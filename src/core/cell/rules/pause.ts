@@ -11,7 +11,7 @@ import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { DRAINED_NODES_MAX, NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { clip, editRun } from '../state/mutate.ts';
-import { lowerAllMemory } from '../state/raised-memory.ts';
+import { lowerAllMemory } from '../state/scheduling/raised-memory.ts';
 import { ok, type Applied, rejected, rejectedAsFinal } from '../spec/reply.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
 import { pauseOf, put, putRow, remove, writeOf } from './table-rows.ts';
@@ -20,7 +20,7 @@ import { encodeValue } from '../tables/values.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { factsChanged, factValue, pausedStageOf, pauseOfRun } from '../state/requests/facts.ts';
-import { lastTurn, sortGroup } from '../state/groups.ts';
+import { lastTurn, sortGroup } from '../state/scheduling/groups.ts';
 import { isHeldByRestore } from '../state/trigger-runs.ts';
 
 export const pauseRules = { runPause, queuePause, nodeDrain };

@@ -8,17 +8,17 @@ import { specProblem } from '../spec/run-spec.ts';
 import type { CellEvent, RunSpec } from '../spec/types.ts';
 import { isRejected, liveFences, specOf } from '../state/accessors.ts';
 import { countUnmet, FAILURE, isFault, statusOfEnded } from '../state/conditions.ts';
-import { storedLength } from '../state/execution-log.ts';
+import { storedLength } from '../state/files/execution-log.ts';
 import { appendItems, expansionOf, producersOf } from '../state/foreach.ts';
-import { joinGroup, lastTurn } from '../state/groups.ts';
-import { originOf } from '../state/lineage.ts';
+import { joinGroup, lastTurn } from '../state/scheduling/groups.ts';
+import { originOf } from '../state/lineage/lineage.ts';
 import { dropClaim, editModule, editRun, keepPast, setPhase } from '../state/mutate.ts';
-import { raiseMemory } from '../state/raised-memory.ts';
+import { raiseMemory } from '../state/scheduling/raised-memory.ts';
 import { newRun } from '../state/run-record.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
-import { forgetResult } from './cache.ts';
-import { claimEnded } from './claim-ended.ts';
+import { forgetResult } from './reuse/cache.ts';
+import { claimEnded } from './executions/claim-ended.ts';
 import { expandFirst, moduleEvent, resumeItems } from './finish.ts';
 import {
   forgetDerived,
@@ -26,8 +26,8 @@ import {
   keepResult,
   resultOf,
   retireOwnExecution,
-} from './foreign-results.ts';
-import { needsFiles } from './reuse.ts';
+} from './partitions/foreign-results.ts';
+import { needsFiles } from './reuse/reuse.ts';
 import { valuesBytes } from './summary.ts';
 import { unlistFinished } from './retention.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';

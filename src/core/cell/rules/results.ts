@@ -16,22 +16,22 @@ import {
   missedInput,
   requeueClaim,
   undoLoss,
-} from './attempts.ts';
-import { byPosition, isCached, rememberResult, storeResult } from './cache.ts';
-import { keepHolders, lacksCopies } from '../state/copies.ts';
-import { claimEnded } from './claim-ended.ts';
+} from './executions/attempts.ts';
+import { byPosition, isCached, rememberResult, storeResult } from './reuse/cache.ts';
+import { keepHolders, lacksCopies } from '../state/files/copies.ts';
+import { claimEnded } from './executions/claim-ended.ts';
 import { endModule, failRun, maybeEndRun } from './finish.ts';
-import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './hedges.ts';
+import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './executions/hedges.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { learnDuration } from '../state/history/duration-history.ts';
 import { ERROR_MESSAGE_LENGTH_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { clip, dropClaim, editModule, keepPast, setOutcome } from '../state/mutate.ts';
-import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
+import { keptOutcome, ownFailure, type KeptOutcome } from './executions/outcome.ts';
 import { type Applied, rejected } from '../spec/reply.ts';
-import { isNeverRetried } from './retry.ts';
-import { takeForImages } from './reuse.ts';
-import { keepStoppedValues } from './stopped-values.ts';
-import { endingIsOver } from '../state/permits.ts';
+import { isNeverRetried } from './executions/retry.ts';
+import { takeForImages } from './reuse/reuse.ts';
+import { keepStoppedValues } from './executions/stopped-values.ts';
+import { endingIsOver } from '../state/scheduling/permits.ts';
 import {
   isFinal,
   isRunFinal,
@@ -44,9 +44,9 @@ import type { CellEvent, Outcome, ResultItem, ResultVerdict } from '../spec/type
 import { sentence } from '../spec/sentences.ts';
 import type { Lookup, CommandOf } from '../spec/commands.ts';
 import { bypassesCache } from '../cache/bypass.ts';
-import { getsTypes } from '../spec/python/number-types.ts';
+import { getsTypes } from '../spec/python-number-types.ts';
 import { NUMBER_TYPES_TOOL, sharesInstalls } from '../spec/builtin-tools.ts';
-import { recordStart } from './ahead/start.ts';
+import { recordStart } from './start-ahead.ts';
 import { isPackagePin, requestText } from '../images/package-pins.ts';
 
 /** A result with the leader's lookup for it, if it has one. */

@@ -1,17 +1,17 @@
 /** Removes finished runs. `../retention` decides which ones. */
 import type { RunNumber } from '../../lib/ids.ts';
 import { supports } from '../spec/level.ts';
-import { forgetResult, forgetResultsOf } from './cache.ts';
+import { forgetResult, forgetResultsOf } from './reuse/cache.ts';
 import { isKept } from '../retention/kept.ts';
-import { producedBlobRefs } from '../state/blob-refs.ts';
+import { producedBlobRefs } from '../state/files/blob-refs.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
-import { forgetOrigin, originsOf } from '../state/lineage.ts';
-import { dropSource } from '../state/stored-specs.ts';
+import { forgetOrigin, originsOf } from '../state/lineage/lineage.ts';
+import { dropSource } from '../state/finished/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { endsDuplicates, unindexRun } from '../state/requests/duplicates.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { addTombstones, type Tombstone } from '../state/tombstones.ts';
+import { addTombstones, type Tombstone } from '../state/lineage/tombstones.ts';
 import { isRejected, specOf } from '../state/accessors.ts';
 import { FAILURE } from '../state/conditions.ts';
 import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';

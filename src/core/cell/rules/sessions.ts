@@ -6,11 +6,11 @@ import { nodeCapabilities } from '../../../records/capabilities.ts';
 import { assert } from '../../lib/assert.ts';
 import { sessionOfEntry, type LogIndex, type NodeId } from '../../lib/ids.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { loseClaim, requeueClaim, undoLoss } from './attempts.ts';
-import { mayTake } from './carried-claims.ts';
-import { claimEnded } from './claim-ended.ts';
+import { loseClaim, requeueClaim, undoLoss } from './executions/attempts.ts';
+import { mayTake } from './partitions/carried-claims.ts';
+import { claimEnded } from './executions/claim-ended.ts';
 import { moduleEvent } from './finish.ts';
-import { endOneOfTwo, isOneOfTwo, moveHedge } from './hedges.ts';
+import { endOneOfTwo, isOneOfTwo, moveHedge } from './executions/hedges.ts';
 import {
   ENV_VALUE_LENGTH_MAX,
   ITEMS_PER_ENTRY_MAX,
@@ -21,15 +21,15 @@ import {
 import { dropClaim, editModule, keepPast, moveClaim, setClaim, setPhase } from '../state/mutate.ts';
 import { recordArrival, recordDeparture } from './joined-nodes.ts';
 import { undrainDeparted } from './pause.ts';
-import { lowerAllMemory } from '../state/raised-memory.ts';
+import { lowerAllMemory } from '../state/scheduling/raised-memory.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
-import { nodeJoined } from './diverged-cells.ts';
-import { endingsAreOver, moveEnding } from '../state/permits.ts';
+import { nodeJoined } from './partitions/diverged-cells.ts';
+import { endingsAreOver, moveEnding } from '../state/scheduling/permits.ts';
 import { isFinal, moduleAt, type CellState, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
-import { recordStart } from './ahead/start.ts';
+import { recordStart } from './start-ahead.ts';
 
 type SessionOpen = CommandOf<'sessionOpen'>;
 type SessionExpire = CommandOf<'sessionExpire'>;

@@ -13,10 +13,16 @@ import { supports } from '../spec/level.ts';
 import { exceedsLegacyLimits } from '../spec/lists/long-lists.ts';
 import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
-import { firstOf, joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
+import {
+  firstOf,
+  joinGroup,
+  lastTurn,
+  waitingIn,
+  waitsForTurn,
+} from '../state/scheduling/groups.ts';
 import { touchPipeline } from '../state/history/duration-history.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from '../spec/limits.ts';
-import { reclaimId } from '../state/lineage.ts';
+import { reclaimId } from '../state/lineage/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import {
@@ -25,8 +31,8 @@ import {
   dropUnfinished,
   lastPartOf,
   rememberKey,
-} from '../state/requests.ts';
-import { prepareRerun } from './rerun.ts';
+} from '../state/requests/requests.ts';
+import { prepareRerun } from './rerun/rerun.ts';
 import { recordKeptApprovals } from './rerun/approvals.ts';
 import { newRunInSlices } from '../state/run-record.ts';
 import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
@@ -49,13 +55,13 @@ import { earlierRunsOf, hasFacts } from '../state/requests/facts.ts';
 import { settleRequest } from './requests/duplicates.ts';
 import { recordRerun, type RerunKind } from './requests/reruns.ts';
 import { supersedeUpload } from './requests/uploads.ts';
-import { noteReusedKey } from '../state/tombstones.ts';
+import { noteReusedKey } from '../state/lineage/tombstones.ts';
 import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
 import { waitsForPush } from '../occasions/replacement.ts';
 import { findRun } from '../state/accessors.ts';
 import { recordRepeat, withOccasion } from '../../../features/triggers/core/occasions/results.ts';
 import { repeatProblem } from '../../../features/triggers/core/occasions/stand-ins.ts';
-import { runsOnEveryNode } from '../spec/foreach-spec.ts';
+import { runsOnEveryNode } from '../spec/lists/foreach-spec.ts';
 import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */

@@ -1,14 +1,14 @@
 /** Reduces a finished run to the summary that the cell keeps. */
 import { supports } from '../spec/level.ts';
-import { storedLength, withoutTail } from '../state/execution-log.ts';
+import { storedLength, withoutTail } from '../state/files/execution-log.ts';
 import { utf8Length } from '../../lib/json-text.ts';
-import { forgetResult } from './cache.ts';
+import { forgetResult } from './reuse/cache.ts';
 import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
 import { editModule, editRun } from '../state/mutate.ts';
-import { listedBytes } from './outcome.ts';
+import { listedBytes } from './executions/outcome.ts';
 import { keptNames } from '../state/names/legacy-names.ts';
 import { keptConditions, summarySpec } from '../spec/summary-spec.ts';
-import { keepSource } from '../state/stored-specs.ts';
+import { keepSource } from '../state/finished/stored-specs.ts';
 import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { Outcome } from '../spec/types.ts';
 import { withLists } from '../state/conditions.ts';

@@ -21,7 +21,7 @@ import { resealRow } from '../secrets/reseal.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
-import { lowerAllMemory } from '../state/raised-memory.ts';
+import { lowerAllMemory } from '../state/scheduling/raised-memory.ts';
 import { ok, refuse, type Applied, rejected } from '../spec/reply.ts';
 import type { CellState, Pause } from '../state/state.ts';
 import type { CellEvent, Reply } from '../spec/types.ts';

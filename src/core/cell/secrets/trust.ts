@@ -6,7 +6,7 @@
 import { mutant } from '../../lib/mutants.ts';
 import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
 import { LIMITED_SECRETS_TOOL } from '../spec/builtin-tools.ts';
-import { withTools } from '../spec/python/number-types.ts';
+import { withTools } from '../spec/python-number-types.ts';
 import type { RunSpec } from '../spec/types.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import type { Row } from '../tables/table.ts';

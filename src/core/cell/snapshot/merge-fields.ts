@@ -2,8 +2,8 @@
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
-import { encodeOutcome, readOutcome } from '../spec/outcome-encoding.ts';
-import { textsOf } from '../spec/record-encoding.ts';
+import { encodeOutcome, readOutcome } from '../spec/encoding/outcome-encoding.ts';
+import { textsOf } from '../spec/encoding/record-encoding.ts';
 import {
   cancelCodes,
   type CancelCode,
@@ -14,7 +14,7 @@ import {
 import { userOf } from '../state/users/user.ts';
 import { readTable, encodeTable } from '../tables/snapshot.ts';
 import { encodePins, readPins } from '../images/encoding.ts';
-import { resultKey } from '../rules/foreign-results.ts';
+import { resultKey } from '../rules/partitions/foreign-results.ts';
 
 /**
  * Encodes the merge fields of a run.

@@ -2,12 +2,12 @@
  * Rebuilds a cell from the sections of a snapshot, and validates everything. An inconsistent
  * snapshot raises LOG_DAMAGED, and one in an unknown newer format raises LOG_NEWER.
  */
-import { storedLength, withoutTail } from '../state/execution-log.ts';
-import { readCheckpoint } from '../rules/checkpoints.ts';
+import { storedLength, withoutTail } from '../state/files/execution-log.ts';
+import { readCheckpoint } from '../rules/executions/checkpoints.ts';
 import { countUnmet, isDone } from '../state/conditions.ts';
-import { readLogRef } from '../spec/files.ts';
+import { readLogRef } from '../spec/files/files.ts';
 import { appendItems, expansionOf } from '../state/foreach.ts';
-import { leaveGroup, joinGroup, sortGroup } from '../state/groups.ts';
+import { leaveGroup, joinGroup, sortGroup } from '../state/scheduling/groups.ts';
 import { SkeinError } from '../../../errors.ts';
 import {
   CLAIMS_PER_BATCH_MAX,
@@ -21,9 +21,9 @@ import {
 import { mutant } from '../../lib/mutants.ts';
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { valuesBytes } from '../rules/summary.ts';
-import { isHedgeable } from '../rules/hedges.ts';
-import { fenceAt, originOf, publicIdOf, readLineage } from '../state/lineage.ts';
-import type { Origin } from '../state/lineage-state.ts';
+import { isHedgeable } from '../rules/executions/hedges.ts';
+import { fenceAt, originOf, publicIdOf, readLineage } from '../state/lineage/lineage.ts';
+import type { Origin } from '../state/lineage/lineage-state.ts';
 import { LEVEL, supports } from '../spec/level.ts';
 import {
   FOREACH_ITEMS_MAX,
@@ -33,16 +33,21 @@ import {
 } from '../spec/limits.ts';
 import { indexWorkerClaim, tailsOf, initPhase } from '../state/mutate.ts';
 import { readMergeFields } from './merge-fields.ts';
-import { readBeginning, readMemory, readOutcome, readPackRef } from '../spec/outcome-encoding.ts';
-import { requestEntry } from '../state/requests.ts';
-import { raiseMemory } from '../state/raised-memory.ts';
+import {
+  readBeginning,
+  readMemory,
+  readOutcome,
+  readPackRef,
+} from '../spec/encoding/outcome-encoding.ts';
+import { requestEntry } from '../state/requests/requests.ts';
+import { raiseMemory } from '../state/scheduling/raised-memory.ts';
 import { newRunInSlices } from '../state/run-record.ts';
 import { checkInSlices } from '../spec/run-spec.ts';
 import { capabilitiesFit } from '../rules/sessions.ts';
-import { addPermit, takePermits } from '../state/permits.ts';
-import { addSource } from '../state/stored-specs.ts';
-import { textsOf } from '../spec/record-encoding.ts';
-import { readSpecInSlices } from '../spec/spec-encoding.ts';
+import { addPermit, takePermits } from '../state/scheduling/permits.ts';
+import { addSource } from '../state/finished/stored-specs.ts';
+import { textsOf } from '../spec/encoding/record-encoding.ts';
+import { readSpecInSlices } from '../spec/encoding/spec-encoding.ts';
 import {
   createCell,
   executionEnds,
@@ -68,13 +73,13 @@ import { runPhases, modulePhases } from '../spec/events.ts';
 import { addAuditEntry, readAuditEntries } from '../state/audit.ts';
 import { readTables } from '../tables/snapshot.ts';
 import type { Capabilities, EarlierExecution } from '../spec/types.ts';
-import { readWrites } from '../state/writes.ts';
+import { readWrites } from '../state/requests/writes.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { isWorkerHolder } from '../../lib/worker-ids.ts';
 import { sessionById } from '../state/accessors.ts';
 import { holderOfRun, indexRun } from '../state/requests/duplicates.ts';
 import { chargeUser } from '../state/users/slots.ts';
-import { codesOfOldNote } from '../state/note-codes.ts';
+import { codesOfOldNote } from '../state/notes/note-codes.ts';
 import { weightOf } from '../retention/load.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { opaqueLength } from '../../lib/values/output-values.ts';

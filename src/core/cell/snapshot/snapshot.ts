@@ -10,9 +10,9 @@ import { jsonText } from '../../lib/json-text.ts';
 import { hashEncodedValue, type EncodedValue } from '../../lib/encoded-value.ts';
 import { wholeBytes } from '../../lib/patched-bytes.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
-import { encodeCheckpoint } from '../rules/checkpoints.ts';
-import { encodeLogRef } from '../spec/files.ts';
-import { encodeLineage } from '../state/lineage.ts';
+import { encodeCheckpoint } from '../rules/executions/checkpoints.ts';
+import { encodeLogRef } from '../spec/files/files.ts';
+import { encodeLineage } from '../state/lineage/lineage.ts';
 import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../spec/limits.ts';
 import { encodeMergeFields } from './merge-fields.ts';
 import {
@@ -20,8 +20,8 @@ import {
   encodeMemory,
   encodeOutcome,
   encodePackRef,
-} from '../spec/outcome-encoding.ts';
-import { encodeSpecInSlices } from '../spec/spec-encoding.ts';
+} from '../spec/encoding/outcome-encoding.ts';
+import { encodeSpecInSlices } from '../spec/encoding/spec-encoding.ts';
 import {
   executionEnds,
   phaseOrdinal,
@@ -37,10 +37,10 @@ import {
 import { runPhases } from '../spec/events.ts';
 import { encodeAuditLog } from '../state/audit.ts';
 import { encodeTables } from '../tables/snapshot.ts';
-import { encodeWrites } from '../state/writes.ts';
+import { encodeWrites } from '../state/requests/writes.ts';
 
 export { fromPieces, fromSections } from './restore.ts';
-import { areCodesStored } from '../state/note-codes.ts';
+import { areCodesStored } from '../state/notes/note-codes.ts';
 
 export interface RunSection {
   readonly run: RunNumber;

@@ -8,7 +8,7 @@ import { Hasher } from '../../lib/hash.ts';
 
 /**
  * The tool that a node advertises if it can copy a pipeline's source files into the working
- * directory (`source.ts`).
+ * directory (`files/source.ts`).
  */
 export const SOURCE_TOOL = 'skein:source';
 

@@ -3,8 +3,8 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { formatCount } from '../../text/count.ts';
 import { fitWidth } from '../../text/phrase.ts';
-import { filesOfParam } from './files.ts';
-import { declaredParams } from './source.ts';
+import { filesOfParam } from './files/files.ts';
+import { declaredParams } from './files/source.ts';
 import type { Json, RunSpec } from './types.ts';
 import { shareFilesText } from './shares/share-files.ts';
 

@@ -5,8 +5,8 @@
  */
 import { requiredNodeName } from './builtin-tools.ts';
 import type { ErrorCode } from '../../../errors.ts';
-import { filesOfParam, inputsProblem } from './files.ts';
-import { foreachProblem, itemNameProblem, runsOnEveryNode } from './foreach-spec.ts';
+import { filesOfParam, inputsProblem } from './files/files.ts';
+import { foreachProblem, itemNameProblem, runsOnEveryNode } from './lists/foreach-spec.ts';
 import { isOwnKey } from './policy.ts';
 import { jsonProblem, jsonText } from '../../lib/json-text.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';

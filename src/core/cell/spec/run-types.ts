@@ -45,7 +45,7 @@ export interface ModuleError {
 export interface FilesRef {
   /**
    * `file`: the blob is the file. `program`: the blob is an executable file. `tree`: the blob lists
-   * files with their paths (`src/protocol/tree-codec.ts`).
+   * files with their paths (`src/protocol/blobs/tree-codec.ts`).
    */
   readonly kind: 'file' | 'program' | 'tree';
   readonly cid: Cid;
@@ -95,7 +95,7 @@ export type FileMarks = {
 
 /**
  * Refers to the blob that holds a tree's metadata: modes, times, symlinks and directories
- * (`src/protocol/details-codec.ts`). The metadata is stored apart from the file list, so that the
+ * (`src/protocol/blobs/details-codec.ts`). The metadata is stored apart from the file list, so that the
  * list's CID does not depend on timestamps and older versions can read the list.
  */
 export type TreeDetails = {

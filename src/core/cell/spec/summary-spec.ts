@@ -1,5 +1,5 @@
 /** Reduces the spec of a finished run to the summary that the cell keeps. */
-import { bundleBlobs } from './files.ts';
+import { bundleBlobs } from './files/files.ts';
 import { SUMMARY_TEXT_LENGTH_MAX } from './limits.ts';
 import { anyRequires } from './matching.ts';
 import type { ModuleAction, ModuleSpec, RetrySpec, RunSpec } from './types.ts';

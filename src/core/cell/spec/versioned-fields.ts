@@ -7,19 +7,19 @@ import { SkeinError } from '../../../errors.ts';
 import { specAtLevel } from '../../../records/run.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
-import { bareParams, submittedFiles } from './files.ts';
+import { bareParams, submittedFiles } from './files/files.ts';
 import {
   indexesOfItems,
   needsIndexes,
   offlinePolicyOf,
   requiresOf,
   requiresOfItems,
-} from './foreach-spec.ts';
+} from './lists/foreach-spec.ts';
 import { needsLongLists, withoutLongTexts } from './lists/long-lists.ts';
-import { withoutOrigin } from './source.ts';
+import { withoutOrigin } from './files/source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
-import { usesItemPaths } from './item-files.ts';
-import { withoutNumberTypesTool } from './python/number-types.ts';
+import { usesItemPaths } from './files/item-files.ts';
+import { withoutNumberTypesTool } from './python-number-types.ts';
 import { usesTables } from './lists/rows.ts';
 import { hasNewerTable } from './lists/table-outputs.ts';
 

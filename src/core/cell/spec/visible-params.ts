@@ -5,10 +5,10 @@
  * the cache key and the execution use this rule.
  */
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
-import { filesOf, submittedFiles } from './files.ts';
+import { filesOf, submittedFiles } from './files/files.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { scriptOf } from '../../../records/actions.ts';
-import { computedPatterns } from './item-files.ts';
+import { computedPatterns } from './files/item-files.ts';
 
 type Params = RunSpec['params'];
 

@@ -1,6 +1,6 @@
 /** Read-only helpers for views, the planner and the leader's timers. */
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
-import { namesOf, numberOf } from './lineage.ts';
+import { namesOf, numberOf } from './lineage/lineage.ts';
 import { parseRunId, runNumberOfShort } from '../spec/run-id.ts';
 import {
   countOf,

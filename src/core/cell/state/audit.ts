@@ -11,7 +11,7 @@ import {
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { AUDIT_ENTRIES_MAX } from '../spec/limits.ts';
 import { fitOf } from '../spec/record-check.ts';
-import { recordCodecOf } from '../spec/record-encoding.ts';
+import { recordCodecOf } from '../spec/encoding/record-encoding.ts';
 
 export interface AuditEntry extends RecordedChange {
   /** The log time at which the change was recorded, in ms. */

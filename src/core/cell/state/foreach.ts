@@ -11,8 +11,8 @@ import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mapInSlices, runToCompletion, type Slice } from '../../lib/slice.ts';
 import { own } from '../../lib/own.ts';
 import { specOf } from './accessors.ts';
-import { namesIn, pathsIn } from '../spec/file-names.ts';
-import { contentText, filesOfParam } from '../spec/files.ts';
+import { namesIn, pathsIn } from '../spec/files/file-names.ts';
+import { contentText, filesOfParam } from '../spec/files/files.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import { pinnedTo, type Requirement } from '../spec/matching.ts';
 import { newModule, internRequirement } from './run-record.ts';
@@ -23,12 +23,16 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from './state.ts';
-import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/foreach-spec.ts';
+import {
+  requiresOfItems,
+  type ForeachSource,
+  type ForeachSpec,
+} from '../spec/lists/foreach-spec.ts';
 import type { FilesRef, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
 import { ownKey } from '../spec/policy.ts';
 import { sentence } from '../spec/sentences.ts';
 import { omitsFailedValues } from './failed-values/rule.ts';
-import { getsTypes } from '../spec/python/number-types.ts';
+import { getsTypes } from '../spec/python-number-types.ts';
 import { typedNumbersText, typesName, withoutTypes, rowsName } from '../../lib/value-types.ts';
 import {
   isProblem,

@@ -5,7 +5,7 @@
  * src/core/cell/README.md.
  */
 import { countingNeeds } from './conditions.ts';
-import { contentText, filesOf, filesOfParam } from '../spec/files.ts';
+import { contentText, filesOf, filesOfParam } from '../spec/files/files.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import type { RunNumber } from '../../lib/ids.ts';

@@ -4,7 +4,7 @@
  * before the first change, because views in progress keep what the module was.
  */
 import { supports } from '../spec/level.ts';
-import { storedLength, withoutTail, workerTail } from './execution-log.ts';
+import { storedLength, withoutTail, workerTail } from './files/execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -16,8 +16,8 @@ import {
   TAILS_PER_RUN_LENGTH_MAX,
 } from '../spec/limits.ts';
 import { keepsTimes, historyWith } from './history/execution-history.ts';
-import { lowerMemory } from './raised-memory.ts';
-import { releasePermits, takePermits } from './permits.ts';
+import { lowerMemory } from './scheduling/raised-memory.ts';
+import { releasePermits, takePermits } from './scheduling/permits.ts';
 import {
   isFinal,
   phaseOrdinal,
@@ -32,9 +32,9 @@ import {
 } from './state.ts';
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
 import { sessionById } from './accessors.ts';
-import { coded, codesToKeep, type CodedNote, type Note } from './note-codes.ts';
+import { coded, codesToKeep, type CodedNote, type Note } from './notes/note-codes.ts';
 import { chargeUser } from './users/slots.ts';
-import { wasQueued } from './ahead/queued.ts';
+import { wasQueued } from './scheduling/queued-ahead.ts';
 import { preserveForReaders } from './reading/frozen-run.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {

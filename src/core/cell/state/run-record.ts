@@ -5,7 +5,7 @@ import { newRunConditions } from './conditions.ts';
 import { requirementOf, type Requirement } from '../spec/matching.ts';
 import { childrenOf, type Children } from '../spec/needs.ts';
 import { runIdOf, shortIdOf } from '../spec/run-id.ts';
-import type { Origin } from './lineage-state.ts';
+import type { Origin } from './lineage/lineage-state.ts';
 import {
   phaseOrdinal,
   type EarlierClaim,

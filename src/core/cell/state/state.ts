@@ -22,7 +22,7 @@ import type { Bytes } from '../../lib/patched-bytes.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { NOW_MAX_MS } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
-import { emptyLineage, type Origin, type Lineage } from './lineage-state.ts';
+import { emptyLineage, type Origin, type Lineage } from './lineage/lineage-state.ts';
 import type { CellMutant } from '../spec/mutants.ts';
 import { emptyAuditLog, type AuditLog } from './audit.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
@@ -262,7 +262,7 @@ export interface ModuleRecord {
   readonly inputsMissed: number;
   /** Why the module is in this phase, or ''. Pass it through `shownNote` for display. */
   readonly note: string;
-  /** The facts in `note` that rules depend on. See `note-codes.ts`. */
+  /** The facts in `note` that rules depend on. See `notes/note-codes.ts`. */
   readonly noteCodes: number;
   /**
    * The checkpoint that the next execution resumes from, or null. A failed or cancelled module keeps
@@ -335,7 +335,7 @@ export interface RunConditions {
   ending: Ending | null;
 }
 
-/** The result of a module that succeeded in another cell (`rules/foreign-results.ts`). */
+/** The result of a module that succeeded in another cell (`rules/partitions/foreign-results.ts`). */
 export interface ForeignResult extends Pick<
   ModuleRecord,
   'template' | 'item' | 'holders' | 'nodeId' | 'attempt' | 'startedAt' | 'finishedAt'
@@ -419,7 +419,7 @@ export interface RunRecord {
   readonly pauses: Table | null;
   /**
    * The run id if this live run uses the old format of idempotency keys, because a node of an older
-   * version may run its modules. Otherwise ''. See `idempotency.ts`.
+   * version may run its modules. Otherwise ''. See `requests/idempotency.ts`.
    */
   readonly legacyKeyPrefix: RunId | '';
   /** The name of the actor who submitted the run, or '' if it is unknown. */

@@ -5,7 +5,7 @@ import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
-import { isInTransit } from './lineage.ts';
+import { isInTransit } from './lineage/lineage.ts';
 
 /** HTTP clients cannot put a slash into a request key, so these keys are never theirs. */
 const PREFIX = 'trigger/';

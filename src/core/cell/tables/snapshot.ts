@@ -1,7 +1,7 @@
 /** The encoded form of replicated tables, which snapshots, state hashes and merges share. */
 import { isTableName, tableNames, type TableName } from '../../../records/tables.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
-import { textsOf } from '../spec/record-encoding.ts';
+import { textsOf } from '../spec/encoding/record-encoding.ts';
 import { emptyTable, isEmpty, type Row, type Table, type Version } from './table.ts';
 import { decodeValue } from './values.ts';
 

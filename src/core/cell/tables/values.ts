@@ -4,7 +4,7 @@ import type { Infer } from '../../../records/shape.ts';
 import { tableNames, tables, type TableName } from '../../../records/tables.ts';
 import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { fitOf } from '../spec/record-check.ts';
-import { recordCodecOf, type SnapshotCodec } from '../spec/record-encoding.ts';
+import { recordCodecOf, type SnapshotCodec } from '../spec/encoding/record-encoding.ts';
 
 export type ValueOf<Name extends TableName> = Infer<(typeof tables)[Name]['value']>;
 

@@ -8,14 +8,14 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
-import { queueIsPaused } from '../state/admission.ts';
+import { queueIsPaused } from '../state/scheduling/admission.ts';
 import { judge } from '../state/conditions.ts';
-import { aheadOf } from '../state/groups.ts';
+import { aheadOf } from '../state/scheduling/groups.ts';
 import {
   hasExclusiveDivergedCell,
   waitsWithGroup,
   yieldProblem,
-} from '../state/remote-executions.ts';
+} from '../state/lineage/remote-executions.ts';
 import {
   countOf,
   isFinal,

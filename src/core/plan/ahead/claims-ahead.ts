@@ -5,9 +5,9 @@
  */
 import { modulePolicy, runPolicy } from '../../cell/spec/policy.ts';
 import { specOf } from '../../cell/state/accessors.ts';
-import { queueIsPaused, runProblem } from '../../cell/state/admission.ts';
-import { isQueued, isUnstarted } from '../../cell/state/ahead/queued.ts';
-import { sessionFits } from '../../cell/state/node-capacity.ts';
+import { queueIsPaused, runProblem } from '../../cell/state/scheduling/admission.ts';
+import { isQueued, isUnstarted } from '../../cell/state/scheduling/queued-ahead.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import { Heap } from '../../lib/collections/heap.ts';
 import type { NodeId, SessionId } from '../../lib/ids.ts';

@@ -4,8 +4,8 @@
  */
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { QUEUED_PER_SLOT_MAX } from '../../cell/spec/limits.ts';
-import { isQueued } from '../../cell/state/ahead/queued.ts';
-import { sessionFits } from '../../cell/state/node-capacity.ts';
+import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { mutant } from '../../lib/mutants.ts';

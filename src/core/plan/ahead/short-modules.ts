@@ -2,7 +2,7 @@
 import { LEARNED_WEIGHT } from '../../cell/spec/limits.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { specOf } from '../../cell/state/accessors.ts';
-import { mayQueue } from '../../cell/state/ahead/queued.ts';
+import { mayQueue } from '../../cell/state/scheduling/queued-ahead.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import { Hasher } from '../../lib/hash.ts';

@@ -2,7 +2,7 @@
  * Explains why a module did not reuse a cached result. Only expiries are stored for this purpose. The
  * parts of both cache keys are computed again from the specs that the cell keeps for reruns.
  */
-import { isCached, platformText } from '../../cell/rules/cache.ts';
+import { isCached, platformText } from '../../cell/rules/reuse/cache.ts';
 import { ALL_CONTEXT_BITS } from '../../cell/cache/context-bits.ts';
 import { itemTextOf, ownParts, sharedParts } from '../../cell/cache/run-parts.ts';
 import { cacheScope, usesPackages } from '../../cell/cache/scope.ts';
@@ -14,7 +14,7 @@ import { sessionOf, specOf } from '../../cell/state/accessors.ts';
 import { differences, subjectOf, type CachePart, type Difference } from '../../cell/cache/parts.ts';
 import { lacksValues, withFullSpec } from '../../cell/state/finished/full-spec.ts';
 import { isFiles, itemsOf, producersOf } from '../../cell/state/foreach.ts';
-import { itemName, moduleTitle } from '../../cell/state/item-names.ts';
+import { itemName, moduleTitle } from '../../cell/state/names/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { formatCount } from '../../text/count.ts';

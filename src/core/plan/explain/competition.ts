@@ -2,9 +2,9 @@
  * Counts the higher-priority ready modules that compete with a module for capacity. Priority aging
  * is ignored, because it depends on the planner's in-memory state.
  */
-import { admissionProblem } from '../../cell/state/admission.ts';
+import { admissionProblem } from '../../cell/state/scheduling/admission.ts';
 import { specOf } from '../../cell/state/accessors.ts';
-import { sessionFits } from '../../cell/state/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import { modulePolicy, PRIORITY_MAX, runPolicy } from '../../cell/spec/policy.ts';
 import type { Requirement } from '../../cell/spec/matching.ts';
 import {

@@ -18,7 +18,7 @@ import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../duratio
 import { isForWorkers } from '../../cell/state/accessors.ts';
 import { readyAt } from '../../cell/state/history/execution-history.ts';
 import { openWaitsOf } from '../../cell/waits/status.ts';
-import { isRunning } from '../../cell/state/ahead/queued.ts';
+import { isRunning } from '../../cell/state/scheduling/queued-ahead.ts';
 
 /**
  * Returns the completed fraction (0 to 1) that an execution reported. The result is null if the

@@ -7,8 +7,8 @@ import { pinnedKinds } from '../../cell/images/pins.ts';
 import { isForWorkers, moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
 import { isFault } from '../../cell/state/conditions.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
-import { titlesField } from '../../cell/state/item-names.ts';
-import { limitsOf } from '../../cell/state/permits.ts';
+import { titlesField } from '../../cell/state/names/item-names.ts';
+import { limitsOf } from '../../cell/state/scheduling/permits.ts';
 import {
   countOf,
   isFinal,
@@ -63,7 +63,7 @@ import { triedNodes } from '../tried.ts';
 import { isOpen, openWaitsOf } from '../../cell/waits/status.ts';
 import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 import { assessSleepers } from './sleepers.ts';
-import { isQueued } from '../../cell/state/ahead/queued.ts';
+import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
 import { pinnedReason } from './pinned.ts';
 import { offlineNodes } from '../../cell/rules/joined-nodes.ts';
 import { namedNodeReason } from './named-node.ts';

@@ -1,5 +1,5 @@
 /** Formats the names of nodes and modules for explanations. */
-import { moduleTitle } from '../../cell/state/item-names.ts';
+import { moduleTitle } from '../../cell/state/names/item-names.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';

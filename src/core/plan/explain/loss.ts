@@ -4,10 +4,10 @@
  * cannot run anywhere else.
  */
 import { liveFences, specOf } from '../../cell/state/accessors.ts';
-import { mustRebuildIfLost, presentHolders, consumedFiles } from '../../cell/state/copies.ts';
+import { mustRebuildIfLost, presentHolders, consumedFiles } from '../../cell/state/files/copies.ts';
 import { listedFile } from '../../cell/state/foreach.ts';
 import type { Requirement } from '../../cell/spec/matching.ts';
-import { sessionFits } from '../../cell/state/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import {
   isFinal,
   isRunFinal,
@@ -20,7 +20,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { moduleLabel } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
-import { isQueued } from '../../cell/state/ahead/queued.ts';
+import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
 import { producersFor, isRowNeed } from '../../cell/state/lists/same-row.ts';
 
 /** A set of modules: their count, and labels such as `ab3d/encode` for the first few. */

@@ -26,7 +26,7 @@ import { joinedNode } from '../../cell/rules/joined-nodes.ts';
 import { isResting, sleeperOf } from '../../cell/tables/sleepers.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { probesOf } from './probe-failures.ts';
-import { isQueued, startedUse } from '../../cell/state/ahead/queued.ts';
+import { isQueued, startedUse } from '../../cell/state/scheduling/queued-ahead.ts';
 
 /** Session state that only the leader has, because it is not in the log. */
 export interface SessionStatus {

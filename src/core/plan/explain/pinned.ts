@@ -1,6 +1,6 @@
 /** Explains an item of `foreach: nodes` that its node cannot run. */
 import { obstacleOf, type Obstacle } from '../../cell/rules/every-node/matching-nodes.ts';
-import { offlinePolicyOf } from '../../cell/spec/foreach-spec.ts';
+import { offlinePolicyOf } from '../../cell/spec/lists/foreach-spec.ts';
 import { shownNote } from '../../cell/spec/sentences.ts';
 import { specOf } from '../../cell/state/accessors.ts';
 import { nodeOfItem } from '../../cell/state/lists/node-lists.ts';

@@ -7,18 +7,18 @@ import {
   hasExclusiveDivergedCell,
   waitsWithGroup,
   yieldProblem,
-} from '../../cell/state/remote-executions.ts';
+} from '../../cell/state/lineage/remote-executions.ts';
 import { liveClaims, specOf } from '../../cell/state/accessors.ts';
 import { conditionText, isMet } from '../../cell/state/conditions.ts';
-import { isNeverRebuilt } from '../../cell/state/copies.ts';
+import { isNeverRebuilt } from '../../cell/state/files/copies.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
-import { moduleTitle } from '../../cell/state/item-names.ts';
-import { aheadOf } from '../../cell/state/groups.ts';
+import { moduleTitle } from '../../cell/state/names/item-names.ts';
+import { aheadOf } from '../../cell/state/scheduling/groups.ts';
 import { runPolicy, isOwnKey } from '../../cell/spec/policy.ts';
-import { publicIdOf } from '../../cell/state/lineage.ts';
+import { publicIdOf } from '../../cell/state/lineage/lineage.ts';
 import { parseRunId } from '../../cell/spec/run-id.ts';
-import { absentNodes } from '../../cell/rules/diverged-cells.ts';
-import { awaitsStop, holdersOf, limitsOf } from '../../cell/state/permits.ts';
+import { absentNodes } from '../../cell/rules/partitions/diverged-cells.ts';
+import { awaitsStop, holdersOf, limitsOf } from '../../cell/state/scheduling/permits.ts';
 import {
   moduleAt,
   type CellState,
@@ -48,7 +48,7 @@ import { isOpen, mayDecide } from '../../cell/waits/status.ts';
 import { runWaitText, waitText } from './waits.ts';
 import { MILLI } from '../../cell/spec/matching.ts';
 import { chargeOf, isOverSlotLimit } from '../../cell/state/users/slots.ts';
-import { isQueued } from '../../cell/state/ahead/queued.ts';
+import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {

@@ -3,7 +3,7 @@
  * show these words unchanged.
  */
 import { isForWorkers, moduleName } from '../../cell/state/accessors.ts';
-import { isQueued, isRunning } from '../../cell/state/ahead/queued.ts';
+import { isQueued, isRunning } from '../../cell/state/scheduling/queued-ahead.ts';
 import {
   isRunFinal,
   type CellState,

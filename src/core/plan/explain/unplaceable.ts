@@ -1,5 +1,5 @@
 /** Finds the modules of a run that no node could take, before the run is submitted. */
-import { requiresOf } from '../../cell/spec/foreach-spec.ts';
+import { requiresOf } from '../../cell/spec/lists/foreach-spec.ts';
 import { fits, lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
 import type { NodeId } from '../../lib/ids.ts';

@@ -3,7 +3,7 @@
  * it becomes free, or keep the CPU full while the devices are idle.
  */
 import { gpusOn } from '../../cell/spec/matching.ts';
-import { sessionFits } from '../../cell/state/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { ModuleRecord, SessionRecord } from '../../cell/state/state.ts';
 import { OVERDUE } from '../aging.ts';
 import type { NodeCapacity } from '../placement.ts';

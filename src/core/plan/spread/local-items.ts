@@ -5,7 +5,7 @@
 import { STRIPES } from '../../cell/spec/limits.ts';
 import { runPolicy } from '../../cell/spec/policy.ts';
 import { specOf } from '../../cell/state/accessors.ts';
-import { mayQueue } from '../../cell/state/ahead/queued.ts';
+import { mayQueue } from '../../cell/state/scheduling/queued-ahead.ts';
 import { arrivalOf } from '../../cell/state/requests/uploads.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';

@@ -2,10 +2,10 @@
  * Divides a long list of submitted files into stripes, whose copies are placed and counted
  * separately. The files are dealt to the stripes in turn, so any range of items covers them evenly.
  */
-import { submittedFiles } from '../../cell/spec/files.ts';
+import { submittedFiles } from '../../cell/spec/files/files.ts';
 import { supports } from '../../cell/spec/level.ts';
 import { STRIPES } from '../../cell/spec/limits.ts';
-import { isSourceParam } from '../../cell/spec/source.ts';
+import { isSourceParam } from '../../cell/spec/files/source.ts';
 import type { CellState, RunRecord } from '../../cell/state/state.ts';
 import type { Cid } from '../../lib/ids.ts';
 

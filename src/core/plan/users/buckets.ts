@@ -3,7 +3,7 @@ import type { Requirement } from '../../cell/spec/matching.ts';
 import { modulePolicy, runPolicy } from '../../cell/spec/policy.ts';
 import type { Limit } from '../../cell/spec/types.ts';
 import { specOf } from '../../cell/state/accessors.ts';
-import { limitsOf } from '../../cell/state/permits.ts';
+import { limitsOf } from '../../cell/state/scheduling/permits.ts';
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import { Heap } from '../../lib/collections/heap.ts';
 import { IndexedHeap } from '../../lib/collections/indexed-heap.ts';

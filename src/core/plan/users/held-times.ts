@@ -6,7 +6,7 @@
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { isOwnKey } from '../../cell/spec/policy.ts';
 import type { Limit } from '../../cell/spec/types.ts';
-import { sessionFits } from '../../cell/state/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { SessionRecord } from '../../cell/state/state.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import type { SessionId } from '../../lib/ids.ts';

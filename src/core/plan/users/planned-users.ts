@@ -1,5 +1,5 @@
 /** The users who have planned runs, and what each of them holds. */
-import { limitsOf } from '../../cell/state/permits.ts';
+import { limitsOf } from '../../cell/state/scheduling/permits.ts';
 import type { CellState, RunRecord, SessionRecord } from '../../cell/state/state.ts';
 import type { SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';

@@ -9,7 +9,7 @@ import {
 } from '../../../core/lib/paths/exec-item.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { ExecutionInput, ExecutionItem } from '../../../ports/executor.ts';
-import { isSafePath } from '../../../protocol/tree-codec.ts';
+import { isSafePath } from '../../../protocol/blobs/tree-codec.ts';
 import type { InvocationSpec } from '../../../records/invocation.ts';
 import type { ProgramHead } from '../../shared/messages.ts';
 

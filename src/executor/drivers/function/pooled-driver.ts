@@ -16,7 +16,7 @@ import type { BundleHead, CallHead, NeedsHead } from './messages.ts';
 import { ResultBatch } from './result-batch.ts';
 import { SentBundles } from './sent-bundles.ts';
 import { SharedNeeds } from './shared-needs.ts';
-import { itemBase } from '../../../core/cell/spec/item-files.ts';
+import { itemBase } from '../../../core/cell/spec/files/item-files.ts';
 import { itemFileOf } from '../../../core/lib/paths/item-file.ts';
 import { givenIdentity } from '../../shared/environment.ts';
 import { cachedCallOf, variantOf } from './variants.ts';

@@ -3,8 +3,8 @@ import { DEMANDS_SENT_MAX, type BacklogFacts } from '../../../records/automation
 import type { Json } from '../../../records/json.ts';
 import { isOwnTool } from '../../../core/cell/spec/builtin-tools.ts';
 import { MILLI, type Requirement } from '../../../core/cell/spec/matching.ts';
-import { admissionProblem, runProblem } from '../../../core/cell/state/admission.ts';
-import { limitIsFull, limitsOf } from '../../../core/cell/state/permits.ts';
+import { admissionProblem, runProblem } from '../../../core/cell/state/scheduling/admission.ts';
+import { limitIsFull, limitsOf } from '../../../core/cell/state/scheduling/permits.ts';
 import { countOf, isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
 import { addMilliCpu, chargeOf, isOverSlotLimit } from '../../../core/cell/state/users/slots.ts';
 import { waitsForInputs } from '../../../core/plan/absent-inputs.ts';

@@ -6,7 +6,7 @@
 import { supports } from '../../../core/cell/spec/level.ts';
 import { requiredNodeName } from '../../../core/cell/spec/builtin-tools.ts';
 import { nodeFits } from '../../../core/cell/spec/matching.ts';
-import { nodeProblem } from '../../../core/cell/state/node-capacity.ts';
+import { nodeProblem } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import { allSleepers, isResting } from '../../../core/cell/tables/sleepers.ts';
 import { decodeValue } from '../../../core/cell/tables/values.ts';
 import { demandsOf, factsOf, type Demand } from '../core/demands.ts';

@@ -3,8 +3,8 @@
  * sleep by the rules in `src/features/elastic/core/sleep.ts`.
  */
 import { isUnlisted } from '../../../core/cell/rules/joined-nodes.ts';
-import { absentNodes } from '../../../core/cell/rules/diverged-cells.ts';
-import { sessionFits } from '../../../core/cell/state/node-capacity.ts';
+import { absentNodes } from '../../../core/cell/rules/partitions/diverged-cells.ts';
+import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import { allSleepers, isResting, sleeperOf } from '../../../core/cell/tables/sleepers.ts';
 import { encodeValue } from '../../../core/cell/tables/values.ts';
 import type { Demand } from '../core/demands.ts';
@@ -14,7 +14,10 @@ import { mutant } from '../../../core/lib/mutants.ts';
 import type { SleepAnswer, Sleeper } from '../../../records/automation/elastic.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
 import { baseStalledMs } from '../../../runtime/init.ts';
-import type { LeaderSessions, SoftSession } from '../../../runtime/leader/leader-sessions.ts';
+import type {
+  LeaderSessions,
+  SoftSession,
+} from '../../../runtime/leader/sessions/leader-sessions.ts';
 import type { Replica } from '../../../runtime/member/replica.ts';
 import type { RowWriter } from './row-writer.ts';
 

@@ -5,7 +5,7 @@
 import { HISTORY_KEY_LENGTH } from '../../../records/history.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
-import { originsOf } from '../../../core/cell/state/lineage.ts';
+import { originsOf } from '../../../core/cell/state/lineage/lineage.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { trimTombstones } from '../../../core/cell/tables/table.ts';
 import { periodAt, schedulePurge } from './mark.ts';

@@ -3,7 +3,7 @@ import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, rejected, type Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
-import { findTombstone } from '../../../core/cell/state/tombstones.ts';
+import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import type { Tables } from '../../../core/cell/tables/snapshot.ts';
 import { isEmpty } from '../../../core/cell/tables/table.ts';
 import { deleteSummary } from './deletions.ts';

@@ -3,7 +3,7 @@
  * or the logs, which is where secrets can occur.
  */
 import { paramText } from '../../../core/cell/spec/param-text.ts';
-import { declaredParams } from '../../../core/cell/spec/source.ts';
+import { declaredParams } from '../../../core/cell/spec/files/source.ts';
 import { isRejected } from '../../../core/cell/state/accessors.ts';
 import { itemsOf } from '../../../core/cell/state/foreach.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';

@@ -5,7 +5,7 @@ import { timeOf } from '../../../cli/output/format.ts';
 import type { Column } from '../../../cli/output/table.ts';
 import { defineCommand } from '../../../cli/command.ts';
 import { readOptions, writeOptions } from '../../../cli/options.ts';
-import { warnIfUndone } from '../../../cli/client/undone-write.ts';
+import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
 
 const list = defineCommand({
   usage: 'list',

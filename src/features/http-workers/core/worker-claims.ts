@@ -9,17 +9,17 @@ import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import { isForWorkers, openNeeds } from '../../../core/cell/state/accessors.ts';
-import { admissionProblem } from '../../../core/cell/state/admission.ts';
-import { aheadOf } from '../../../core/cell/state/groups.ts';
+import { admissionProblem } from '../../../core/cell/state/scheduling/admission.ts';
+import { aheadOf } from '../../../core/cell/state/scheduling/groups.ts';
 import { inputsHashOfModule } from '../../../core/cell/state/inputs.ts';
-import { fenceAt } from '../../../core/cell/state/lineage.ts';
+import { fenceAt } from '../../../core/cell/state/lineage/lineage.ts';
 import { editModule, setClaim } from '../../../core/cell/state/mutate.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
-import { undoLoss } from '../../../core/cell/rules/attempts.ts';
-import { isLeftOpen, mayTake } from '../../../core/cell/rules/carried-claims.ts';
+import { undoLoss } from '../../../core/cell/rules/executions/attempts.ts';
+import { isLeftOpen, mayTake } from '../../../core/cell/rules/partitions/carried-claims.ts';
 import { grant } from '../../../core/cell/rules/claims.ts';
 import { moduleEvent } from '../../../core/cell/rules/finish.ts';
-import { tryReuse } from '../../../core/cell/rules/reuse.ts';
+import { tryReuse } from '../../../core/cell/rules/reuse/reuse.ts';
 import {
   answerDueUntil,
   claimsOfWorker,
@@ -27,7 +27,7 @@ import {
   workerLacks,
   workerOf,
 } from './registrations.ts';
-import { lastCharacters } from '../../../core/cell/state/execution-log.ts';
+import { lastCharacters } from '../../../core/cell/state/files/execution-log.ts';
 
 /** The most characters of a worker's log that the state keeps. The leader keeps more. */
 export const WORKER_LOG_TAIL_LENGTH_MAX = 4096;

@@ -1,5 +1,5 @@
 /** Derives what an HTTP worker sees of a claim: its `with`, its input files and its outputs. */
-import { filesOf } from '../../../core/cell/spec/files.ts';
+import { filesOf } from '../../../core/cell/spec/files/files.ts';
 import type { BlobFile, Json } from '../../../core/cell/spec/types.ts';
 import { assert } from '../../../core/lib/assert.ts';
 import { heldValues } from '../../../core/lib/values/output-values.ts';

@@ -4,7 +4,7 @@ import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { globMatcher } from '../../../pipeline/files/glob.ts';
-import { isSafePath } from '../../../protocol/tree-codec.ts';
+import { isSafePath } from '../../../protocol/blobs/tree-codec.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import type { ResolvedOutput } from '../../../executor/shared/computed-outputs.ts';
 import { globsOf, namedPath } from '../../../executor/workdir/find-outputs.ts';

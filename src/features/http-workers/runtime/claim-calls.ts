@@ -1,5 +1,5 @@
 /** Answers the calls about one claim of an HTTP worker, on the leader. */
-import { filesOf } from '../../../core/cell/spec/files.ts';
+import { filesOf } from '../../../core/cell/spec/files/files.ts';
 import type {
   Command,
   Reply,
@@ -8,9 +8,9 @@ import type {
   RunningClaim,
 } from '../../../core/cell/spec/types.ts';
 import { findRun, moduleName, openNeeds, specOf } from '../../../core/cell/state/accessors.ts';
-import { copiesWanted } from '../../../core/cell/state/copies.ts';
+import { copiesWanted } from '../../../core/cell/state/files/copies.ts';
 import { executionsOf } from '../../../core/cell/state/history/execution-history.ts';
-import { lastCharacters } from '../../../core/cell/state/execution-log.ts';
+import { lastCharacters } from '../../../core/cell/state/files/execution-log.ts';
 import { listedOutputs } from '../../../core/cell/state/foreach.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import { mayReturn, WORKER_LOG_TAIL_LENGTH_MAX } from '../core/worker-claims.ts';

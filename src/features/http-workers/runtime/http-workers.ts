@@ -1,11 +1,11 @@
 /** A node's side of HTTP workers. It keeps no state: the leader and the log have all of it. */
-import type { BlobRef } from '../../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../../core/cell/spec/files/files.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import type { Cid, Fence } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { SkeinError } from '../../../errors.ts';
-import { utf8 } from '../../../protocol/bytes.ts';
+import { utf8 } from '../../../protocol/encoding/bytes.ts';
 import { WORKER_SILENCE_MS } from '../../../records/http-workers.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { CopyOutcome } from '../../../runtime/blobs/copy-requests.ts';
@@ -34,7 +34,7 @@ import { callLeader, type HttpWorkersInit } from './leader-calls.ts';
 import { LOG_LENGTH_PER_CALL_MAX, POLL_HOLD_MS, POLL_MS_MAX } from './limits.ts';
 import { completed, failed, reportResult } from './results.ts';
 import { openText, sealText, type SealedPlace } from '../../../runtime/secrets/sealed-text.ts';
-import { blobsOfResult, lastCharacters } from '../../../core/cell/state/execution-log.ts';
+import { blobsOfResult, lastCharacters } from '../../../core/cell/state/files/execution-log.ts';
 import { utf8Length } from '../../../core/lib/json-text.ts';
 import { truncationMarker } from '../../../core/lib/truncation-marker.ts';
 

@@ -2,10 +2,10 @@
  * The logs of the executions of HTTP workers, on the leader. The state has the size and the end of
  * each log, so offsets stay valid under a new leader, which has lost only what came before that end.
  */
-import { lastCharacters } from '../../../core/cell/state/execution-log.ts';
+import { lastCharacters } from '../../../core/cell/state/files/execution-log.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import { utf8Length } from '../../../core/lib/json-text.ts';
-import { utf8 } from '../../../protocol/bytes.ts';
+import { utf8 } from '../../../protocol/encoding/bytes.ts';
 import { LOG_PIECE_BYTES } from '../../../runtime/logs/limits.ts';
 import { wholeCharacters } from '../../../runtime/logs/stored.ts';
 import type { KeptLog } from './calls.ts';

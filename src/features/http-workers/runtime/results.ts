@@ -4,14 +4,14 @@
  */
 import { ERROR_MESSAGE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Json, LogRef, Outcome, ResultItem } from '../../../core/cell/spec/types.ts';
-import { tailOfLog } from '../../../core/cell/state/execution-log.ts';
+import { tailOfLog } from '../../../core/cell/state/files/execution-log.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { jsonProblem, utf8Length } from '../../../core/lib/json-text.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { truncationMarker } from '../../../core/lib/truncation-marker.ts';
 import { SkeinError } from '../../../errors.ts';
-import { utf8 } from '../../../protocol/bytes.ts';
-import { cidOf } from '../../../protocol/cid.ts';
+import { utf8 } from '../../../protocol/encoding/bytes.ts';
+import { cidOf } from '../../../protocol/blobs/cid.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import { reportList } from '../../../runtime/blobs/list-digests.ts';
 import { attempt, run, wait, type Flow } from '../../../runtime/flow.ts';
@@ -22,7 +22,7 @@ import { callLeader, type HttpWorkersInit } from './leader-calls.ts';
 import { ENCODED_VALUES_BYTES_MAX, FINISHING_EVERY_MS } from './limits.ts';
 import { resultDigest } from './recorded.ts';
 import { encodeResult } from './result-bytes.ts';
-import { encodeWire } from '../../../protocol/message-bytes.ts';
+import { encodeWire } from '../../../protocol/encoding/message-bytes.ts';
 import { isOpaque } from '../../../core/lib/values/opaque-json.ts';
 import { heldValues } from '../../../core/lib/values/output-values.ts';
 

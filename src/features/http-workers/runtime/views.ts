@@ -1,12 +1,12 @@
 /** Builds the views of HTTP workers and of their claims from the cell's state. */
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
-import { titleField } from '../../../core/cell/state/item-names.ts';
+import { titleField } from '../../../core/cell/state/names/item-names.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import { claimsOfWorker } from '../core/registrations.ts';
 import { tryOr } from '../../../errors.ts';
 import type { WorkerValue } from '../../../records/http-workers.ts';
-import { assignItemOf } from '../../../runtime/leader/assigner.ts';
+import { assignItemOf } from '../../../runtime/leader/claims/assigner.ts';
 import { executionOf, filesOfClaim } from '../../../runtime/worker/execution.ts';
 import type { ClaimSummary, WorkerView } from './api.ts';
 import type { Assignment } from './calls.ts';

@@ -10,7 +10,7 @@ import { exitCodes } from '../../../cli/exit-codes.ts';
 import { readSecretValue } from '../../../cli/commands/automation/read-secret.ts';
 import { defineCommand } from '../../../cli/command.ts';
 import { readOptions, writeOptions } from '../../../cli/options.ts';
-import { warnIfUndone } from '../../../cli/client/undone-write.ts';
+import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
 import { addReference, notifyReference } from './notify-reference.ts';
 
 const NAME = 'The name of a receiver, as shown by `skein notify list`';

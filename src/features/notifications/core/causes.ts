@@ -6,7 +6,7 @@ import { isForkBuild } from '../../../core/cell/secrets/builds.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import { moduleName } from '../../../core/cell/state/accessors.ts';
-import { titleInLog } from '../../../core/cell/state/item-names.ts';
+import { titleInLog } from '../../../core/cell/state/names/item-names.ts';
 import {
   isRunFinal,
   type CellState,

@@ -4,7 +4,7 @@ import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import { isFault } from '../../../core/cell/state/conditions.ts';
-import { titleInLog } from '../../../core/cell/state/item-names.ts';
+import { titleInLog } from '../../../core/cell/state/names/item-names.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { subjectOf, subjectText } from '../../triggers/core/occasions/subject.ts';

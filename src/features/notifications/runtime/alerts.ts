@@ -6,12 +6,12 @@
 import { hasReceivers, receiversOf } from '../core/receivers.ts';
 import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
 import type { Command } from '../../../core/cell/spec/types.ts';
-import { moduleTitle } from '../../../core/cell/state/item-names.ts';
+import { moduleTitle } from '../../../core/cell/state/names/item-names.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import type { RunRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { PlacementCheck } from '../../../core/plan/problems/placement-check.ts';
+import { PlacementCheck } from '../../../core/plan/placement-check.ts';
 import { keyAdvice } from '../../../core/text/health.ts';
 import type { EventName } from '../../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';

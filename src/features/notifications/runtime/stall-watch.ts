@@ -6,7 +6,7 @@ import { describe } from '../core/occurrences.ts';
 import { notificationId } from '../core/outbox.ts';
 import { displayAddress } from '../core/receivers.ts';
 import { valueOf } from '../core/rows.ts';
-import { absentNodes } from '../../../core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../../core/cell/rules/partitions/diverged-cells.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { leavesSchedules } from '../../../core/cell/occasions/rows.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';

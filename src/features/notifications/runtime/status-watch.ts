@@ -5,7 +5,7 @@
 import { supports } from '../../../core/cell/spec/level.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
-import { PlacementCheck } from '../../../core/plan/problems/placement-check.ts';
+import { PlacementCheck } from '../../../core/plan/placement-check.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import type { Duty, Holds, Pause } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';

@@ -5,11 +5,11 @@
 import { faultsText } from '../../../core/cell/rules/finish.ts';
 import { isForWorkers, liveClaims } from '../../../core/cell/state/accessors.ts';
 import { hasFault } from '../../../core/cell/state/conditions.ts';
-import { moduleTitle } from '../../../core/cell/state/item-names.ts';
+import { moduleTitle } from '../../../core/cell/state/names/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import { openWaitsOf, waitOf } from '../../../core/cell/waits/status.ts';
 import { admissionReasons, fileReasons, groupReason } from '../../../core/plan/explain/reasons.ts';
-import type { PlacementCheck } from '../../../core/plan/problems/placement-check.ts';
+import type { PlacementCheck } from '../../../core/plan/placement-check.ts';
 
 /** Returns why a run can no longer succeed, or undefined if it can or was cancelled. */
 export function failureOf(state: CellState, run: RunRecord): string | undefined {

@@ -15,7 +15,7 @@ import {
 } from '../../../core/cell/spec/limits.ts';
 import type { FollowRequest } from '../io/follow-types.ts';
 import { clientFor } from '../../../cli/client/connect.ts';
-import { writer, type Write } from '../../../cli/client/write.ts';
+import { writer, type Write } from '../../../cli/client/writes/write.ts';
 import type { Session } from '../../../cli/command.ts';
 import { optionOf, type FlagsOf } from '../../../cli/flags.ts';
 import { line, type CliIo } from '../../../cli/io.ts';

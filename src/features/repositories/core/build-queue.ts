@@ -12,7 +12,7 @@ import { Hasher } from '../../../core/lib/hash.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
-import { findTombstone } from '../../../core/cell/state/tombstones.ts';
+import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import { isFired, occasionKey } from '../../../core/cell/state/trigger-runs.ts';
 import { copiesAt, storeCombined } from '../../../core/cell/tables/combined.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';

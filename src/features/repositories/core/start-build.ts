@@ -20,7 +20,7 @@ import {
 } from '../../triggers/core/occasions/stand-ins.ts';
 import { encodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { endModule, failRun } from '../../../core/cell/rules/finish.ts';
-import { ownFailure } from '../../../core/cell/rules/outcome.ts';
+import { ownFailure } from '../../../core/cell/rules/executions/outcome.ts';
 import { grantedSecrets } from '../../../core/cell/secrets/builds.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import {

@@ -1,5 +1,5 @@
 /** Stores the files of a build on a second node before it leaves the queue, in case the leader dies. */
-import { blobsOf, submittedBlobs } from '../../../core/cell/spec/files.ts';
+import { blobsOf, submittedBlobs } from '../../../core/cell/spec/files/files.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { Repositories } from '../../../ports/repositories.ts';

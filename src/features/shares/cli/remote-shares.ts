@@ -4,7 +4,7 @@ import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { Question } from '../io/questions.ts';
 import { shareAccess, type ShareResults } from '../io/share-access.ts';
-import type { ShareAccess } from '../../../pipeline/files/param-files.ts';
+import type { ShareAccess } from '../../../pipeline/files/params/param-files.ts';
 import type { Client } from '../../../cli/client/client.ts';
 
 export function remoteShares(client: Client): ShareAccess {

@@ -4,7 +4,7 @@ import type {
   ShareListing,
   ShareProblem,
   ShareQuery,
-} from '../../../pipeline/files/param-files.ts';
+} from '../../../pipeline/files/params/param-files.ts';
 import type { StampRequest, Stamps } from '../../../ports/shares.ts';
 
 export type ReaderRequest =

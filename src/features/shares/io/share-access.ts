@@ -6,7 +6,7 @@ import type {
   ShareListing,
   ShareMount,
   ShareProblem,
-} from '../../../pipeline/files/param-files.ts';
+} from '../../../pipeline/files/params/param-files.ts';
 import { byShare } from './by-share.ts';
 import type { Question } from './questions.ts';
 

@@ -13,7 +13,7 @@ import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 import { tryOr } from '../../../errors.ts';
 import { hashFile } from '../../../io/blobs/import-file.ts';
 import { cacheRoot } from '../../../io/paths.ts';
-import type { BlobPlace, NamedBlob } from '../../../pipeline/files/param-files.ts';
+import type { BlobPlace, NamedBlob } from '../../../pipeline/files/params/param-files.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import type { TriggerJson, TriggerSummaryJson } from '../http/trigger-views.ts';
 

@@ -13,7 +13,7 @@ import type { TriggerJson } from '../http/trigger-views.ts';
 import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import type { Client } from '../../../cli/client/client.ts';
-import { checkLogs, followOptionsOf, followRun } from '../../../cli/client/follow.ts';
+import { checkLogs, followOptionsOf, followRun } from '../../../cli/client/following/follow.ts';
 import { line, type CliIo } from '../../../cli/io.ts';
 import { oneLine } from '../../../cli/output/format.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
@@ -30,9 +30,9 @@ import {
 import { describeTrigger, nextSentence, skipSentence, triggerColumns } from './trigger-text.ts';
 import { defineCommand } from '../../../cli/command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../../cli/options.ts';
-import { olderNodeWarnings } from '../../../cli/client/older-nodes.ts';
-import { uploading } from '../../../cli/client/remote-blobs.ts';
-import { warnIfUndone } from '../../../cli/client/undone-write.ts';
+import { olderNodeWarnings } from '../../../cli/client/submission/older-nodes.ts';
+import { uploading } from '../../../cli/client/submission/remote-blobs.ts';
+import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
 import { addReference, triggerReference } from './trigger-reference.ts';
 import { CopiedFiles, localOrigin, warnOfEdits } from './copied-files.ts';
 
@@ -331,7 +331,7 @@ async function withUploadedFiles(
   const [{ loadPipeline }, { findParamFiles, paramNotices, putFiles }, { resolveParams }] =
     await Promise.all([
       import('../../../pipeline/load.ts'),
-      import('../../../pipeline/files/submit-files.ts'),
+      import('../../../pipeline/files/params/submit-files.ts'),
       import('../../../pipeline/params/resolve.ts'),
     ]);
   const { text } = await storedPipeline(client, trigger);

@@ -31,17 +31,17 @@ import { ok, refuse, type Applied, type Reply } from '../../../core/cell/spec/re
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { cancelledFor } from '../../../core/cell/state/accessors.ts';
-import type { Origin } from '../../../core/cell/state/lineage-state.ts';
+import type { Origin } from '../../../core/cell/state/lineage/lineage-state.ts';
 import {
   isInTransit,
   numberOf,
   setOrigins,
   TRIGGER_ORIGIN_MIN,
-} from '../../../core/cell/state/lineage.ts';
+} from '../../../core/cell/state/lineage/lineage.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
-import { answerForKey } from '../../../core/cell/state/requests.ts';
+import { answerForKey } from '../../../core/cell/state/requests/requests.ts';
 import { earlierRunsOf } from '../../../core/cell/state/requests/facts.ts';
-import { findTombstone } from '../../../core/cell/state/tombstones.ts';
+import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import { newRun } from '../../../core/cell/state/run-record.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import {

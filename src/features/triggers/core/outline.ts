@@ -5,7 +5,7 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
-import { isSourceParam } from '../../../core/cell/spec/source.ts';
+import { isSourceParam } from '../../../core/cell/spec/files/source.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Row, Version } from '../../../core/cell/tables/table.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';

@@ -10,7 +10,7 @@ import type { Occasion } from '../../../records/automation/trigger.ts';
 import { describeLimit, isWithheld } from '../../../core/cell/secrets/limits.ts';
 import { describeUnusable } from '../../../core/cell/secrets/lookup.ts';
 import { trustedName } from '../../../core/cell/secrets/trust.ts';
-import { absentNodes } from '../../../core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../../core/cell/rules/partitions/diverged-cells.ts';
 import { isUnlisted, joinedNode } from '../../../core/cell/rules/joined-nodes.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
@@ -38,7 +38,7 @@ import { wallText } from '../../../core/lib/wall-text.ts';
 import { formatDuration } from '../../../core/text/duration.ts';
 import { keyAdvice } from '../../../core/text/health.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
-import { PlacementCheck } from '../../../core/plan/problems/placement-check.ts';
+import { PlacementCheck } from '../../../core/plan/placement-check.ts';
 import { whyStuck, type RunsOfTrigger } from './stuck-runs.ts';
 
 export interface Problem {

@@ -1,7 +1,7 @@
 /** Routes to register, inspect, pause, start and remove triggers. */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
-import { isSourceParam } from '../../../core/cell/spec/source.ts';
+import { isSourceParam } from '../../../core/cell/spec/files/source.ts';
 import { summaryModule } from '../../../core/cell/spec/summary-spec.ts';
 import { SkeinError } from '../../../errors.ts';
 import { paramsAsText } from '../../../pipeline/params/as-text.ts';

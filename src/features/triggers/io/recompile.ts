@@ -9,7 +9,7 @@ import { SkeinError } from '../../../errors.ts';
 import { compileRun, type CompileOptions } from '../../../pipeline/compile/compile.ts';
 import { attachedFilesOf, registeredParams, withOrigin } from '../../../pipeline/compile/origin.ts';
 import type { RemoteSource } from '../../../pipeline/fields/pipeline/remote-source.ts';
-import type { FetchOptions } from '../../../pipeline/files/remote-source.ts';
+import type { FetchOptions } from '../../../pipeline/files/source/remote-source.ts';
 import { loadPipeline } from '../../../pipeline/load.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import { withoutDefaults } from '../../../pipeline/params/computed-default.ts';

@@ -1,8 +1,8 @@
 /** Compares the files of a repeated run with the copies that its trigger has now. */
 import { triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
-import { filesOfParam } from '../../../core/cell/spec/files.ts';
-import { isSourceParam } from '../../../core/cell/spec/source.ts';
+import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
+import { isSourceParam } from '../../../core/cell/spec/files/source.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { isFired, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';

@@ -4,7 +4,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises';
 import type { Cid } from '../../../core/lib/ids.ts';
-import { chunkDigest, layoutOfManifest } from '../../../protocol/blob-manifest.ts';
+import { chunkDigest, layoutOfManifest } from '../../../protocol/blobs/blob-manifest.ts';
 import { inParallel } from '../../in-parallel.ts';
 import type { DirectoryBlobStore } from '../directory-store.ts';
 import { manifestFile, MANIFESTS } from '../layout.ts';

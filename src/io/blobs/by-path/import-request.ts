@@ -8,7 +8,7 @@ import { constants, type BigIntStats } from 'node:fs';
 import { open, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { SkeinError, tryOr } from '../../../errors.ts';
-import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
+import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
 import { NEW } from '../layout.ts';
 
 export const REQUEST_ID = /^[\da-f]{32}$/;

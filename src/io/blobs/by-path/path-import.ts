@@ -2,9 +2,9 @@
 import { constants } from 'node:fs';
 import { chown, copyFile, open, rm, type FileHandle } from 'node:fs/promises';
 import { isSkeinError } from '../../../errors.ts';
-import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
-import { needsManifest } from '../../../protocol/blob-manifest.ts';
-import { cidOf } from '../../../protocol/cid.ts';
+import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
+import { needsManifest } from '../../../protocol/blobs/blob-manifest.ts';
+import { cidOf } from '../../../protocol/blobs/cid.ts';
 import { BLOB_BYTES_MAX } from '../../../protocol/limits.ts';
 import { inParallel } from '../../in-parallel.ts';
 import type { DirectoryBlobStore } from '../directory-store.ts';

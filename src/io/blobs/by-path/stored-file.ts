@@ -3,7 +3,7 @@ import { constants, type Stats } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { SkeinError } from '../../../errors.ts';
-import { readCid } from '../../../protocol/cid.ts';
+import { readCid } from '../../../protocol/blobs/cid.ts';
 import { writeParts } from '../../disk/sparse-files.ts';
 import { nameChunks } from '../import-file.ts';
 import { isSealed, isUnsynced, wholeFile } from '../layout.ts';

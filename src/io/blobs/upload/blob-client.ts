@@ -1,7 +1,7 @@
 /** The blob operations of a node's API that uploads use. */
 import type { BlobFile } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
-import type { NamedBlob, ShareAccess } from '../../../pipeline/files/param-files.ts';
+import type { NamedBlob, ShareAccess } from '../../../pipeline/files/params/param-files.ts';
 import type { SourceFile } from '../source-file.ts';
 
 /**

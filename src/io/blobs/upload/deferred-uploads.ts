@@ -4,14 +4,14 @@
  */
 import { hash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { filesOfParam } from '../../../core/cell/spec/files.ts';
+import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import type { BlobFile, RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
-import { cidOf } from '../../../protocol/cid.ts';
+import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
+import { cidOf } from '../../../protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
-import { byPath } from '../../../protocol/tree-codec.ts';
+import { byPath } from '../../../protocol/blobs/tree-codec.ts';
 import { UPLOAD_LISTS_MAX } from '../../../records/upload.ts';
 import { inParallel } from '../../in-parallel.ts';
 import { hashFile } from '../import-file.ts';

@@ -5,9 +5,9 @@
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { isSkeinError } from '../../../errors.ts';
-import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
+import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
-import { PACK_HEAD_BYTES, packedBytes } from '../../../protocol/pack-codec.ts';
+import { PACK_HEAD_BYTES, packedBytes } from '../../../protocol/blobs/pack-codec.ts';
 import { inParallel } from '../../in-parallel.ts';
 import { PACKED_BYTES_MAX } from '../pack.ts';
 import { SourceFile } from '../source-file.ts';
@@ -76,7 +76,7 @@ export async function sendGroup(
   return results;
 }
 
-/** Reads the files straight into a pack (protocol/pack-codec.ts), and uploads it. */
+/** Reads the files straight into a pack (protocol/blobs/pack-codec.ts), and uploads it. */
 async function sendPack(
   node: BlobClient,
   files: readonly SizedFile[],

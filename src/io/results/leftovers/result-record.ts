@@ -4,7 +4,7 @@
  */
 import type { SavedResult } from '../../../core/cell/spec/shares/result-identity.ts';
 import { parentsOf } from '../../../core/cell/spec/shares/publishing.ts';
-import { isSafePath } from '../../../protocol/tree-codec.ts';
+import { isSafePath } from '../../../protocol/blobs/tree-codec.ts';
 
 /** The version of a file that Skein is not known to have written. No file matches it. */
 export const UNKNOWN_VERSION = '';

@@ -3,7 +3,7 @@
  * `continue-on-error: ${{ matrix.experimental }}`. They are evaluated at submission, so nodes
  * receive plain values.
  */
-import type { ForeachSource } from '../../../core/cell/spec/foreach-spec.ts';
+import type { ForeachSource } from '../../../core/cell/spec/lists/foreach-spec.ts';
 import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';

@@ -1,7 +1,7 @@
 /** Reads a module's `source`, which selects the source files that the module receives. */
 import { hash } from 'node:crypto';
 import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import { SOURCE_VARIABLE, sourceParam } from '../../../core/cell/spec/source.ts';
+import { SOURCE_VARIABLE, sourceParam } from '../../../core/cell/spec/files/source.ts';
 import type { InputNode } from '../../text/input.ts';
 import type { Fields } from '../../text/map-reader.ts';
 import type { Problems } from '../../text/problems.ts';

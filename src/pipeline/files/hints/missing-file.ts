@@ -1,5 +1,5 @@
 /** Guesses from a failed module's output that it lacked a file of a dependency. */
-import { filesOf } from '../../../core/cell/spec/files.ts';
+import { filesOf } from '../../../core/cell/spec/files/files.ts';
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { inputAdvice, outputWith } from './unpassed-files.ts';
 import { scriptOf } from '../../../records/actions.ts';

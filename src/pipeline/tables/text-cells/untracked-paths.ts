@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { CompileContext } from '../../fields/module/field.ts';
-import type { ShareAccess, ShareMount } from '../../files/param-files.ts';
+import type { ShareAccess, ShareMount } from '../../files/params/param-files.ts';
 import type { PipelineModule } from '../../model.ts';
 import { rewrittenModule } from '../../reusable/rewrite-module.ts';
 import { quote } from '../../text/problems.ts';

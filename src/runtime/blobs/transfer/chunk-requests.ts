@@ -4,8 +4,8 @@
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
-import type { BlobMessage } from '../../../protocol/blob-codec.ts';
-import type { Piece } from '../../../protocol/piece-codec.ts';
+import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
+import type { Piece } from '../../../protocol/blobs/piece-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import { RESPONSE_STALL_MS, RESPONSE_WAIT_MS_MAX } from '../limits.ts';
 import { ChunkBuffers } from './chunk-buffers.ts';

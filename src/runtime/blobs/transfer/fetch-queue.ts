@@ -4,7 +4,7 @@
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { SkeinError } from '../../../errors.ts';
-import { readCid } from '../../../protocol/cid.ts';
+import { readCid } from '../../../protocol/blobs/cid.ts';
 import { PACK_BLOBS_MAX } from '../../../protocol/limits.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Fetch } from './fetch.ts';

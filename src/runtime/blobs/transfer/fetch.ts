@@ -8,7 +8,7 @@ import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
 import { isDiskFull } from '../../../ports/disk.ts';
-import type { BlobMessage } from '../../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
 import {
   chunkDigest,
   chunkLength,
@@ -16,8 +16,8 @@ import {
   layoutOfRaw,
   manifestBytesMax,
   type BlobLayout,
-} from '../../../protocol/blob-manifest.ts';
-import { readCid } from '../../../protocol/cid.ts';
+} from '../../../protocol/blobs/blob-manifest.ts';
+import { readCid } from '../../../protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
 import { attempt, run, wait, type Flow } from '../../flow.ts';
 import type { ChunkResponse, ChunkRequestFailure, ChunkRequests } from './chunk-requests.ts';

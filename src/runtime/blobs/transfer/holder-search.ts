@@ -1,6 +1,6 @@
 /** Repeatedly queries peers for a blob until the fetch has found enough sources. */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
-import type { BlobMessage } from '../../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import { FIND_AGAIN_MS, FIND_EVERYWHERE_MS, HINT_DIAL_MS, HINT_MS } from '../limits.ts';
 

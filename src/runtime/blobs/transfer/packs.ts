@@ -8,9 +8,9 @@ import { equalBytes } from '../../../core/lib/bytes.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { tryOr } from '../../../errors.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
-import type { BlobMessage } from '../../../protocol/blob-codec.ts';
-import { readCid } from '../../../protocol/cid.ts';
-import { decodePack, packedBytes, type PackedFile } from '../../../protocol/pack-codec.ts';
+import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
+import { readCid } from '../../../protocol/blobs/cid.ts';
+import { decodePack, packedBytes, type PackedFile } from '../../../protocol/blobs/pack-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import type { ChunkResponse, ChunkRequestFailure, ChunkRequests } from './chunk-requests.ts';
 import {

@@ -5,7 +5,7 @@
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { BLOB_PIECE_BYTES } from '../../../protocol/limits.ts';
-import type { Piece } from '../../../protocol/piece-codec.ts';
+import type { Piece } from '../../../protocol/blobs/piece-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import { PIECE_COST_BYTES, PIECES_WAITING_BYTES_MAX } from '../limits.ts';
 

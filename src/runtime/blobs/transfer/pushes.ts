@@ -2,13 +2,13 @@
  * Sends the small blobs of a result along with the request to copy them. Otherwise the recipient
  * would have to look for each file list, request it, and then do the same for its files.
  */
-import type { BlobRef } from '../../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../../core/cell/spec/files/files.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { tryOr } from '../../../errors.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
 import { PUSH_BLOBS_MAX } from '../../../protocol/limits.ts';
-import { decodeTree } from '../../../protocol/tree-codec.ts';
+import { decodeTree } from '../../../protocol/blobs/tree-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import { all, attempt, run, type Flow } from '../../flow.ts';
 import { PACK_FILE_BYTES_MAX, PUSH_BYTES_MAX, PUSH_QUEUED_BYTES_MAX } from '../limits.ts';

@@ -7,15 +7,15 @@ import { trimOldest } from '../../../core/lib/collections/trim-oldest.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { Timer } from '../../../ports/clock.ts';
-import type { BlobMessage } from '../../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
 import {
   chunkDigest,
   layoutOfManifest,
   layoutOfRaw,
   manifestBytesMax,
   type BlobLayout,
-} from '../../../protocol/blob-manifest.ts';
-import { readCid } from '../../../protocol/cid.ts';
+} from '../../../protocol/blobs/blob-manifest.ts';
+import { readCid } from '../../../protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES, TREE_BYTES_MAX } from '../../../protocol/limits.ts';
 import type { NodeContext } from '../../context.ts';
 import { wait, type Flow } from '../../flow.ts';

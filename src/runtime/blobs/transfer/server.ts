@@ -5,10 +5,10 @@
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
-import type { BlobMessage } from '../../../protocol/blob-codec.ts';
-import { needsManifest } from '../../../protocol/blob-manifest.ts';
+import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
+import { needsManifest } from '../../../protocol/blobs/blob-manifest.ts';
 import { BLOB_CHUNK_BYTES, BLOB_PIECE_BYTES } from '../../../protocol/limits.ts';
-import { encodePack, type PackedFile } from '../../../protocol/pack-codec.ts';
+import { encodePack, type PackedFile } from '../../../protocol/blobs/pack-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import { Compression, type Compressible } from './compression.ts';
 import {

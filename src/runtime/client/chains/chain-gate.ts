@@ -5,7 +5,7 @@
  */
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';
-import { answerForKey } from '../../../core/cell/state/requests.ts';
+import { answerForKey } from '../../../core/cell/state/requests/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { mutant } from '../../../core/lib/mutants.ts';

@@ -1,6 +1,6 @@
 /** Recognises a whole rerun, or one with `--module`, whose kind was not recorded below level 7. */
 import { usesPins } from '../../../core/cell/images/pins.ts';
-import { isUnreusable } from '../../../core/cell/rules/foreign-results.ts';
+import { isUnreusable } from '../../../core/cell/rules/partitions/foreign-results.ts';
 import { orderInSlices } from '../../../core/cell/spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';

@@ -1,6 +1,6 @@
 /** Finds the effects that a rerun or a resume may execute, as opposed to those that it reuses. */
 import { usesPins } from '../../../core/cell/images/pins.ts';
-import { isUnreusable } from '../../../core/cell/rules/foreign-results.ts';
+import { isUnreusable } from '../../../core/cell/rules/partitions/foreign-results.ts';
 import { orderInSlices } from '../../../core/cell/spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';

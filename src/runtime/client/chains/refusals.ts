@@ -1,7 +1,7 @@
 /** Words the refusal of a rerun or a resume, with the command that continues the chain. */
 import { refuse } from '../../../core/cell/spec/reply.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
-import { moduleTitle } from '../../../core/cell/state/item-names.ts';
+import { moduleTitle } from '../../../core/cell/state/names/item-names.ts';
 import { shellQuote, singleQuote } from '../../../core/text/shell-quote.ts';
 import { repeatedIn, type Advice, type Continuation, type RefusedRequest } from './advice.ts';
 import type { Member } from './chain.ts';

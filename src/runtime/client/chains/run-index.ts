@@ -1,13 +1,13 @@
 /** Finds the same module or item in the runs of a chain, which may have different pipelines. */
-import { entryOf } from '../../../core/cell/rules/resume.ts';
+import { entryOf } from '../../../core/cell/rules/reuse/resume.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
-import { namesIn, shortened } from '../../../core/cell/spec/file-names.ts';
+import { namesIn, shortened } from '../../../core/cell/spec/files/file-names.ts';
 import { ITEM_NAME_LENGTH_MAX, LONG_LIST_NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { findRun, specOf } from '../../../core/cell/state/accessors.ts';
 import { itemsAhead, producersOf } from '../../../core/cell/state/foreach.ts';
-import { itemName } from '../../../core/cell/state/item-names.ts';
+import { itemName } from '../../../core/cell/state/names/item-names.ts';
 import { namesOfModule } from '../../../core/cell/state/names/legacy-names.ts';
-import { hasNoteCode } from '../../../core/cell/state/note-codes.ts';
+import { hasNoteCode } from '../../../core/cell/state/notes/note-codes.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';

@@ -5,7 +5,7 @@
  */
 import type { LogIndex, RunNumber } from '../../../core/lib/ids.ts';
 import { Slice } from '../../../core/lib/slice.ts';
-import { eventPosition } from '../../../core/cell/state/lineage.ts';
+import { eventPosition } from '../../../core/cell/state/lineage/lineage.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import type { ClusterEvent, RunEvent } from '../../api.ts';

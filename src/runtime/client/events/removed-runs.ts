@@ -3,7 +3,7 @@ import { parseRunId, runNumberOfShort } from '../../../core/cell/spec/run-id.ts'
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
-import { findTombstone } from '../../../core/cell/state/tombstones.ts';
+import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { SkeinError } from '../../../errors.ts';

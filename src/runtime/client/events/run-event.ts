@@ -2,7 +2,7 @@
  * Selects the cell events that are visible to watchers of runs, and converts them to `RunEvent`.
  */
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
-import { titleField } from '../../../core/cell/state/item-names.ts';
+import { titleField } from '../../../core/cell/state/names/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, RunPhase } from '../../../core/cell/spec/types.ts';
 import { shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
@@ -12,7 +12,7 @@ import { nodeName, shownPhase } from '../views/views.ts';
 import { isOpen } from '../../../core/cell/waits/status.ts';
 import { waitText } from '../../../core/plan/explain/waits.ts';
 import { waitsForField } from '../../waits/views.ts';
-import { isQueued, isUnstarted } from '../../../core/cell/state/ahead/queued.ts';
+import { isQueued, isUnstarted } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { inUserTerms } from '../../../core/cell/state/names/exec-names.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 

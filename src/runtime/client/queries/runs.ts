@@ -30,7 +30,7 @@ import { type QueryTools, fields, listOf, nothing, query, text } from './query.t
 import { keptRuns } from '../../../core/cell/retention/kept.ts';
 import { recentOverrides } from '../../../core/cell/retention/overrides.ts';
 import { clusterRetention } from '../../../core/cell/retention/settings.ts';
-import { blobRefs } from '../../../core/cell/state/blob-refs.ts';
+import { blobRefs } from '../../../core/cell/state/files/blob-refs.ts';
 import { hasOpaque } from '../../../core/lib/values/output-values.ts';
 import { prepareShownValues } from '../../../core/lib/values/shown-values.ts';
 import { filledModule } from '../../../core/cell/state/packs/contents.ts';

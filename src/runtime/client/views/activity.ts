@@ -3,7 +3,7 @@
  * are aggregated into busy time.
  */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
-import { titleField } from '../../../core/cell/state/item-names.ts';
+import { titleField } from '../../../core/cell/state/names/item-names.ts';
 import {
   executionsOf,
   type ExecutionTimes,

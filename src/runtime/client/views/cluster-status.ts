@@ -1,5 +1,5 @@
 /** Describes the cluster as this node sees it. */
-import { absentNodes } from '../../../core/cell/rules/diverged-cells.ts';
+import { absentNodes } from '../../../core/cell/rules/partitions/diverged-cells.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { type NodeId, nodeOfMember } from '../../../core/lib/ids.ts';
 import { safetyOf } from '../../../core/plan/explain/safety.ts';

@@ -4,7 +4,7 @@
  */
 import { specOf } from '../../../core/cell/state/accessors.ts';
 import { MILLI } from '../../../core/cell/spec/matching.ts';
-import { sessionFits } from '../../../core/cell/state/node-capacity.ts';
+import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { RunTable } from '../../api.ts';

@@ -8,11 +8,11 @@ import { addUsers, pinnedKinds, usesPins } from '../../../core/cell/images/pins.
 import { cachedResults } from '../../../core/cell/lookups/lookups.ts';
 import { mustExecute } from '../../../core/cell/lookups/replacing.ts';
 import { resumedResult } from '../../../core/cell/lookups/resumed.ts';
-import { isCached } from '../../../core/cell/rules/cache.ts';
+import { isCached } from '../../../core/cell/rules/reuse/cache.ts';
 import { applyDecision } from '../../../core/cell/rules/decide.ts';
 import { begin, endModule, releaseBehind } from '../../../core/cell/rules/finish.ts';
-import { isResumed } from '../../../core/cell/rules/resume.ts';
-import { reused, reusedOutcome } from '../../../core/cell/rules/reuse.ts';
+import { isResumed } from '../../../core/cell/rules/reuse/resume.ts';
+import { reused, reusedOutcome } from '../../../core/cell/rules/reuse/reuse.ts';
 import { resumeProblem } from '../../../core/cell/secrets/builds.ts';
 import { secretsProblem } from '../../../core/cell/secrets/lookup.ts';
 import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
@@ -23,7 +23,7 @@ import { specOf, findRun } from '../../../core/cell/state/accessors.ts';
 import { SUCCESS } from '../../../core/cell/state/conditions.ts';
 import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';
-import { moduleTitle } from '../../../core/cell/state/item-names.ts';
+import { moduleTitle } from '../../../core/cell/state/names/item-names.ts';
 import { setOutcome } from '../../../core/cell/state/mutate.ts';
 import { newRunInSlices } from '../../../core/cell/state/run-record.ts';
 import {

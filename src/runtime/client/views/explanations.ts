@@ -4,7 +4,7 @@
  * leader.
  */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
-import { titleField } from '../../../core/cell/state/item-names.ts';
+import { titleField } from '../../../core/cell/state/names/item-names.ts';
 import {
   countOf,
   isRunFinal,
@@ -23,7 +23,7 @@ import { shownPhase } from './views.ts';
 import { openWaitsOf } from '../../../core/cell/waits/status.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
 import { isNotice } from '../../../core/lib/node-condition.ts';
-import { queuedCount } from '../../../core/cell/state/ahead/queued.ts';
+import { queuedCount } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 
 export function moduleExplanation(module: ModuleRecord, explainer: Explainer): ModuleExplanation {
   const { run, phase } = module;

@@ -1,5 +1,5 @@
 /** Judges the health of the cluster by the nodes that have joined it. */
-import { hasExclusiveDivergedCell } from '../../../core/cell/state/remote-executions.ts';
+import { hasExclusiveDivergedCell } from '../../../core/cell/state/lineage/remote-executions.ts';
 import { healthOf } from '../../../core/text/health.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import { problemPhrase } from '../../../core/text/trigger-problem.ts';

@@ -1,6 +1,6 @@
 /** Builds the part of a run's summary that the job queue API shows. */
 import { shownError } from '../../../core/cell/spec/sentences.ts';
-import { isQueued } from '../../../core/cell/state/ahead/queued.ts';
+import { isQueued } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { workerIdOf } from '../../../core/lib/worker-ids.ts';
 import type { RunSummary } from '../../api.ts';

@@ -14,7 +14,7 @@ import type { Beacon, ReportedCondition } from '../../../protocol/messages.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { reportedConditions } from '../../cluster/reported-conditions.ts';
 import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
-import { startedUse } from '../../../core/cell/state/ahead/queued.ts';
+import { startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { WAIT_PER_LEASE } from '../../fencing/fence-wait.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {

@@ -2,13 +2,13 @@
 import { whyNotReproducible } from '../../../core/cell/spec/shell/reproducible.ts';
 import { sessionOf, specOf } from '../../../core/cell/state/accessors.ts';
 import { lacksValues, withFullSpec } from '../../../core/cell/state/finished/full-spec.ts';
-import { moduleTitle } from '../../../core/cell/state/item-names.ts';
+import { moduleTitle } from '../../../core/cell/state/names/item-names.ts';
 import { filledRun } from '../../../core/cell/state/packs/contents.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import { plainValues } from '../../../core/lib/values/output-values.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { Execution } from '../../../ports/executor.ts';
-import { assignItemOf } from '../../leader/assigner.ts';
+import { assignItemOf } from '../../leader/claims/assigner.ts';
 import { packsNeeded } from '../../packs/filled.ts';
 import { refsOf, type ClaimFiles } from '../../worker/claim-files.ts';
 import { executionOf, filesOfClaim } from '../../worker/execution.ts';

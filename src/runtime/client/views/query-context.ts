@@ -6,7 +6,7 @@ import type { SessionStatus } from '../../../core/plan/explain/nodes.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Leader } from '../../leader/leader.ts';
-import type { LeaderSessions } from '../../leader/leader-sessions.ts';
+import type { LeaderSessions } from '../../leader/sessions/leader-sessions.ts';
 import type { ProgressBoard } from '../../progress/board.ts';
 import type { QueryContext } from '../queries/query.ts';
 import type { Leaders } from './activity.ts';

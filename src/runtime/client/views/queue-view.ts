@@ -5,9 +5,9 @@
 import { hasOwnPriorities, priorityOf } from '../../../core/plan/explain/competition.ts';
 import { groupReason, holderText } from '../../../core/plan/explain/reasons.ts';
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
-import { titleField } from '../../../core/cell/state/item-names.ts';
+import { titleField } from '../../../core/cell/state/names/item-names.ts';
 import { runPolicy, isOwnKey } from '../../../core/cell/spec/policy.ts';
-import { holdersOf, limitsOf } from '../../../core/cell/state/permits.ts';
+import { holdersOf, limitsOf } from '../../../core/cell/state/scheduling/permits.ts';
 import { MILLI, totalMilliCpu } from '../../../core/cell/spec/matching.ts';
 import {
   countOf,
@@ -27,13 +27,13 @@ import {
 } from '../../limits.ts';
 import { nodeName, shownCount } from './views.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
-import { aheadOf } from '../../../core/cell/state/groups.ts';
-import { publicIdOf } from '../../../core/cell/state/lineage.ts';
+import { aheadOf } from '../../../core/cell/state/scheduling/groups.ts';
+import { publicIdOf } from '../../../core/cell/state/lineage/lineage.ts';
 import { queuedBehind } from '../../../core/cell/state/trigger-runs.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 import { describeUser } from '../../../core/cell/state/users/user.ts';
-import { isQueued, startedUse } from '../../../core/cell/state/ahead/queued.ts';
+import { isQueued, startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { commandField } from '../../../core/cell/state/names/exec-names.ts';
 
 /**

@@ -1,9 +1,13 @@
 /** Builds the results of a run: each item of a sweep with the values that it reported. */
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { isFiles, itemsAhead, producersOf } from '../../../core/cell/state/foreach.ts';
-import { itemName, prepareShownNames, titleField } from '../../../core/cell/state/item-names.ts';
+import {
+  itemName,
+  prepareShownNames,
+  titleField,
+} from '../../../core/cell/state/names/item-names.ts';
 import type { Expansion, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
-import { fieldsOfItems } from '../../../core/cell/spec/foreach-spec.ts';
+import { fieldsOfItems } from '../../../core/cell/spec/lists/foreach-spec.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import { isRecord } from '../../../records/json.ts';

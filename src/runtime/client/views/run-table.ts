@@ -9,7 +9,7 @@ import {
   executionsOf,
   readyAt,
 } from '../../../core/cell/state/history/execution-history.ts';
-import { itemName } from '../../../core/cell/state/item-names.ts';
+import { itemName } from '../../../core/cell/state/names/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';

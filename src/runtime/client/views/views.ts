@@ -11,11 +11,11 @@ import {
   moduleTitle,
   titleField,
   prepareShownNames,
-} from '../../../core/cell/state/item-names.ts';
+} from '../../../core/cell/state/names/item-names.ts';
 import { runToCompletion, type Slice } from '../../../core/lib/slice.ts';
 import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
-import { aheadOf } from '../../../core/cell/state/groups.ts';
-import { publicIdOf } from '../../../core/cell/state/lineage.ts';
+import { aheadOf } from '../../../core/cell/state/scheduling/groups.ts';
+import { publicIdOf } from '../../../core/cell/state/lineage/lineage.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import {
@@ -47,14 +47,14 @@ import {
   SUMMARY_TAILS_LENGTH_MAX,
   TAIL_LENGTH_MAX,
 } from '../../../core/cell/spec/limits.ts';
-import { storedLength } from '../../../core/cell/state/execution-log.ts';
+import { storedLength } from '../../../core/cell/state/files/execution-log.ts';
 import { isIndexUnread } from '../../../core/cell/cache/context-bits.ts';
 import {
   hasLostQueuedClaim,
   isQueued,
   isUnstarted,
   queuedCount,
-} from '../../../core/cell/state/ahead/queued.ts';
+} from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { isDeletedElsewhere, isKept, keepOf } from '../../../core/cell/retention/kept.ts';
 import {
   isPackagePin,

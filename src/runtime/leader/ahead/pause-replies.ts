@@ -3,7 +3,7 @@
  * covers. After the reply, a module that is not running will not start.
  */
 import type { Command } from '../../../core/cell/spec/types.ts';
-import { isQueued } from '../../../core/cell/state/ahead/queued.ts';
+import { isQueued } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { NodeContext } from '../../context.ts';
 

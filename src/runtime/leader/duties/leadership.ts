@@ -11,7 +11,7 @@ import type { KnownNode } from '../../cluster/beacons.ts';
 import type { NodeContext } from '../../context.ts';
 import type { ProposalDone } from '../../member/proposals.ts';
 import type { Replica } from '../../member/replica.ts';
-import type { LeaderSessions } from '../leader-sessions.ts';
+import type { LeaderSessions } from '../sessions/leader-sessions.ts';
 import type { Duty, Hold } from './duty.ts';
 
 type Without<Type, Key extends string> = Type extends unknown ? Omit<Type, Key> : never;

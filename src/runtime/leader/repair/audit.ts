@@ -2,8 +2,8 @@
  * Counts the copies of retained blobs by querying the nodes. The Raft log is not enough: it records
  * no holders for module logs and submitted files, and no evictions or wiped disks.
  */
-import { isRecorded, itemOf } from '../../../core/cell/state/copies.ts';
-import { blobsOfOutcome } from '../../../core/cell/spec/files.ts';
+import { isRecorded, itemOf } from '../../../core/cell/state/files/copies.ts';
+import { blobsOfOutcome } from '../../../core/cell/spec/files/files.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { HolderItem, Outcome } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
@@ -19,7 +19,7 @@ import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../b
 import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { countedRoots, lastsWithRun, type CountedRoot } from '../../blobs/retained.ts';
-import { SUBMITTED } from '../../../core/cell/state/blob-refs.ts';
+import { SUBMITTED } from '../../../core/cell/state/files/blob-refs.ts';
 import { historyBlobs, TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
 import { isRoaming } from '../../cluster/roaming.ts';
 import type { NodeContext } from '../../context.ts';

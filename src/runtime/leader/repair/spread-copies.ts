@@ -3,9 +3,9 @@
  * src/core/plan/spread/DESIGN.md.
  */
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
-import { filesOfParam } from '../../../core/cell/spec/files.ts';
+import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import type { Requirement } from '../../../core/cell/spec/matching.ts';
-import { sessionFits } from '../../../core/cell/state/node-capacity.ts';
+import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import { unfinishedLists } from '../../../core/cell/state/requests/uploads.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { Hasher } from '../../../core/lib/hash.ts';

@@ -1,5 +1,5 @@
 /** Fetches a function's code and the lists of the claim's files together, and reads the lists. */
-import { filesOf } from '../../../core/cell/spec/files.ts';
+import { filesOf } from '../../../core/cell/spec/files/files.ts';
 import type { FileTree } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import { wait, type Flow } from '../../flow.ts';

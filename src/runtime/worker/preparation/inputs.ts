@@ -1,5 +1,5 @@
 /** Puts the listed files into the execution, as its inputs and as the file of its item. */
-import { filesOf } from '../../../core/cell/spec/files.ts';
+import { filesOf } from '../../../core/cell/spec/files/files.ts';
 import { inputsFrom } from '../claim-files.ts';
 import type { PreparationStep, StepResult } from './step.ts';
 

@@ -7,7 +7,7 @@ import {
   staleRecord,
   staleResults,
   type Verdict,
-} from '../../../../src/pipeline/compile/resume-plan.ts';
+} from '../../../../src/pipeline/compile/partial-runs/resume-plan.ts';
 import { checkEffects, reportLines } from '../../../../src/cli/commands/resume/report.ts';
 import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';

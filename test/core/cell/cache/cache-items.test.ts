@@ -8,11 +8,11 @@ import {
   unhashedRunFields,
   visibleParams,
 } from '../../../../src/core/cell/cache/scope.ts';
-import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/files/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { specOf } from '../../../../src/core/cell/state/accessors.ts';
 import { itemSource, valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
-import { valuesForItem } from '../../../../src/runtime/leader/item-values.ts';
+import { valuesForItem } from '../../../../src/runtime/leader/claims/item-values.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
 import { moduleTemplate } from '../../../../src/records/module.ts';

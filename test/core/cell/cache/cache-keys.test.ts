@@ -13,7 +13,7 @@ import {
   stateHash,
   toSections,
 } from '../../../../src/core/cell/snapshot/snapshot.ts';
-import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/files/source.ts';
 import type { Command, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
@@ -349,7 +349,7 @@ test('the reducer does not import the code that computes cache keys', () => {
     for (const [, path] of readFileSync(new URL(file), 'utf8').matchAll(/ from '(\.[^']+)';/g))
       files.add(new URL(path!, file).href);
   const isKeyCode = /\/cell\/(lookups\/|cache\/(?!released\/|legacy-key|bypass))/;
-  assert.ok([...files].some((file) => file.endsWith('/rules/reuse.ts')));
+  assert.ok([...files].some((file) => file.endsWith('/rules/reuse/reuse.ts')));
   assert.deepEqual(
     [...files].filter((file) => isKeyCode.test(file)),
     [],

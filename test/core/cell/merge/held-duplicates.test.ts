@@ -5,7 +5,7 @@ import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { REQUEST_KEYS_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
-import { rememberForeignKeys } from '../../../../src/core/cell/state/requests.ts';
+import { rememberForeignKeys } from '../../../../src/core/cell/state/requests/requests.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { cellId } from '../../../../src/core/lib/ids.ts';
 import { groupReason } from '../../../../src/core/plan/explain/reasons.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { runChunk, senderOf } from '../../../../src/core/cell/merge/chunks.ts';
-import { originsOf } from '../../../../src/core/cell/state/lineage.ts';
+import { originsOf } from '../../../../src/core/cell/state/lineage/lineage.ts';
 import {
   MERGE_CHUNK_BYTES_MAX,
   PART_BYTES_MAX,

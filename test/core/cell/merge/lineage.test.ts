@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
-import { fenceAt } from '../../../../src/core/cell/state/lineage.ts';
+import { fenceAt } from '../../../../src/core/cell/state/lineage/lineage.ts';
 import { cellId, nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { cellName, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';

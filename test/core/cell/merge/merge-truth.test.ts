@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { orderWarning } from '../../../../src/core/cell/rules/requests/group-order.ts';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
-import { idempotencyKeyOf } from '../../../../src/core/cell/state/idempotency.ts';
+import { idempotencyKeyOf } from '../../../../src/core/cell/state/requests/idempotency.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import {

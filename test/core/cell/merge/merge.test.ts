@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
-import { answeredRun } from '../../../../src/core/cell/state/requests.ts';
-import { placeClaims } from '../../../../src/core/cell/rules/carried-claims.ts';
+import { answeredRun } from '../../../../src/core/cell/state/requests/requests.ts';
+import { placeClaims } from '../../../../src/core/cell/rules/partitions/carried-claims.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { ALL_STATUSES_MASK } from '../../../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';

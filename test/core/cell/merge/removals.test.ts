@@ -4,7 +4,10 @@ import { retirable } from '../../../../src/core/cell/retention/due.ts';
 import { FINISHED_AGE_MAX_MS } from '../../../../src/core/cell/spec/limits.ts';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
-import { addTombstones, tombstoneHorizon } from '../../../../src/core/cell/state/tombstones.ts';
+import {
+  addTombstones,
+  tombstoneHorizon,
+} from '../../../../src/core/cell/state/lineage/tombstones.ts';
 import { RUN_TOMBSTONE_LENGTH, RUN_TOMBSTONES_PER_ROW } from '../../../../src/records/tables.ts';
 import { answerRemovedRuns } from '../../../../src/runtime/client/events/removed-runs.ts';
 import { failed, module, spec, succeeded, TestCell } from '../support/cells.ts';

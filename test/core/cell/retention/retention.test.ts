@@ -10,7 +10,7 @@ import { clusterRetention } from '../../../../src/core/cell/retention/settings.t
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import * as limits from '../../../../src/core/cell/spec/limits.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
-import { addTombstones } from '../../../../src/core/cell/state/tombstones.ts';
+import { addTombstones } from '../../../../src/core/cell/state/lineage/tombstones.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import type { CellId } from '../../../../src/core/lib/ids.ts';
 import { RETENTION_KEY, type RetentionSettings } from '../../../../src/records/retention.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkpointFor } from '../../../../src/core/cell/rules/checkpoints.ts';
+import { checkpointFor } from '../../../../src/core/cell/rules/executions/checkpoints.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { nodeId, type Fence } from '../../../../src/core/lib/ids.ts';

@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { claimProblem } from '../../../../src/core/cell/rules/claims.ts';
-import { holdersOf } from '../../../../src/core/cell/state/permits.ts';
+import { holdersOf } from '../../../../src/core/cell/state/scheduling/permits.ts';
 import type { SessionId, RunNumber } from '../../../../src/core/lib/ids.ts';
 import { TestCell, failed, module, succeeded, type ModuleSketch } from '../support/cells.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CONTEXT_BITS } from '../../../../src/core/cell/cache/context-bits.ts';
-import { checkpointFor } from '../../../../src/core/cell/rules/checkpoints.ts';
+import { checkpointFor } from '../../../../src/core/cell/rules/executions/checkpoints.ts';
 import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import type {
   FilesRef,

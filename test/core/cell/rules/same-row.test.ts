@@ -7,7 +7,7 @@ import { list, over, phases } from '../support/foreach-cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
 import { refuseLostFiles } from '../../../../src/executor/node/execution-message.ts';
 import { executionOf, filesOfClaim } from '../../../../src/runtime/worker/execution.ts';
-import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
+import { assignItemOf } from '../../../../src/runtime/leader/claims/assigner.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { skipUnplaceable } from '../../../../src/pipeline/placement/skip-unplaceable.ts';
 import {

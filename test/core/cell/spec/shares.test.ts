@@ -1,15 +1,18 @@
 /** Files on a share in run specs, results and cache keys. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { isSound } from '../../../../src/core/cell/spec/files.ts';
-import { encodeOutcome, readOutcome } from '../../../../src/core/cell/spec/outcome-encoding.ts';
+import { isSound } from '../../../../src/core/cell/spec/files/files.ts';
+import {
+  encodeOutcome,
+  readOutcome,
+} from '../../../../src/core/cell/spec/encoding/outcome-encoding.ts';
 import { specProblem } from '../../../../src/core/cell/spec/run-spec.ts';
 import { replacedOriginalProblem } from '../../../../src/core/cell/spec/shares/replaced-originals.ts';
 import { skippedLinksProblem } from '../../../../src/core/cell/spec/shares/skipped-links.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
-import { ownFailure } from '../../../../src/core/cell/rules/outcome.ts';
-import { submittedWith } from '../../../../src/core/cell/state/blob-refs.ts';
+import { ownFailure } from '../../../../src/core/cell/rules/executions/outcome.ts';
+import { submittedWith } from '../../../../src/core/cell/state/files/blob-refs.ts';
 import { EncodedReader } from '../../../../src/core/lib/encoded-value.ts';
 import { Bed, cached } from '../support/cache-bed.ts';
 import { module, spec, type ModuleSketch } from '../support/cells.ts';

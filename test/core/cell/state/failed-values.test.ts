@@ -6,13 +6,13 @@ import { ALL_STATUSES_MASK, VALUE_BYTES_MAX } from '../../../../src/core/cell/sp
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { itemSource, valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
-import { awaitsStop } from '../../../../src/core/cell/state/permits.ts';
+import { awaitsStop } from '../../../../src/core/cell/state/scheduling/permits.ts';
 import { warningIn } from '../../../../src/core/cell/spec/sentences.ts';
-import { itemName } from '../../../../src/core/cell/state/item-names.ts';
+import { itemName } from '../../../../src/core/cell/state/names/item-names.ts';
 import type { RunNumber } from '../../../../src/core/lib/ids.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { runResults } from '../../../../src/runtime/client/views/results.ts';
-import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
+import { assignItemOf } from '../../../../src/runtime/leader/claims/assigner.ts';
 import { failed, module, succeeded, TestCell } from '../support/cells.ts';
 import { cids, end as endWith, list, over, valueOf } from '../support/foreach-cells.ts';
 import { copyOf } from '../support/halves.ts';

@@ -1,7 +1,7 @@
 /** Tests `foreach` modules whose list or item artifacts are lost and rebuilt. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { digestsOfFiles } from '../../../../src/core/cell/spec/files.ts';
+import { digestsOfFiles } from '../../../../src/core/cell/spec/files/files.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import {
   fromSections,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { digestedOutputs } from '../../../../src/core/cell/spec/files.ts';
+import { digestedOutputs } from '../../../../src/core/cell/spec/files/files.ts';
 import { retirable } from '../../../../src/core/cell/retention/due.ts';
 import { itemSource, listedFile } from '../../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';

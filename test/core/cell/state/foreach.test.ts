@@ -1,9 +1,9 @@
 /** Tests `foreach` modules: their lists, their items, and the outputs that dependents receive. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { digestsOfFiles } from '../../../../src/core/cell/spec/files.ts';
+import { digestsOfFiles } from '../../../../src/core/cell/spec/files/files.ts';
 import { filesOfNeed, itemSource, valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
-import { valuesForItem } from '../../../../src/runtime/leader/item-values.ts';
+import { valuesForItem } from '../../../../src/runtime/leader/claims/item-values.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { specProblem } from '../../../../src/core/cell/spec/run-spec.ts';
 import {

@@ -6,7 +6,7 @@ import {
   stateHash,
   toSections,
 } from '../../../../src/core/cell/snapshot/snapshot.ts';
-import { exactPaths, fileNames } from '../../../../src/core/cell/spec/file-names.ts';
+import { exactPaths, fileNames } from '../../../../src/core/cell/spec/files/file-names.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import type {
   FilesRef,
@@ -15,7 +15,7 @@ import type {
   RunSpec,
 } from '../../../../src/core/cell/spec/types.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
-import { moduleTitle } from '../../../../src/core/cell/state/item-names.ts';
+import { moduleTitle } from '../../../../src/core/cell/state/names/item-names.ts';
 import { nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { heldValues } from '../../../../src/core/lib/values/output-values.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
@@ -24,8 +24,8 @@ import { commandAtLevel, specForWorker } from '../../../../src/protocol/downgrad
 import { decodeSpec, encodeSpec } from '../../../../src/protocol/spec-codec.ts';
 import { moduleByName } from '../../../../src/core/cell/state/names/module-index.ts';
 import { specBytesAt } from '../../../../src/runtime/client/spec-bytes.ts';
-import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
-import { claimBytes } from '../../../../src/runtime/leader/claim-size.ts';
+import { assignItemOf } from '../../../../src/runtime/leader/claims/assigner.ts';
+import { claimBytes } from '../../../../src/runtime/leader/claims/claim-size.ts';
 import { hooks, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { cids, end, over, valueOf } from '../support/foreach-cells.ts';
 import { applyInSlices } from '../../../../src/core/cell/cell.ts';

@@ -1,7 +1,7 @@
 /** Short ways to say what modules with `foreach` are and do. */
 import assert from 'node:assert/strict';
 import { moduleName } from '../../../../src/core/cell/state/accessors.ts';
-import type { ForeachSpec } from '../../../../src/core/cell/spec/foreach-spec.ts';
+import type { ForeachSpec } from '../../../../src/core/cell/spec/lists/foreach-spec.ts';
 import type { BlobFile, Json, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { succeeded, type ModuleSketch, type TestCell } from './cells.ts';

@@ -7,7 +7,7 @@ import {
   tablesChunk,
 } from '../../../../src/core/cell/merge/chunks.ts';
 import { supports } from '../../../../src/core/cell/spec/level.ts';
-import { originOf, originsOf } from '../../../../src/core/cell/state/lineage.ts';
+import { originOf, originsOf } from '../../../../src/core/cell/state/lineage/lineage.ts';
 import { PART_BYTES_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import {
   fromSections,
@@ -20,7 +20,7 @@ import { cellId, nodeId, type CellId } from '../../../../src/core/lib/ids.ts';
 import type { EncodedValue } from '../../../../src/core/lib/encoded-value.ts';
 import { encodeSnapshotValue } from '../../../../src/protocol/snapshot-value-codec.ts';
 import { hooks, TestCell } from './cells.ts';
-import { tombstoneHorizon } from '../../../../src/core/cell/state/tombstones.ts';
+import { tombstoneHorizon } from '../../../../src/core/cell/state/lineage/tombstones.ts';
 
 export const successor = cellId('ffeeddccbbaa99887766554433221100');
 

@@ -2,8 +2,8 @@
 import { strict as assert } from 'node:assert';
 import { liveFences, specOf } from '../../../../src/core/cell/state/accessors.ts';
 import { isFault, isMet } from '../../../../src/core/cell/state/conditions.ts';
-import { isHedgeable } from '../../../../src/core/cell/rules/hedges.ts';
-import { limitsOf } from '../../../../src/core/cell/state/permits.ts';
+import { isHedgeable } from '../../../../src/core/cell/rules/executions/hedges.ts';
+import { limitsOf } from '../../../../src/core/cell/state/scheduling/permits.ts';
 import {
   isFinal,
   isRunFinal,

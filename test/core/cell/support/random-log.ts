@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import type { CellState } from '../../../../src/core/cell/state/state.ts';
 import { awaitsCondition } from '../../../../src/core/cell/state/waves.ts';
-import type { ForeachSource } from '../../../../src/core/cell/spec/foreach-spec.ts';
+import type { ForeachSource } from '../../../../src/core/cell/spec/lists/foreach-spec.ts';
 import type {
   ClaimItem,
   Command,

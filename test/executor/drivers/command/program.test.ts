@@ -13,7 +13,7 @@ import {
   MIRROR,
   type Invocation,
 } from '../../../../src/cli/commands/exec/invocation.ts';
-import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/files/source.ts';
 import type { BlobFile, InvocationSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { listedPath, numberedValue } from '../../../../src/core/lib/paths/exec-item.ts';
 import { hasReliableStamps } from '../../../../src/executor/workdir/file-stamps.ts';
@@ -22,7 +22,7 @@ import { canSandbox } from '../../../../src/executor/capabilities/bubblewrap.ts'
 import { importFile } from '../../../../src/io/blobs/import-file.ts';
 import { evaluateEnv } from '../../../../src/pipeline/expressions/expressions.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
-import { decodeTree } from '../../../../src/protocol/tree-codec.ts';
+import { decodeTree } from '../../../../src/protocol/blobs/tree-codec.ts';
 import { testBlobs } from '../../../support/node-blobs.ts';
 import {
   bench,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { bundleModuleFile } from '../../../../src/pipeline/files/bundle.ts';
+import { bundleModuleFile } from '../../../../src/pipeline/files/bundles/bundle.ts';
 import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
 import { testBlobs } from '../../../support/node-blobs.ts';
 import { bench, bundled, execution, temporaryFolder } from '../../harness.ts';

@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, type TestContext } from 'node:test';
-import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
+import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/files/source.ts';
 import type { BlobFile, FilesRef, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
 import { createExecutor } from '../../../../src/executor/node/executor.ts';

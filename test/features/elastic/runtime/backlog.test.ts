@@ -6,7 +6,7 @@ import { nodeId } from '../../../../src/core/lib/ids.ts';
 import type { ElasticReport } from '../../../../src/records/automation/elastic.ts';
 import { MODULES_PER_RUN_MAX } from '../../../../src/records/limits.ts';
 import { Scaler } from '../../../../src/features/elastic/runtime/scaler.ts';
-import { LeaderSessions } from '../../../../src/runtime/leader/leader-sessions.ts';
+import { LeaderSessions } from '../../../../src/runtime/leader/sessions/leader-sessions.ts';
 import type { Replica } from '../../../../src/runtime/member/replica.ts';
 import { cellName, module, TestCell } from '../../../core/cell/support/cells.ts';
 import { FakeContext } from '../../../runtime/fake-context.ts';

@@ -5,7 +5,7 @@ import { segmentsOf } from '../../../../src/features/history/core/segments.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Command, Reply, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { Cid, RunNumber } from '../../../../src/core/lib/ids.ts';
-import { cidOf } from '../../../../src/protocol/cid.ts';
+import { cidOf } from '../../../../src/protocol/blobs/cid.ts';
 import type { HistoryPage, HistoryQuery, HistoryRun } from '../../../../src/runtime/api/history.ts';
 import type { StateBlobAccess } from '../../../../src/runtime/blobs/state-blobs.ts';
 import { run, wait, type Flow } from '../../../../src/runtime/flow.ts';

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import test from 'node:test';
 import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
-import { accessCluster, OWNER } from '../../../http/access-cluster.ts';
+import { accessCluster, OWNER } from '../../../http/auth/access-cluster.ts';
 import { TestBed } from '../../../cli/harness.ts';
 
 test('`worker list` shows the display name of a foreach item [full]', async (t) => {

@@ -11,7 +11,7 @@ import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
 import type { Claim, Done } from '../../../../src/features/http-workers/runtime/api.ts';
 import { sharedBlobs } from '../../../support/node-blobs.ts';
-import { accessCluster, createToken, OWNER } from '../../../http/access-cluster.ts';
+import { accessCluster, createToken, OWNER } from '../../../http/auth/access-cluster.ts';
 
 test('a token cannot be used for a worker or claim that belongs to another token', async () => {
   const call = accessCluster('workers', 1).servers[0]!;

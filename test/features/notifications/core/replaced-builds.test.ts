@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
 import type { Concurrency } from '../../../../src/core/cell/spec/types.ts';
-import { aheadOf } from '../../../../src/core/cell/state/groups.ts';
+import { aheadOf } from '../../../../src/core/cell/state/scheduling/groups.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { queuedBehind } from '../../../../src/core/cell/state/trigger-runs.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ReceiverListJson } from '../../../../src/features/notifications/http/receivers.ts';
-import { accessCluster, OWNER } from '../../../http/access-cluster.ts';
+import { accessCluster, OWNER } from '../../../http/auth/access-cluster.ts';
 
 test('the API validates, replaces and removes notification receivers without exposing their addresses [full]', async () => {
   const { servers } = accessCluster('receivers', 1);

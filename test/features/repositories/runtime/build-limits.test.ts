@@ -11,7 +11,7 @@ import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { secretEnvironment } from '../../../../src/executor/node/variable-secrets.ts';
 import { evaluateEnv } from '../../../../src/pipeline/expressions/expressions.ts';
 import type { Revision } from '../../../../src/records/automation/repository.ts';
-import { assignItemOf } from '../../../../src/runtime/leader/assigner.ts';
+import { assignItemOf } from '../../../../src/runtime/leader/claims/assigner.ts';
 import { executionOf } from '../../../../src/runtime/worker/execution.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 import { branch, Following, pull } from './following.ts';

@@ -9,7 +9,7 @@ import { warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 import { parentsOf } from '../../../../src/core/cell/spec/shares/publishing.ts';
 import { writePublication } from '../../../../src/features/shares/io/publisher/write-publication.ts';
 import type { Publication } from '../../../../src/ports/executor.ts';
-import { cidOf } from '../../../../src/protocol/cid.ts';
+import { cidOf } from '../../../../src/protocol/blobs/cid.ts';
 import { publicationNote } from '../../../../src/runtime/worker/publication-note.ts';
 import { foldingDirectory, NO_FOLDING_DISK } from '../../../support/folding-disk.ts';
 

@@ -8,13 +8,13 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { LocalShares } from '../../../../src/features/shares/io/local-shares.ts';
 import { currentMounts } from '../../../../src/features/shares/io/mounts.ts';
-import { findFiles } from '../../../../src/pipeline/files/find-files.ts';
+import { findFiles } from '../../../../src/pipeline/files/params/find-files.ts';
 import type { Stamps } from '../../../../src/ports/shares.ts';
 import { BLOB_BYTES_MAX } from '../../../../src/protocol/limits.ts';
-import { decodeTree } from '../../../../src/protocol/tree-codec.ts';
+import { decodeTree } from '../../../../src/protocol/blobs/tree-codec.ts';
 import { until } from '../../../e2e/support/until.ts';
 import { cidOfText } from '../../../../src/features/shares/io/reader/text-cid.ts';
-import { cidOf } from '../../../../src/protocol/cid.ts';
+import { cidOf } from '../../../../src/protocol/blobs/cid.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { holdEffects, stopForRehearsal } from '../../../../src/core/cell/lost-history.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
-import { runProblem } from '../../../../src/core/cell/state/admission.ts';
+import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { compileCondition } from '../../../../src/pipeline/expressions/condition.ts';
 import type { FileTimes, TriggerSettings } from '../../../../src/records/automation/trigger.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
-import { sourceParam } from '../../../../src/core/cell/spec/source.ts';
+import { sourceParam } from '../../../../src/core/cell/spec/files/source.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';
 import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
-import { runProblem } from '../../../../src/core/cell/state/admission.ts';
+import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
 import { cellId } from '../../../../src/core/lib/ids.ts';
 import { nextTime } from '../../../../src/core/schedule/cron.ts';
 import { isScheduled } from '../../../../src/features/triggers/core/due.ts';

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/features/triggers/cli/trigger-text.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Outcome, Reply } from '../../../../src/core/cell/spec/types.ts';
-import { runProblem } from '../../../../src/core/cell/state/admission.ts';
+import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
 import { triggerIdOf } from '../../../../src/core/cell/state/trigger-runs.ts';
 import { presentTrigger } from '../../../../src/features/triggers/http/trigger-views.ts';
 import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';

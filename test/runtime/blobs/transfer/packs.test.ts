@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../../../src/core/lib/ids.ts';
-import type { BlobMessage } from '../../../../src/protocol/blob-codec.ts';
+import type { BlobMessage } from '../../../../src/protocol/blobs/blob-codec.ts';
 import { BLOB_BYTES_MAX } from '../../../../src/protocol/limits.ts';
-import { encodePack } from '../../../../src/protocol/pack-codec.ts';
+import { encodePack } from '../../../../src/protocol/blobs/pack-codec.ts';
 import type { FetchOptions } from '../../../../src/runtime/blobs/local-blobs.ts';
 import {
   RESPONSE_STALL_MS,

@@ -6,7 +6,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { BLOB_PIECE_BYTES } from '../../../../src/protocol/limits.ts';
-import type { Piece } from '../../../../src/protocol/piece-codec.ts';
+import type { Piece } from '../../../../src/protocol/blobs/piece-codec.ts';
 import {
   PIECE_COST_BYTES,
   PIECES_WAITING_BYTES_MAX,

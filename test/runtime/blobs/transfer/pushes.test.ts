@@ -1,10 +1,10 @@
 /** Small blobs accompany a copy request, and are fetched if anything goes wrong with that. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { BlobRef } from '../../../../src/core/cell/spec/files.ts';
-import type { BlobMessage } from '../../../../src/protocol/blob-codec.ts';
+import type { BlobRef } from '../../../../src/core/cell/spec/files/files.ts';
+import type { BlobMessage } from '../../../../src/protocol/blobs/blob-codec.ts';
 import { PUSH_BLOBS_MAX } from '../../../../src/protocol/limits.ts';
-import { encodeTree } from '../../../../src/protocol/tree-codec.ts';
+import { encodeTree } from '../../../../src/protocol/blobs/tree-codec.ts';
 import type { CopyOutcome } from '../../../../src/runtime/blobs/copy-requests.ts';
 import { PACK_FILE_BYTES_MAX } from '../../../../src/runtime/blobs/limits.ts';
 import { hasDurably } from '../../../../sim/checkers/files/copies.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { waitModule } from '../../../../sim/workload/waits.ts';
-import { exactPaths, fileNames } from '../../../../src/core/cell/spec/file-names.ts';
+import { exactPaths, fileNames } from '../../../../src/core/cell/spec/files/file-names.ts';
 import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { FAILURE } from '../../../../src/core/cell/state/conditions.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';

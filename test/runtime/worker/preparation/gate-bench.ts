@@ -1,6 +1,6 @@
 /** An input gate on a simulated node, with an executor that only records what it is given. */
 import type { TestContext } from 'node:test';
-import { ownFailure } from '../../../../src/core/cell/rules/outcome.ts';
+import { ownFailure } from '../../../../src/core/cell/rules/executions/outcome.ts';
 import type { FilesRef, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import type { Execution, Executor } from '../../../../src/ports/executor.ts';
 import type { Caches } from '../../../../src/runtime/caches/caches.ts';

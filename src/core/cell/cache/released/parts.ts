@@ -5,10 +5,10 @@
 import { Hasher } from '../../../lib/hash.ts';
 import { jsonText } from '../../../lib/json-text.ts';
 import { level5Scope, PARAMS_FILE, PIPELINE_FILE, type Level5Scope } from './scope.ts';
-import { contentText, filesOf, filesOfParam } from '../../spec/files.ts';
-import { itemBase } from '../../spec/item-files.ts';
+import { contentText, filesOf, filesOfParam } from '../../spec/files/files.ts';
+import { itemBase } from '../../spec/files/item-files.ts';
 import { DIGEST_BYTES } from '../../spec/limits.ts';
-import { SOURCE_VARIABLE } from '../../spec/source.ts';
+import { SOURCE_VARIABLE } from '../../spec/files/source.ts';
 import type { FilesRef, ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
 import { countingNeeds, isFault } from '../../state/conditions.ts';

@@ -7,11 +7,11 @@ import { atLevel } from '../../../../records/level.ts';
 import { moduleTemplate, type ModuleTemplate } from '../../../../records/module.ts';
 import { runRest, type RunRest } from '../../../../records/run.ts';
 import { hasContext, newerNamesOf } from '../../../../records/expression-names.ts';
-import { filesOfParam } from '../../spec/files.ts';
-import { usesItemPaths } from '../../spec/item-files.ts';
+import { filesOfParam } from '../../spec/files/files.ts';
+import { usesItemPaths } from '../../spec/files/item-files.ts';
 import { featureLevels } from '../../spec/level.ts';
 import { DIGEST_BYTES } from '../../spec/limits.ts';
-import { declaredParams } from '../../spec/source.ts';
+import { declaredParams } from '../../spec/files/source.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { seenParams } from '../../spec/visible-params.ts';
 

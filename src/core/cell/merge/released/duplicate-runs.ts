@@ -1,7 +1,7 @@
 /** Tells which of two duplicate runs was cancelled in favour of the other. */
 import { supports } from '../../spec/level.ts';
 import { cancelledFor, findRun } from '../../state/accessors.ts';
-import { originsOf, isSameOrigin } from '../../state/lineage.ts';
+import { originsOf, isSameOrigin } from '../../state/lineage/lineage.ts';
 import type { CellState, RunRecord } from '../../state/state.ts';
 import { beginsAs, valuesIn } from '../../spec/sentences.ts';
 import { duplicateKey } from '../../state/requests/legacy-markers.ts';

@@ -5,7 +5,7 @@
 import { cancelledFor, hasEffects } from '../../state/accessors.ts';
 import { cancelRun } from '../../rules/finish.ts';
 import { mergeRunPauses } from './pauses.ts';
-import { answeredRun, rememberRunOf } from '../../state/requests.ts';
+import { answeredRun, rememberRunOf } from '../../state/requests/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { isCancelledAsDuplicate } from './duplicate-runs.ts';
 import type { CellEvent } from '../../spec/types.ts';

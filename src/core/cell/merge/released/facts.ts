@@ -5,8 +5,8 @@
 import { PAUSE_KEY } from '../../../../records/tables.ts';
 import { beginsAs, valuesIn } from '../../spec/sentences.ts';
 import { cancelledFor } from '../../state/accessors.ts';
-import type { Origin } from '../../state/lineage-state.ts';
-import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage.ts';
+import type { Origin } from '../../state/lineage/lineage-state.ts';
+import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage/lineage.ts';
 import { runsOfKey } from '../../state/requests/duplicates.ts';
 import { factsChanged, factValue } from '../../state/requests/facts.ts';
 import type { CancelCode, CellState, RunRecord, Writable } from '../../state/state.ts';

@@ -6,8 +6,8 @@
  */
 import { cancelledFor, hasEffects } from '../../state/accessors.ts';
 import { cancelRun } from '../../rules/finish.ts';
-import { groupKeyOf, sortGroup } from '../../state/groups.ts';
-import { originOf } from '../../state/lineage.ts';
+import { groupKeyOf, sortGroup } from '../../state/scheduling/groups.ts';
+import { originOf } from '../../state/lineage/lineage.ts';
 import { editRun } from '../../state/mutate.ts';
 import { countOf, isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import type { CellEvent } from '../../spec/types.ts';

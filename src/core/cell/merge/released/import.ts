@@ -10,9 +10,9 @@ import { mergeTables } from '../../rules/table-rows.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
-import type { Origin } from '../../state/lineage-state.ts';
-import { numberOf } from '../../state/lineage.ts';
-import { rememberForeignKeys, type ForeignRequest } from '../../state/requests.ts';
+import type { Origin } from '../../state/lineage/lineage-state.ts';
+import { numberOf } from '../../state/lineage/lineage.ts';
+import { rememberForeignKeys, type ForeignRequest } from '../../state/requests/requests.ts';
 import {
   isFinal,
   isRunFinal,

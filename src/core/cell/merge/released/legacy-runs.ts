@@ -6,10 +6,10 @@
 import { cancelledFor } from '../../state/accessors.ts';
 import { raiseFences } from '../fences.ts';
 import { cancelRun, maybeEndRun } from '../../rules/finish.ts';
-import { setOrigins } from '../../state/lineage.ts';
-import type { Origin } from '../../state/lineage-state.ts';
+import { setOrigins } from '../../state/lineage/lineage.ts';
+import type { Origin } from '../../state/lineage/lineage-state.ts';
 import { runPause } from '../../rules/pause.ts';
-import { answeredRun, rememberRunOf } from '../../state/requests.ts';
+import { answeredRun, rememberRunOf } from '../../state/requests/requests.ts';
 import { insertRun } from '../../snapshot/restore.ts';
 import { dropRecord } from '../../rules/retention.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../../state/state.ts';

@@ -1,8 +1,8 @@
 /** Derives tombstones from the request keys, in which released levels recorded removed runs. */
-import { originsOf } from '../../state/lineage.ts';
-import type { ForeignRequest } from '../../state/requests.ts';
+import { originsOf } from '../../state/lineage/lineage.ts';
+import type { ForeignRequest } from '../../state/requests/requests.ts';
 import type { CellState } from '../../state/state.ts';
-import { addTombstones, type Tombstone } from '../../state/tombstones.ts';
+import { addTombstones, type Tombstone } from '../../state/lineage/tombstones.ts';
 
 /** Whether a key marks a removed duplicate. Its form is `\0CELL NUMBER KEY`. */
 function isMarker(key: string): boolean {

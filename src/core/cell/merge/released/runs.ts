@@ -3,23 +3,23 @@
  * released levels must replay to the same state. Lower levels use `legacy-runs.ts`.
  */
 import { cancelledFor } from '../../state/accessors.ts';
-import { forgetResultsOf } from '../../rules/cache.ts';
-import { reserveForNode, wasRunning } from '../../rules/carried-claims.ts';
+import { forgetResultsOf } from '../../rules/reuse/cache.ts';
+import { reserveForNode, wasRunning } from '../../rules/partitions/carried-claims.ts';
 import { raiseFences } from '../fences.ts';
 import { keepPinsOf, mergePins } from './images.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../../rules/finish.ts';
 import { notifyRunEnded } from '../../../../features/notifications/core/causes.ts';
 import { producersOf } from '../../state/foreach.ts';
-import { lastTurn } from '../../state/groups.ts';
-import { setOrigins } from '../../state/lineage.ts';
-import type { Origin } from '../../state/lineage-state.ts';
+import { lastTurn } from '../../state/scheduling/groups.ts';
+import { setOrigins } from '../../state/lineage/lineage.ts';
+import type { Origin } from '../../state/lineage/lineage-state.ts';
 import { editModule, editRun } from '../../state/mutate.ts';
 import { topologicalOrder } from '../../spec/needs.ts';
 import { mergeRunPauses } from './pauses.ts';
-import { answeredRun, rememberRunOf } from '../../state/requests.ts';
+import { answeredRun, rememberRunOf } from '../../state/requests/requests.ts';
 import { insertRun } from '../../snapshot/restore.ts';
 import { dropRecord } from '../../rules/retention.ts';
-import { dropSource } from '../../state/stored-specs.ts';
+import { dropSource } from '../../state/finished/stored-specs.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { isCancelledAsDuplicate, isPreferred, lostTo } from './duplicate-runs.ts';
 import type { CellEvent } from '../../spec/types.ts';
@@ -32,7 +32,12 @@ import {
 } from './shared-run.ts';
 import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
-import { isOutdated, keepHistory, keepResult, resultOf } from '../../rules/foreign-results.ts';
+import {
+  isOutdated,
+  keepHistory,
+  keepResult,
+  resultOf,
+} from '../../rules/partitions/foreign-results.ts';
 import { ancestorsOf } from '../../waits/status.ts';
 import { failIfOverruled, overrules } from './waits.ts';
 import { weightOf } from '../../retention/load.ts';

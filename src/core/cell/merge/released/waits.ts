@@ -1,7 +1,7 @@
 /** Merges the `wait` modules of a run that two cells have. See src/core/cell/merge/DESIGN.md. */
 import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
-import { wasRunning } from '../../rules/carried-claims.ts';
+import { wasRunning } from '../../rules/partitions/carried-claims.ts';
 import { endModule, failRun } from '../../rules/finish.ts';
 import { childrenOf, isRejected, moduleName } from '../../state/accessors.ts';
 import { producersOf } from '../../state/foreach.ts';

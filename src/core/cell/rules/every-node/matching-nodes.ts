@@ -12,7 +12,7 @@ import { sentence } from '../../spec/sentences.ts';
 import type { Capabilities } from '../../spec/types.ts';
 import { sessionOf } from '../../state/accessors.ts';
 import { clip } from '../../state/mutate.ts';
-import { sessionFits } from '../../state/node-capacity.ts';
+import { sessionFits } from '../../state/scheduling/node-capacity.ts';
 import type { CellState, ListedNode } from '../../state/state.ts';
 import { isResting, sleeperOf } from '../../tables/sleepers.ts';
 import type { ValueOf } from '../../tables/values.ts';

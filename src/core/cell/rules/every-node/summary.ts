@@ -4,8 +4,8 @@ import { sentence } from '../../spec/sentences.ts';
 import { itemsOf } from '../../state/foreach.ts';
 import { isSkippedOffline, nodeOfItem } from '../../state/lists/node-lists.ts';
 import { clip } from '../../state/mutate.ts';
-import { coded, type Note } from '../../state/note-codes.ts';
-import { withWarning } from '../../state/note-warnings.ts';
+import { coded, type Note } from '../../state/notes/note-codes.ts';
+import { withWarning } from '../../state/notes/note-warnings.ts';
 import type { Expansion, ListedNode, ModuleRecord, RunRecord } from '../../state/state.ts';
 
 /** This leaves room for the rest of the sentence in a note. */

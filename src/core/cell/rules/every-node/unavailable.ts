@@ -3,17 +3,17 @@
  * nodes cannot run. The leader decides when, because a node may be about to reconnect.
  */
 import type { CommandOf } from '../../spec/commands.ts';
-import { offlinePolicyOf } from '../../spec/foreach-spec.ts';
+import { offlinePolicyOf } from '../../spec/lists/foreach-spec.ts';
 import { ok, type Applied } from '../../spec/reply.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
-import { queueIsPaused, runProblem } from '../../state/admission.ts';
+import { queueIsPaused, runProblem } from '../../state/scheduling/admission.ts';
 import { NODE_UNAVAILABLE, nodeOfItem } from '../../state/lists/node-lists.ts';
 import { setOutcome } from '../../state/mutate.ts';
-import { NOTE_CODES } from '../../state/note-codes.ts';
+import { NOTE_CODES } from '../../state/notes/note-codes.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../state/state.ts';
 import { endModule, maybeEndRun } from '../finish.ts';
-import { ownFailure } from '../outcome.ts';
+import { ownFailure } from '../executions/outcome.ts';
 import { obstacleOf, type Obstacle } from './matching-nodes.ts';
 
 /** Returns the obstacle that would end an item now, or undefined if the item keeps waiting. */

@@ -9,7 +9,7 @@ import { applyPause } from '../pause.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { cancelledFor } from '../../state/accessors.ts';
-import { answeredRun, rememberRunOf } from '../../state/requests.ts';
+import { answeredRun, rememberRunOf } from '../../state/requests/requests.ts';
 import {
   duplicatesOf,
   endsDuplicates,

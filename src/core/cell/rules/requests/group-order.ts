@@ -9,8 +9,8 @@ import { mutant } from '../../../lib/mutants.ts';
 import { supports } from '../../spec/level.ts';
 import { hasEffects, liveClaims } from '../../state/accessors.ts';
 import { cancelRun } from '../finish.ts';
-import { firstOf, groupKeyOf, sortGroup } from '../../state/groups.ts';
-import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage.ts';
+import { firstOf, groupKeyOf, sortGroup } from '../../state/scheduling/groups.ts';
+import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage/lineage.ts';
 import { editRun } from '../../state/mutate.ts';
 import {
   countOf,
@@ -22,9 +22,9 @@ import {
 import type { CellEvent } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { isWanted } from '../../state/requests/duplicates.ts';
-import { hasExclusiveDivergedCell, yieldProblem } from '../../state/remote-executions.ts';
+import { hasExclusiveDivergedCell, yieldProblem } from '../../state/lineage/remote-executions.ts';
 import { isHeldByRestore } from '../../state/trigger-runs.ts';
-import { isSilent } from '../diverged-cells.ts';
+import { isSilent } from '../partitions/diverged-cells.ts';
 import { CLOCKS_DIFFER_MS } from '../../spec/limits.ts';
 
 /** How long the runs of an unfinished merge may keep this cell's runs of their group waiting. */

@@ -2,7 +2,7 @@
 import { graceMsOf } from '../../spec/policy.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
-import { joinGroup, lastTurn, leaveGroup } from '../../state/groups.ts';
+import { joinGroup, lastTurn, leaveGroup } from '../../state/scheduling/groups.ts';
 import { editModule, editRun, keepPast, setPhase } from '../../state/mutate.ts';
 import {
   isRunFinal,

@@ -14,7 +14,7 @@ import { arrivalOf, uploadOf } from '../../state/requests/uploads.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { endModule, maybeEndRun } from '../finish.ts';
-import { ownFailure } from '../outcome.ts';
+import { ownFailure } from '../executions/outcome.ts';
 
 /** A row without a run is kept for this long, because the first report precedes the submission. */
 const UNSUBMITTED_KEPT_MS = 24 * 3_600_000;

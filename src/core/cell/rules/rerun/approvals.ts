@@ -8,7 +8,7 @@ import type { Slice } from '../../../lib/slice.ts';
 import { childrenOf } from '../../state/accessors.ts';
 import { SUCCESS } from '../../state/conditions.ts';
 import { producersOf } from '../../state/foreach.ts';
-import { hasExclusiveDivergedCell } from '../../state/remote-executions.ts';
+import { hasExclusiveDivergedCell } from '../../state/lineage/remote-executions.ts';
 import { hasId, runsOfKey } from '../../state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { newRow } from '../../tables/table.ts';

@@ -11,7 +11,7 @@ import type { RunSpec } from '../../spec/types.ts';
 import { CANCELLED, FAILURE } from '../../state/conditions.ts';
 import { producersOf } from '../../state/foreach.ts';
 import type { ModuleRecord, RunRecord } from '../../state/state.ts';
-import { hasNoteCode } from '../../state/note-codes.ts';
+import { hasNoteCode } from '../../state/notes/note-codes.ts';
 
 /**
  * Returns the spec of a rerun, with such modules in `resumes`.

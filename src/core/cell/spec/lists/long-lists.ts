@@ -3,8 +3,8 @@
  * and this file holds specs and results to the lower ones of older nodes and logs.
  */
 import { changed } from '../../../../records/level.ts';
-import { pathsIn } from '../file-names.ts';
-import { filesOfParam } from '../files.ts';
+import { pathsIn } from '../files/file-names.ts';
+import { filesOfParam } from '../files/files.ts';
 import { supports } from '../level.ts';
 import { FOREACH_ITEMS_MAX, LEGACY_FOREACH_ITEMS_MAX } from '../limits.ts';
 import type { ModuleSpec, RunSpec } from '../types.ts';

@@ -3,7 +3,7 @@
  * files that they name. Whatever hashes or compares items therefore also covers those files.
  */
 import { isRecord } from '../../../../records/json.ts';
-import { filesOfParam } from '../files.ts';
+import { filesOfParam } from '../files/files.ts';
 import type { FilesRef, Json, ModuleSpec, RunSpec } from '../types.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 

@@ -1,7 +1,7 @@
 /** The rules for the paths of published files, which the compiler and the worker both apply. */
 import { Hasher } from '../../../lib/hash.ts';
 import { compilePattern } from '../../../patterns/pattern.ts';
-import { submittedFiles, withoutLinked } from '../files.ts';
+import { submittedFiles, withoutLinked } from '../files/files.ts';
 import { FILES_COUNT_MAX } from '../limits.ts';
 import { filesOfRow, submittedRows } from '../lists/rows.ts';
 import type { BlobFile, BlobFolder, FileTree, RunSpec } from '../types.ts';

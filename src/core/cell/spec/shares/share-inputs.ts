@@ -1,8 +1,8 @@
 /** Checks that a module can be given the files on shares that it takes. */
-import { filesOf, filesOfParam } from '../files.ts';
-import { requiresOf, requiresOfItems } from '../foreach-spec.ts';
+import { filesOf, filesOfParam } from '../files/files.ts';
+import { requiresOf, requiresOfItems } from '../lists/foreach-spec.ts';
 import type { FilesRef, ShareFiles } from '../run-types.ts';
-import { SOURCE_VARIABLE } from '../source.ts';
+import { SOURCE_VARIABLE } from '../files/source.ts';
 import type { ModuleSpec, Requires, RunSpec } from '../types.ts';
 import { isSoundShare, shareFilesText } from './share-files.ts';
 import { shareTool } from './share-path.ts';

@@ -1,5 +1,5 @@
 /** Tells whether a run holds a listing of files on a share, which is valid only for that run. */
-import { filesOfParam } from '../files.ts';
+import { filesOfParam } from '../files/files.ts';
 import { hasShareRows } from '../lists/rows.ts';
 import type { RunSpec } from '../types.ts';
 

@@ -1,5 +1,5 @@
 /** Decides whether a module gets the output values that a dependency had set before it failed. */
-import { filesOf } from '../../spec/files.ts';
+import { filesOf } from '../../spec/files/files.ts';
 import { supports } from '../../spec/level.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { SUCCESS } from '../conditions.ts';

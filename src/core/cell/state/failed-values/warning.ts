@@ -9,8 +9,8 @@ import { hasValues, producersOf } from '../foreach.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../state.ts';
 import { isCleanup, omitsFailedValues } from './rule.ts';
 import { clip } from '../mutate.ts';
-import { withWarning } from '../note-warnings.ts';
-import { hasNoteCode, type CodedNote } from '../note-codes.ts';
+import { withWarning } from '../notes/note-warnings.ts';
+import { hasNoteCode, type CodedNote } from '../notes/note-codes.ts';
 import { isRowNeed } from '../lists/same-row.ts';
 
 /** This leaves room for the whole warning in a note. */

@@ -8,7 +8,7 @@ import { supports } from '../../spec/level.ts';
 import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../../spec/limits.ts';
 import type { CellState, ExecutionEnd, ModuleRecord, PastExecution } from '../state.ts';
 import type { Outcome, MemoryTaken } from '../../spec/types.ts';
-import { isUnstarted } from '../ahead/queued.ts';
+import { isUnstarted } from '../scheduling/queued-ahead.ts';
 
 export function keepsTimes({ level }: CellState): boolean {
   return supports(level, 'executionTimes');

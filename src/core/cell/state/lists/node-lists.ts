@@ -1,7 +1,7 @@
 /** Reads the list of a module with `foreach: nodes`, which its expansion stores. */
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import type { NodeId } from '../../../lib/ids.ts';
-import { hasNoteCode } from '../note-codes.ts';
+import { hasNoteCode } from '../notes/note-codes.ts';
 import type { ListedNode, ModuleRecord, RunRecord } from '../state.ts';
 
 /** The error code of an item whose node could not run it, and of a module that ran on no node. */

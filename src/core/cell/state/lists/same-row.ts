@@ -4,8 +4,8 @@
  * sees it as a `foreach` over only the group's rows, and a row sees only its own group.
  */
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
-import { filesOf } from '../../spec/files.ts';
-import { indexesOfItems, indexOfItem } from '../../spec/foreach-spec.ts';
+import { filesOf } from '../../spec/files/files.ts';
+import { indexesOfItems, indexOfItem } from '../../spec/lists/foreach-spec.ts';
 import { rowNeeds } from '../../spec/lists/rows.ts';
 import type { Outcome } from '../../spec/types.ts';
 import { specOf } from '../accessors.ts';
@@ -13,7 +13,7 @@ import { SKIPPED, statusOfNeeds, SUCCESS } from '../conditions.ts';
 import { endOfItems, needEnd, succeededNeed, type NeedEnd } from '../dependency-results.ts';
 import { producersOf, valuesFor, valuesOfItems } from '../foreach.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
-import { hasNoteCode } from '../note-codes.ts';
+import { hasNoteCode } from '../notes/note-codes.ts';
 import { gathersRows, matchingIndexes } from '../../spec/lists/groups.ts';
 
 /** An item, which need not have been created yet. */

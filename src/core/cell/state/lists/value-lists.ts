@@ -16,10 +16,10 @@ import {
 } from '../../../lib/spelled-numbers.ts';
 import { MATRIX_COMBINATIONS_MAX } from '../../spec/limits.ts';
 import type { RunRecord } from '../state.ts';
-import type { ForeachSource } from '../../spec/foreach-spec.ts';
+import type { ForeachSource } from '../../spec/lists/foreach-spec.ts';
 import type { Json, ModuleSpec, Outcome } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
-import { getsTypes } from '../../spec/python/number-types.ts';
+import { getsTypes } from '../../spec/python-number-types.ts';
 import {
   typedJson,
   typesAt,

@@ -6,7 +6,7 @@ import type { ModuleSpec, ModuleSummary } from '../../../../records/module.ts';
 import { featureLevels, supports } from '../../spec/level.ts';
 import { LEGACY_FOREACH_ITEMS_MAX } from '../../spec/limits.ts';
 import { isFiles } from '../foreach.ts';
-import { distinct, keptItemNames, namesOf, storedItemName } from '../item-names.ts';
+import { distinct, keptItemNames, namesOf, storedItemName } from './item-names.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
 
 const LEGACY_LEVEL = featureLevels.shortItemNames - 1;

@@ -1,6 +1,6 @@
 /** Shows a module's note with the titles that users know. */
 import { shownNote } from '../../spec/sentences.ts';
-import { moduleTitle } from '../item-names.ts';
+import { moduleTitle } from './item-names.ts';
 import type { RunRecord } from '../state.ts';
 import { moduleByName } from './module-index.ts';
 import { inUserTerms } from './exec-names.ts';

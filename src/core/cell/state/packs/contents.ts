@@ -2,7 +2,7 @@
 import { isRecord } from '../../../../records/json.ts';
 import type { Cid } from '../../../lib/ids.ts';
 import type { Outcome, PackRef } from '../../spec/types.ts';
-import type { Printed } from '../execution-log.ts';
+import type { Printed } from '../files/execution-log.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
 import { parseValues, plainValues, stringify } from '../../../lib/values/output-values.ts';
 

@@ -11,7 +11,7 @@ import type { CellEvent } from '../../spec/types.ts';
 import { findRun, specOf } from '../accessors.ts';
 import { itemSource, producersOf } from '../foreach.ts';
 import { prepareInputsHash, prepareItemDigests, valuesDigestOf } from '../inputs.ts';
-import { prepareItemNames } from '../item-names.ts';
+import { prepareItemNames } from '../names/item-names.ts';
 import { moduleAt, type CellState, type ModuleRecord, type RunRecord } from '../state.ts';
 
 /** The memos of a shorter list take only a few milliseconds. */

@@ -14,7 +14,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state.ts';
-import { originsOf, publicIdOf } from '../lineage.ts';
+import { originsOf, publicIdOf } from '../lineage/lineage.ts';
 
 export function indexRun({ runsByKey }: CellState, { requestKey, number }: RunRecord): void {
   const numbers = new Set(runsByKey.get(requestKey)).add(number);

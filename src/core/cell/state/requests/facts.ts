@@ -9,7 +9,7 @@ import { newRow, type Row } from '../../tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../../tables/values.ts';
 import { cancelledFor, specOf } from '../accessors.ts';
 import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from '../state.ts';
-import { findTombstone, tombstoneHorizon } from '../tombstones.ts';
+import { findTombstone, tombstoneHorizon } from '../lineage/tombstones.ts';
 import { hasId, runsOfKey } from './duplicates.ts';
 
 export const FACT_TABLES = ['runCancels', 'runPauses', 'runReruns'] as const;

@@ -4,9 +4,9 @@
  * Old logs replay through this file, so it is frozen like `merge/released`.
  */
 import { supports } from '../../spec/level.ts';
-import type { Origin } from '../lineage-state.ts';
-import { originsOf } from '../lineage.ts';
-import { forgetKeys, requestEntry, type ForeignRequest } from '../requests.ts';
+import type { Origin } from '../lineage/lineage-state.ts';
+import { originsOf } from '../lineage/lineage.ts';
+import { forgetKeys, requestEntry, type ForeignRequest } from './requests.ts';
 import type { CellState, RunRecord } from '../state.ts';
 
 type Duplicate = Omit<ForeignRequest, 'isKept'>;

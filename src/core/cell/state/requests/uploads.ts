@@ -4,7 +4,7 @@
  */
 import type { Upload, UploadedList } from '../../../../records/upload.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
-import { filesOf, filesOfParam, type BlobRef } from '../../spec/files.ts';
+import { filesOf, filesOfParam, type BlobRef } from '../../spec/files/files.ts';
 import type { Row } from '../../tables/table.ts';
 import { decodeValue } from '../../tables/values.ts';
 import { specOf } from '../accessors.ts';

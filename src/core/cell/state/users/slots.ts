@@ -1,7 +1,7 @@
 /** Counts the slots that each user's claims hold, and applies the slot limits of tokens. */
 import { mutant } from '../../../lib/mutants.ts';
 import type { Actor } from '../../../../records/access.ts';
-import { requiresOf } from '../../spec/foreach-spec.ts';
+import { requiresOf } from '../../spec/lists/foreach-spec.ts';
 import { MILLI, type Requirement } from '../../spec/matching.ts';
 import type { RunSpec } from '../../spec/types.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state.ts';

@@ -1,6 +1,6 @@
 /** Warns about followed repositories whose builds would cancel each other. */
 import type { Concurrency } from '../../../../core/cell/spec/types.ts';
-import { groupKeyOf } from '../../../../core/cell/state/groups.ts';
+import { groupKeyOf } from '../../../../core/cell/state/scheduling/groups.ts';
 import { formatList } from '../../../../core/text/list.ts';
 import { quote } from '../../../../pipeline/text/problems.ts';
 import type { TriggerSummary } from '../../../../runtime/api/triggers.ts';

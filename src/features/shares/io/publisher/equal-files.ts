@@ -4,8 +4,8 @@ import { lstatSync } from 'node:fs';
 import type { BlobFile } from '../../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../../core/lib/ids.ts';
 import type { StampedFile } from '../../../../ports/shares.ts';
-import { encodeManifest, needsManifest } from '../../../../protocol/blob-manifest.ts';
-import { cidOf } from '../../../../protocol/cid.ts';
+import { encodeManifest, needsManifest } from '../../../../protocol/blobs/blob-manifest.ts';
+import { cidOf } from '../../../../protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../../protocol/limits.ts';
 import type { Entry, ShareView } from '../reader/share-view.ts';
 

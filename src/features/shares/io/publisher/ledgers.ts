@@ -7,7 +7,7 @@ import { lstatSync, readFileSync } from 'node:fs';
 import type { SavedResult } from '../../../../core/cell/spec/shares/result-identity.ts';
 import { parseRunId, runNumberOfShort } from '../../../../core/cell/spec/run-id.ts';
 import { foldedPath, parentsOf, pathBelow } from '../../../../core/cell/spec/shares/publishing.ts';
-import { TRIGGER_ORIGIN_MIN } from '../../../../core/cell/state/lineage.ts';
+import { TRIGGER_ORIGIN_MIN } from '../../../../core/cell/state/lineage/lineage.ts';
 import type { CellId } from '../../../../core/lib/ids.ts';
 import {
   isResultRecord,

@@ -14,7 +14,7 @@ import { sharePathText } from '../../../../core/cell/spec/shares/share-path.ts';
 import { groupedCount } from '../../../../core/text/count.ts';
 import { errorMessage, tryOr } from '../../../../errors.ts';
 import type { Publication } from '../../../../ports/executor.ts';
-import { windowsProblem } from '../../../../protocol/tree-codec.ts';
+import { windowsProblem } from '../../../../protocol/blobs/tree-codec.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
 import {
   NOTHING_LEFT,

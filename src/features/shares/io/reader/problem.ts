@@ -1,6 +1,6 @@
 /** Words the errors of paths on a share. Each text continues a sentence that starts with a path. */
 import { errorMessage, SkeinError } from '../../../../errors.ts';
-import type { ShareProblem } from '../../../../pipeline/files/param-files.ts';
+import type { ShareProblem } from '../../../../pipeline/files/params/param-files.ts';
 
 /** It is a SkeinError because `GlobSearch` takes other errors for an absence of matches. */
 export class PathProblem extends SkeinError {

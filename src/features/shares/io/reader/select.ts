@@ -6,11 +6,11 @@ import { lstatSync, type Dirent } from 'node:fs';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../../../core/cell/spec/limits.ts';
 import { isServerFile, isSystemFile } from '../../../../core/lib/paths/system-files.ts';
-import { hasPattern } from '../../../../pipeline/files/find-files.ts';
+import { hasPattern } from '../../../../pipeline/files/params/find-files.ts';
 import { globMatcher, globOf, GlobSearch } from '../../../../pipeline/files/glob.ts';
-import type { LeftOut } from '../../../../pipeline/files/param-files.ts';
-import { listOfChanges } from '../../../../pipeline/files/source-warnings.ts';
-import { isSafePath } from '../../../../protocol/tree-codec.ts';
+import type { LeftOut } from '../../../../pipeline/files/params/param-files.ts';
+import { listOfChanges } from '../../../../pipeline/files/source/source-warnings.ts';
+import { isSafePath } from '../../../../protocol/blobs/tree-codec.ts';
 import { entryProblem, PathProblem, problemOf } from './problem.ts';
 import { below, type Entry, type ShareView } from './share-view.ts';
 

@@ -3,7 +3,7 @@ import { ranTimesOf, scheduleOf } from '../occasions/ran-times.ts';
 import { includes } from '../occasions/series.ts';
 import { runsOfKey } from '../../../../core/cell/state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../../core/cell/state/state.ts';
-import { findTombstone } from '../../../../core/cell/state/tombstones.ts';
+import { findTombstone } from '../../../../core/cell/state/lineage/tombstones.ts';
 import { occasionKey } from '../../../../core/cell/state/trigger-runs.ts';
 import { heldUntil } from '../holds.ts';
 import type { TimeStatus } from './action.ts';

@@ -12,7 +12,7 @@ import type { CellEvent } from '../../../../core/cell/spec/types.ts';
 import { clip } from '../../../../core/cell/state/mutate.ts';
 import { runsOfKey } from '../../../../core/cell/state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../../core/cell/state/state.ts';
-import { findTombstone } from '../../../../core/cell/state/tombstones.ts';
+import { findTombstone } from '../../../../core/cell/state/lineage/tombstones.ts';
 import { isCompiledEachRun, start } from '../fire.ts';
 import { heldUntil } from '../holds.ts';
 import {

@@ -1,5 +1,5 @@
 /** Recognises the runs of a trigger that a node without shares, tables and packages has prepared. */
-import { filesOfParam } from '../../../../core/cell/spec/files.ts';
+import { filesOfParam } from '../../../../core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 
 const FIELDS = ['packages', 'publishes', 'rows'] as const;

@@ -9,9 +9,9 @@ import { Hasher } from '../../../../core/lib/hash.ts';
 import { jsonText } from '../../../../core/lib/json-text.ts';
 import { wallText } from '../../../../core/lib/wall-text.ts';
 import type { CommandOf } from '../../../../core/cell/spec/commands.ts';
-import { filesOfParam } from '../../../../core/cell/spec/files.ts';
+import { filesOfParam } from '../../../../core/cell/spec/files/files.ts';
 import { shareFilesText } from '../../../../core/cell/spec/shares/share-files.ts';
-import { declaredParams } from '../../../../core/cell/spec/source.ts';
+import { declaredParams } from '../../../../core/cell/spec/files/source.ts';
 import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 import { clip } from '../../../../core/cell/state/mutate.ts';
 

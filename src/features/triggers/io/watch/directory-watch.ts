@@ -11,7 +11,7 @@ import { hasOneWatcher } from '../../core/watchers.ts';
 import { backoffMs } from '../../../../core/lib/backoff.ts';
 import { commaList } from '../../../../core/text/list.ts';
 import { errorMessage, isSkeinError } from '../../../../errors.ts';
-import type { NamedBlob } from '../../../../pipeline/files/param-files.ts';
+import type { NamedBlob } from '../../../../pipeline/files/params/param-files.ts';
 import { isFileName } from '../../../../pipeline/params/given-files.ts';
 import {
   FILE_BATCH_MAX,

@@ -3,7 +3,7 @@
  * leader's keepalive replies say when the file triggers have changed.
  */
 import { posix } from 'node:path';
-import { filesOfParam } from '../../../../core/cell/spec/files.ts';
+import { filesOfParam } from '../../../../core/cell/spec/files/files.ts';
 import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
 import { clip } from '../../../../core/cell/state/mutate.ts';
 import { selects } from '../../core/watchers.ts';

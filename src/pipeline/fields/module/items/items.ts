@@ -1,5 +1,5 @@
 /** The keys that run a module once for each item of a list: `foreach` and `strategy`. */
-import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
+import type { ForeachSource } from '../../../../core/cell/spec/lists/foreach-spec.ts';
 import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../../core/lib/assert.ts';

@@ -1,5 +1,5 @@
 /** Computes `foreach` lists and matrix combinations from the parameters when a run is submitted. */
-import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
+import type { ForeachSource } from '../../../../core/cell/spec/lists/foreach-spec.ts';
 import { FOREACH_ITEMS_MAX, MATRIX_COMBINATIONS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { Json } from '../../../../core/cell/spec/types.ts';
 import {

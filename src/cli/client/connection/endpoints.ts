@@ -1,0 +1,103 @@
+/** Finds the nodes that the command line can connect to, in order of preference. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { optionError } from '../../../errors.ts';
+import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
+import { localSocketOf } from '../../../io/data-dir/local-socket.ts';
+import { httpTokenFor } from './http-token.ts';
+import type { CliIo } from '../../io.ts';
+import { ENDPOINTS_MAX } from '../../limits.ts';
+import type { FlagsOf } from '../../flags.ts';
+import type { connectionOptions } from '../../options.ts';
+
+const CONNECT_BEFORE_FALLBACK_MS = 5000;
+
+export interface Endpoint {
+  /** The name of the endpoint in messages. */
+  readonly shown: string;
+  readonly socketPath?: string;
+  /** The data directory that the socket belongs to. */
+  readonly dataDir?: string;
+  /**
+   * The reason why this endpoint must not be used, or '' if it is usable.
+   * @default ''
+   */
+  readonly problem?: string;
+  readonly url?: URL;
+  /**
+   * The bearer token for this endpoint, or '' if none is known or needed.
+   * @default ''
+   */
+  readonly token?: string;
+  /** Set for the local node that stands in for SKEIN_API. */
+  readonly isFallback?: true;
+  /**
+   * How long a plain HTTP connection may take to open.
+   * @default the system's limit, which is minutes for a host that is off
+   */
+  readonly connectMs?: number;
+}
+
+export type EndpointFlags = FlagsOf<typeof connectionOptions>;
+
+/**
+ * Returns the endpoints named on the command line, or else those in SKEIN_API, or else the sockets
+ * of the local nodes. A local node may belong to another cluster, so it is the fallback for
+ * SKEIN_API only if SKEIN_DATA_DIR names it. This is called for each connection, because nodes start
+ * and stop.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function findEndpoints(
+  flags: EndpointFlags,
+  io: Pick<CliIo, 'env' | 'givenEnv' | 'cwd'>,
+): Endpoint[] {
+  const named = (flags.api ?? []).map((text) => urlEndpoint(text, '--api', io.env));
+  if (flags.dataDir !== undefined)
+    named.unshift(socketEndpoint(resolve(io.cwd, flags.dataDir), io.env));
+  if (named.length > 0) return named.slice(0, ENDPOINTS_MAX);
+  const byVariable = (io.env['SKEIN_API'] ?? '')
+    .split(',')
+    .filter((text) => text.trim() !== '')
+    .map((text) => urlEndpoint(text.trim(), 'SKEIN_API', io.env));
+  if (byVariable.length > 0) {
+    const urls = byVariable.slice(0, ENDPOINTS_MAX);
+    const fallback = (io.givenEnv ?? io.env)['SKEIN_DATA_DIR'] ?? '';
+    if (fallback === '') return urls;
+    return [
+      ...urls.map((endpoint) => ({ ...endpoint, connectMs: CONNECT_BEFORE_FALLBACK_MS })),
+      { ...socketEndpoint(resolve(io.cwd, fallback), io.env), isFallback: true },
+    ];
+  }
+  const folder = io.env['SKEIN_DATA_DIR'];
+  const local =
+    folder === undefined || folder === ''
+      ? localSockets(io.env)
+      : [socketEndpoint(resolve(io.cwd, folder), io.env)];
+  return local.slice(0, ENDPOINTS_MAX);
+}
+
+function localSockets(env: CliIo['env']): Endpoint[] {
+  return knownDataDirs(env)
+    .map((dataDir) => socketEndpoint(dataDir, env))
+    .filter(({ socketPath = '' }) => process.platform === 'win32' || existsSync(socketPath));
+}
+
+function socketEndpoint(dataDir: string, env: CliIo['env']): Endpoint {
+  const { path, problem } = localSocketOf(dataDir, env);
+  return { shown: `the node in ${dataDir}`, socketPath: path, dataDir, problem };
+}
+
+function urlEndpoint(text: string, origin: string, env: CliIo['env']): Endpoint {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (
+    url === undefined ||
+    (url.protocol !== 'http:' && url.protocol !== 'https:') ||
+    url.search !== ''
+  ) {
+    throw optionError(
+      origin,
+      `${origin} is ${JSON.stringify(text.slice(0, 200))}, but must be a URL such as http://127.0.0.1:8080`,
+    );
+  }
+  return { shown: url.href, url, token: httpTokenFor(url, env) };
+}

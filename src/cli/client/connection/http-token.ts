@@ -1,0 +1,58 @@
+/**
+ * Returns the bearer token for a URL. If SKEIN_HTTP_TOKEN is set, it is used for every URL.
+ * Otherwise the token is read from this user's token files, but only if the URL is on this host and
+ * no other user listens on its port.
+ */
+import { hostname, networkInterfaces } from 'node:os';
+import { dirname, join } from 'node:path';
+import { tryOr } from '../../../errors.ts';
+import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
+import { defaultKeyFile } from '../../../io/key/cluster-key.ts';
+import { HTTP_TOKEN_FILE, readHttpToken } from '../../../io/key/http-token.ts';
+import { listeningUsers } from '../../../io/peer-user.ts';
+import type { CliIo } from '../../io.ts';
+
+export function httpTokenFor(url: URL, env: CliIo['env']): string {
+  const given = env['SKEIN_HTTP_TOKEN'] ?? '';
+  if (given !== '' || !isThisMachine(url.hostname) || isTakenByOthers(url)) return given;
+  const named = env['SKEIN_HTTP_TOKEN_FILE'] ?? '';
+  if (named !== '') return readHttpToken(named) ?? '';
+  for (const file of usualFiles(env)) {
+    const token = tokenIn(file);
+    if (token !== '') return token;
+  }
+  return '';
+}
+
+/**
+ * Returns the token in a file, or '' if it is unreadable. That is not an error, because most local
+ * nodes need no token.
+ */
+function tokenIn(file: string): string {
+  return tryOr(() => readHttpToken(file) ?? '', '');
+}
+
+export function isThisMachine(host: string): boolean {
+  const name = host.replace(/^\[(.*)\]$/, '$1').toLowerCase();
+  return (
+    /^(?:127\.[\d.]+|::1|localhost|.*\.localhost)$/.test(name) ||
+    name === hostname().toLowerCase() ||
+    Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === name))
+  );
+}
+
+function isTakenByOthers(url: URL): boolean {
+  const port = Number(url.port === '' ? (url.protocol === 'https:' ? 443 : 80) : url.port);
+  const own = process.geteuid?.();
+  return listeningUsers(port).some((uid) => uid !== own && uid !== 0);
+}
+
+/** Returns the paths where this user's nodes may store their token, most likely first. */
+function usualFiles(env: CliIo['env']): string[] {
+  const set = (name: string): string | undefined => (env[name] === '' ? undefined : env[name]);
+  const folder = set('SKEIN_DATA_DIR');
+  const dataDirs = folder === undefined ? knownDataDirs(env) : [folder];
+  return [dirname(set('SKEIN_KEY_FILE') ?? defaultKeyFile(env)), ...dataDirs].map((place) =>
+    join(place, HTTP_TOKEN_FILE),
+  );
+}

@@ -1,0 +1,16 @@
+/** Names the client's node in a run, so that its artifacts are copied to where they will be read. */
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import type { Client } from '../client.ts';
+
+const STATUS_WAIT_MS = 5000;
+
+/** The name only saves transfers, so an error is left to the submission that follows. */
+export async function withReaderNode(client: Client, spec: RunSpec): Promise<RunSpec> {
+  try {
+    const signal = AbortSignal.timeout(STATUS_WAIT_MS);
+    const { node } = await client.call('GET /api/v1/status', { signal, isOptional: true });
+    return { ...spec, readerNode: node.nodeId };
+  } catch {
+    return spec;
+  }
+}

@@ -1,0 +1,124 @@
+/** Stores and fetches blobs through a node. */
+import path from 'node:path';
+import type { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import type { BlobFile } from '../../../core/cell/spec/types.ts';
+import type { Cid } from '../../../core/lib/ids.ts';
+import { shortSize } from '../../../core/text/size.ts';
+import { isSkeinError } from '../../../errors.ts';
+import type { BlobClient } from '../../../io/blobs/upload/blob-client.ts';
+import { Uploads } from '../../../io/blobs/uploads.ts';
+import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
+import { putByPath } from './by-path.ts';
+import type { Client } from '../client.ts';
+import type { CliIo } from '../../io.ts';
+import { UploadMeter } from '../../output/upload-meter.ts';
+import { cacheRoot } from '../../../io/paths.ts';
+import { remoteShares } from '../../../features/shares/cli/remote-shares.ts';
+
+/** Waits until the node can send a blob, and reports the progress through `say`. */
+export async function waitForBlob(
+  say: (text: string) => void,
+  client: Client,
+  cid: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  try {
+    await fetchBlob(say, client, cid, signal);
+  } catch (error) {
+    // A full node streams the blob from another one. An older version repeats this error.
+    if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+  }
+}
+
+/** Polls until the node has stored the whole blob. */
+async function fetchBlob(
+  say: (text: string) => void,
+  client: Client,
+  cid: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  for (;;) {
+    const { whole, bytesHere, size } = await client.call('POST /api/v1/blobs/{cid}:fetch', {
+      cid,
+      signal,
+    });
+    if (whole) return;
+    say(
+      size === 0
+        ? 'looking for a node that has the file'
+        : `fetched ${shortSize(bytesHere)} of ${shortSize(size)}`,
+    );
+  }
+}
+
+/**
+ * Returns a `BlobClient` that stores and reads a run's files on the node that `client` is connected
+ * to.
+ */
+export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient {
+  return {
+    shares: remoteShares(client),
+    putByPath: (files) => putByPath(client, files, (bytes, total) => meter.copied(bytes, total)),
+    has: async (cid) => {
+      try {
+        return (await client.call('GET /api/v1/blobs/{cid}', { cid })).whole;
+      } catch (error) {
+        if (isSkeinError(error, 'BLOB_NOT_FOUND')) return false;
+        throw error;
+      }
+    },
+    missing: async (cids) => {
+      try {
+        const input = { body: { cids }, isRepeatable: true };
+        return (await client.call('POST /api/v1/blobs:missing', input)).cids as Cid[];
+      } catch (error) {
+        // An older node does not have this route, so treat every blob as missing.
+        if (isSkeinError(error, 'REQUEST_INVALID')) return cids;
+        throw error;
+      }
+    },
+    upload: (bytes) => {
+      const metered = meter.add(bytes.byteLength);
+      const wrap = (content: Readable): Readable => metered(0, content);
+      return client.uploadBytes('/api/v1/blobs', bytes, wrap).then(namedBlob);
+    },
+    uploadFile: (file) => {
+      const metered = meter.add(file.size);
+      const open = (offset: number): Readable => metered(offset, file.from(offset));
+      return client.uploadFile('/api/v1/blobs', open).then(namedBlob);
+    },
+    uploadPack: async (pack) => {
+      const metered = meter.add(pack.byteLength);
+      const { blobs } = await client.uploadBytes('/api/v1/blobs:pack', pack, (content) =>
+        metered(0, content),
+      );
+      return blobs.map(namedBlob);
+    },
+    fetch: async (cid) => {
+      await fetchBlob(() => undefined, client, cid);
+      return namedBlob(await client.call('GET /api/v1/blobs/{cid}', { cid }));
+    },
+    files: async (cid) =>
+      (await client.call('GET /api/v1/blobs/{cid}/files', { cid })).files as BlobFile[],
+    bytes: async (cid) => {
+      await waitForBlob(() => undefined, client, cid);
+      return buffer(await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`));
+    },
+  };
+}
+
+/** Calls `use` with a place to upload files to, and shows the progress. */
+export async function uploading<T>(
+  io: CliIo,
+  client: Client,
+  use: (place: Uploads, meter: UploadMeter) => Promise<T>,
+): Promise<T> {
+  const meter = new UploadMeter(io);
+  const place = new Uploads(remoteBlobStore(client, meter), path.join(cacheRoot(io.env), 'files'));
+  return use(place, meter).finally(() => meter.end());
+}
+
+export function namedBlob({ cid, size }: { cid: string; size: number }): NamedBlob {
+  return { cid: cid as Cid, size };
+}

@@ -1,0 +1,438 @@
+/** `skein exec --resume`: finds the earlier batch, and decides which of its items must still run. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { formatCount } from '../../../../core/text/count.ts';
+import { shellQuote } from '../../../../core/text/shell-quote.ts';
+import { isSkeinError, tryOr, usageError } from '../../../../errors.ts';
+import { hashFile } from '../../../../io/blobs/import-file.ts';
+import { inParallel } from '../../../../io/in-parallel.ts';
+import type { Client } from '../../../client/client.ts';
+import { pathExists } from '../../../download/backup-file.ts';
+import { waitForBlobQuietly } from '../../../download/download.ts';
+import { STAGING_NAME } from '../../../download/staging.ts';
+import { line, type CliIo } from '../../../io.ts';
+import { oneLine } from '../../../output/format.ts';
+import { Batch, type Command } from './batch.ts';
+import type { ExecFlags } from '../flags.ts';
+import { digestOf, reopenJournal, storedBatches, type StoredBatch } from './journal.ts';
+import { nameOf, type RunTask, type SentFile } from '../delivery/layout.ts';
+import type { LocalFiles } from '../inputs/local-files.ts';
+import { recordPins } from './packages.ts';
+import type { Delivery } from '../delivery/results.ts';
+import { isSpooled, outputFileOf } from '../delivery/stdout.ts';
+import { cancelRun } from '../watch.ts';
+
+/** The options that can change a command's results. The others may differ on `--resume`. */
+const DEFINING = [
+  'shell',
+  'values',
+  'in',
+  'out',
+  'env',
+  'secret',
+  'container',
+  'sandbox',
+  'packages',
+] as const satisfies readonly (keyof ExecFlags)[];
+const CONNECTION = ['api', 'dataDir', 'tlsFingerprint', 'local'] as const;
+/** A file system may round its times down by this much. */
+const CLOCK_SLACK_MS = 2000;
+const START_OVER = 'To run all items, omit --resume.';
+
+export function keyOf({ words, flags }: Command): string {
+  const sorted = (value: ExecFlags[(typeof DEFINING)[number]]): unknown =>
+    typeof value === 'object' ? value.toSorted() : value;
+  // Batches without packages keep the keys that earlier versions gave them.
+  const names = DEFINING.filter((name) => name !== 'packages' || flags.packages !== undefined);
+  return digestOf(JSON.stringify([words, names.map((name) => sorted(flags[name]))]));
+}
+
+export function say(io: CliIo, text: string): void {
+  line(io.stderr, oneLine(`skein: ${text}`));
+}
+
+export function shown({ words, flags }: Command): string {
+  return `\`${(flags.shell === true ? words : words.map(shellQuote)).join(' ')}\``;
+}
+
+/**
+ * Returns the command of the most recent batch in this directory, with the given options added.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function latestCommand(io: CliIo, given: ExecFlags): Command & { stored: StoredBatch } {
+  const [stored] = storedBatches(io);
+  const command = stored && Batch.load(stored).command;
+  if (stored === undefined || command === undefined)
+    throw usageError(
+      'There is nothing to resume: no `skein exec` with items has run in this directory',
+      'Change to the directory in which it ran. After --all-nodes, run `skein runs rerun RUN --failed`.',
+    );
+  const isMoved = CONNECTION.some((name) => given[name] !== undefined);
+  const kept = Object.entries(command.flags).filter(
+    ([name]) => !isMoved || !CONNECTION.some((other) => other === name),
+  );
+  const resumed = { words: command.words, flags: { ...Object.fromEntries(kept), ...given } };
+  if (keyOf(resumed) !== stored.key) throw changedCommand(command, resumed);
+  return { ...resumed, stored };
+}
+
+/** Whether the command has run in this directory with these options. */
+export function hasBatch(io: CliIo, command: Command): boolean {
+  const key = keyOf(command);
+  return storedBatches(io).some((stored) => stored.key === key);
+}
+
+/**
+ * Returns the most recent batch that has this command and any of these lines.
+ * @param lines It is undefined if no list was given.
+ * @throws SkeinError OPTION_INVALID if the user seems to mean a batch with another command
+ */
+export function findBatch(
+  io: CliIo,
+  command: Command,
+  lines: readonly string[] | undefined,
+): StoredBatch | undefined {
+  const all = storedBatches(io);
+  const given = new Set(lines);
+  const overlaps = (batch: Batch): boolean =>
+    batch.lines.some((text) => lines === undefined || given.has(text));
+  const key = keyOf(command);
+  const found = all.find((stored) => stored.key === key && overlaps(Batch.load(stored)));
+  if (found !== undefined) return found;
+  const latest = all[0] && Batch.load(all[0]);
+  if (latest?.isInterrupted === true && overlaps(latest))
+    throw changedCommand(latest.command!, command);
+  if (lines === undefined)
+    throw usageError(
+      'There is nothing to resume: this command has not run in this directory with these options',
+      'To start it, pipe the items in.',
+    );
+  say(io, 'this command has not run here with these options and items, so all items run');
+  return undefined;
+}
+
+function changedCommand(earlier: Command, now: Command): Error {
+  const differs = (name: keyof ExecFlags): boolean =>
+    JSON.stringify(earlier.flags[name]) !== JSON.stringify(now.flags[name]);
+  const what =
+    earlier.words.join('\0') === now.words.join('\0')
+      ? `another --${DEFINING.find(differs)}`
+      : 'another command';
+  return usageError(
+    `The batch to resume, ${shown(earlier)}, ran with ${what}`,
+    `To continue it as it was, run only \`skein exec --resume\`. ${START_OVER}`,
+  );
+}
+
+/**
+ * Loads a batch and takes it over from the process that worked on it.
+ * @throws SkeinError OPTION_INVALID if that process is still running
+ */
+export function takeOver(io: CliIo, stored: StoredBatch): Batch {
+  const batch = Batch.load(stored);
+  const { worker } = batch;
+  if (worker !== undefined && isRunning(worker.pid))
+    throw usageError(
+      `${shown(batch.command!)} is still running in this directory, as process ${worker.pid}`,
+      'Wait for it, or interrupt it.',
+    );
+  if (worker !== undefined) fs.rmSync(worker.staging, { recursive: true, force: true });
+  batch.journal = reopenJournal(io, stored);
+  if (batch.journal.spoolBytes === 0) batch.spooled.clear();
+  return batch;
+}
+
+function isRunning(pid: number): boolean {
+  if (pid === process.pid || !tryOr(() => process.kill(pid, 0), false)) return false;
+  // After a reboot, another program may have the ID. A process that has ended has no arguments.
+  const words = tryOr(() => fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0'), undefined);
+  return words?.includes('exec') ?? true;
+}
+
+/** Whether the batch made the file, or Skein did on its behalf. */
+function isMadeBy(batch: Batch, cwd: string, file: string): boolean {
+  const [top = ''] = path.relative(cwd, file).split(path.sep);
+  const isAside = [...batch.runs.keys()].some((runId) => top === `skein-${runId.split('-')[0]}`);
+  return isAside || STAGING_NAME.test(top) || batch.results.has(file.replace(/\.~\d+~$/, ''));
+}
+
+/**
+ * Returns the numbers of the given lines, in ascending order, and adds the new lines to the batch.
+ * A list such as `ls` now also has the results so far, which are left out.
+ */
+export function numbersOf(io: CliIo, batch: Batch, lines: readonly string[] | undefined): number[] {
+  if (lines === undefined) return batch.lines.map((_, at) => at + 1);
+  const positions = Map.groupBy([...batch.lines.keys()].toReversed(), (at) => batch.lines[at]);
+  const parents = new Set<string>();
+  for (const file of batch.results.keys())
+    for (let above = path.dirname(file); !parents.has(above); above = path.dirname(above))
+      parents.add(above);
+  const numbers: number[] = [];
+  const added: string[] = [];
+  const made: string[] = [];
+  for (const text of lines) {
+    const known = positions.get(text)?.pop();
+    const file = path.resolve(io.cwd, text);
+    if (known !== undefined) numbers.push(known + 1);
+    else if (parents.has(file) || isMadeBy(batch, io.cwd, file)) made.push(text);
+    else numbers.push(batch.lines.length + added.push(text));
+  }
+  if (made.length > 0)
+    say(io, `leaving out ${formatCount(made.length, 'result')} in the list, such as ${made[0]}`);
+  if (added.length > 0) say(io, `adding ${formatCount(added.length, 'item')}, such as ${added[0]}`);
+  batch.add({ type: 'lines', lines: added });
+  return numbers.toSorted((a, b) => a - b);
+}
+
+/** Whether the local file has the content that was sent. Only one that may have changed is read. */
+async function isUnchanged(sent: SentFile, foundMs: number): Promise<boolean> {
+  const there = tryOr(() => fs.statSync(sent.path, { bigint: true }), undefined);
+  if (there?.isFile() !== true || there.size !== BigInt(sent.size)) return false;
+  const isOld = Number(there.ctimeMs) < foundMs - CLOCK_SLACK_MS;
+  if (isOld && String(there.mtimeNs) === sent.modifiedNs) return true;
+  return hasContent(sent.path, sent.cid);
+}
+
+async function hasContent(file: string, cid: string): Promise<boolean> {
+  return (await hashFile(file).catch(() => undefined))?.cid === cid;
+}
+
+/** Whether the file has the content that an item of the batch gave it. */
+async function isResult(batch: Batch, file: string): Promise<boolean> {
+  const content = batch.results.get(file)?.writers[0]?.content;
+  if (content === undefined) return false;
+  const link = tryOr(() => path.resolve(path.dirname(file), fs.readlinkSync(file)), undefined);
+  return link === content || hasContent(file, content);
+}
+
+/** Whether the item's result has replaced its input, or was about to. */
+function hasReplacedInput(batch: Batch, { number, file }: RunTask): boolean {
+  const results = file && batch.results.get(file.path);
+  return results?.placement !== undefined && results.writers[0]?.number === number;
+}
+
+/** Yields each item that has been part of a run, as that run knows it. */
+function* tasksOf(batch: Batch): Generator<RunTask & { readonly foundMs: number }> {
+  for (const { layout, foundMs } of batch.runs.values())
+    for (const task of layout.tasks)
+      if (batch.runOf.get(task.number) === layout.runId) yield { ...task, foundMs };
+}
+
+/**
+ * Marks the items whose inputs have changed to run again, and warns of results that are gone.
+ * @throws SkeinError OPTION_INVALID if an item would run again on its own result
+ */
+export async function checkItems(
+  io: CliIo,
+  batch: Batch,
+  wanted: ReadonlySet<number>,
+): Promise<void> {
+  const changed: RunTask[] = [];
+  const unrepeatable = new Map<number, RunTask>();
+  await inParallel([...tasksOf(batch)], async (task) => {
+    const { number, file, foundMs } = task;
+    // An input that has been deleted, perhaps to free its space, cannot give another result.
+    if (file === undefined || !wanted.has(number) || !pathExists(file.path)) return;
+    if (batch.isDone(number) && (await isResult(batch, file.path))) unrepeatable.set(number, task);
+    else if (hasReplacedInput(batch, task) || !(await isUnchanged(file, foundMs)))
+      changed.push(task);
+  });
+  const repeated = changed.filter(({ number }) => batch.isDone(number));
+  if (repeated.length > 0)
+    say(
+      io,
+      `repeating ${formatCount(repeated.length, 'item')} whose input has changed, such as ${repeated[0]!.argument}`,
+    );
+  const numbers = changed.map(({ number }) => number);
+  const missing: string[] = [];
+  const emptied: string[] = [];
+  for (const [file, { writers, placement }] of batch.results) {
+    if (placement === undefined || !writers.some(({ number }) => wanted.has(number))) continue;
+    const size = tryOr(() => fs.lstatSync(file).size, undefined);
+    if (size === undefined) missing.push(path.relative(io.cwd, file));
+    // A power failure can leave a file without its content.
+    else if (size === 0 && placement.size > 0 && placement.replaced !== 'input') {
+      emptied.push(path.relative(io.cwd, file));
+      for (const { number } of writers) {
+        const task = unrepeatable.get(number);
+        if (task !== undefined)
+          throw usageError(
+            `${emptied.at(-1)} has become empty, and ${nameOf(task)} cannot run again, because its input has been replaced`,
+            'Restore the input, or delete the empty file to continue without it.',
+          );
+        numbers.push(number);
+      }
+    }
+  }
+  if (emptied.length > 0)
+    say(
+      io,
+      `repeating the items of ${formatCount(emptied.length, 'result')} that became empty, such as ${emptied[0]}`,
+    );
+  if (missing.length > 0)
+    say(
+      io,
+      `warning: ${formatCount(missing.length, 'result has', 'results have')} been moved or deleted, such as ${missing[0]}; finished items do not run again`,
+    );
+  batch.add({ type: 'redo', numbers });
+}
+
+/** Warns of finished items whose results are already out of date. */
+export async function warnOfEditedInputs(io: CliIo, batch: Batch, runId: string): Promise<void> {
+  const { layout, foundMs } = batch.runs.get(runId)!;
+  const edited = new Set<RunTask>();
+  await inParallel(layout.tasks, async (task) => {
+    const { number, file } = task;
+    if (file === undefined || !batch.isDone(number) || batch.results.has(file.path)) return;
+    if (!(await isUnchanged(file, foundMs)) && pathExists(file.path)) edited.add(task);
+  });
+  const first = layout.tasks.find((task) => edited.has(task));
+  if (first === undefined) return;
+  const others = edited.size === 1 ? '' : ` and ${formatCount(edited.size - 1, 'other input')}`;
+  say(
+    io,
+    `warning: ${first.argument}${others} changed while the batch ran; to update the results: ${resumeCommand(io, '>')}`,
+  );
+}
+
+/** Returns the local files without those that the batch has added to the directories of `--in`. */
+export function withoutResults(io: CliIo, batch: Batch, local: LocalFiles): LocalFiles {
+  const { shared = [], links = [] } = [...batch.runs.values()].at(-1)?.layout ?? {};
+  const sent = new Set([...shared, ...links].map((entry) => entry.path));
+  const isKept = ({ path: file }: { readonly path: string }): boolean =>
+    sent.has(file) || !isMadeBy(batch, io.cwd, file);
+  return { ...local, files: local.files.filter(isKept), folders: local.folders.filter(isKept) };
+}
+
+/** @throws SkeinError OPTION_INVALID if the remaining items would get other files of `--in` */
+export async function checkShared(io: CliIo, batch: Batch, { files }: LocalFiles): Promise<void> {
+  const last = [...batch.runs.values()].at(-1);
+  if (last === undefined) return;
+  const sent = new Map(last.layout.shared.map((file) => [file.path, file]));
+  const streams = [io.stdout, io.stderr].map((stdout) => outputFileOf({ ...io, stdout })?.id);
+  const changed = new Set(sent.keys());
+  await inParallel(files, async ({ path: file }) => {
+    const { dev, ino } = fs.statSync(file, { bigint: true });
+    const before = sent.get(file);
+    const isSame =
+      [...streams, batch.outputFile?.id].includes(`${dev} ${ino}`) ||
+      (before !== undefined && (await isUnchanged(before, last.foundMs))) ||
+      (await isResult(batch, file));
+    if (isSame) changed.delete(file);
+    else changed.add(file);
+  });
+  const [first] = changed;
+  if (first !== undefined && batch.ended.size > 0)
+    throw usageError(
+      `${path.relative(io.cwd, first)} of --in has changed since the finished items ran`,
+      `Restore it to continue. ${START_OVER}`,
+    );
+  if (first !== undefined) batch.add({ type: 'redo', numbers: [...batch.runOf.keys()] });
+}
+
+/**
+ * Warns if an item has changed a file of `--in` other than its own. Without the interruption, the
+ * remaining items would have got the original.
+ */
+export function warnOfChangedShared(io: CliIo, batch: Batch, { files }: LocalFiles): void {
+  for (const { path: file } of files) {
+    const { writers: [writer] = [], placement } = batch.results.get(file) ?? {};
+    if (writer === undefined || placement === undefined) continue;
+    if (path.resolve(io.cwd, writer.argument!) !== file)
+      return say(
+        io,
+        `warning: ${nameOf(writer)} has changed ${path.relative(io.cwd, file)} of --in, and the remaining items get the changed file`,
+      );
+  }
+}
+
+/** @throws SkeinError OPTION_INVALID if one of these items would now run without its file */
+export function checkPresent(batch: Batch, numbers: readonly number[]): void {
+  const remaining = new Set(numbers);
+  for (const task of tasksOf(batch))
+    if (remaining.has(task.number) && task.file !== undefined && !pathExists(task.file.path))
+      throw usageError(
+        `The file of ${nameOf(task)} no longer exists`,
+        'Restore it, or repeat the command with --resume and a list without it.',
+      );
+}
+
+/** Stops the runs that a killed process left, and delivers the items that succeeded in them. */
+export async function collectEarlier(
+  io: CliIo,
+  client: Client,
+  batch: Batch,
+  delivery: Delivery,
+  wanted: ReadonlySet<number>,
+): Promise<void> {
+  for (const { layout } of batch.runs.values()) {
+    const { runId } = layout;
+    const undelivered = layout.tasks.filter(({ number }) => !batch.isDone(number));
+    if (undelivered.length === 0) continue;
+    const view = await cancelRun(io, client, runId).catch((error: unknown) => {
+      // The run was on the private node of `--local`, or has been deleted.
+      if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
+    });
+    if (view !== undefined) recordPins(batch, view);
+    const tasks = undelivered.filter(
+      ({ number }) => wanted.has(number) && batch.runOf.get(number) === runId,
+    );
+    delivery.begin({ ...layout, tasks });
+    await delivery.complete(
+      view?.moduleList.filter(({ phase }) => phase === 'succeeded') ?? [],
+      false,
+    );
+  }
+  delivery.forgetLost();
+}
+
+/**
+ * Marks the items to run again whose standard output is still to be written, but no longer stored.
+ * @throws SkeinError OPTION_INVALID if such an item has already replaced its input
+ */
+export async function checkStdout(
+  io: CliIo,
+  client: Client,
+  batch: Batch,
+  wanted: ReadonlySet<number>,
+): Promise<void> {
+  const lost: RunTask[] = [];
+  await inParallel([...tasksOf(batch)], async (task) => {
+    const { number } = task;
+    const ref = batch.ended.get(number)?.stdout;
+    if (
+      ref === undefined ||
+      !wanted.has(number) ||
+      batch.written.has(number) ||
+      isSpooled(batch, ref)
+    )
+      return;
+    await waitForBlobQuietly(client, ref.cid).catch((error: unknown) => {
+      if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
+      lost.push(task);
+    });
+  });
+  if (lost.length === 0) return;
+  const unrepeatable = lost.find((task) => hasReplacedInput(batch, task));
+  if (unrepeatable !== undefined)
+    throw usageError(
+      `The standard output of ${nameOf(unrepeatable)} is no longer stored, and the item cannot run again, because it has changed its input`,
+      'Repeat the command with --resume and a list without that item.',
+    );
+  say(
+    io,
+    `repeating ${formatCount(lost.length, 'item')} whose standard output is no longer stored`,
+  );
+  batch.add({ type: 'redo', numbers: lost.map(({ number }) => number) });
+}
+
+/**
+ * Returns the command that continues the batch.
+ * @param redirection With `>`, the file of standard output is rewritten instead of completed.
+ */
+export function resumeCommand(io: CliIo, redirection: '>' | '>>' = '>>'): string {
+  if (outputFileOf(io) === undefined) return 'skein exec --resume';
+  const link = `/proc/self/fd/${io.stdout.descriptor}`;
+  const file = tryOr(() => shellQuote(path.relative(io.cwd, fs.readlinkSync(link))), 'FILE');
+  return `skein exec --resume ${redirection} ${file}`;
+}

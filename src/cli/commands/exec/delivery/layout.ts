@@ -1,0 +1,91 @@
+/** Describes how the outputs of an `exec` run correspond to local files. It can be stored as JSON. */
+import path from 'node:path';
+import type { FoundFile } from '../../../../pipeline/files/params/find-files.ts';
+import type { Compiled, Plan } from '../compile.ts';
+import type { Invocation } from '../invocation.ts';
+
+/** A file that was sent to a command. Paths are absolute. */
+export interface SentFile {
+  readonly path: string;
+  readonly cid: string;
+  readonly size: number;
+  readonly executable: boolean;
+  /** The local file's modification time when it was sent, if that is known. */
+  readonly modifiedNs?: string;
+  readonly link?: string;
+}
+
+export interface RunTask {
+  readonly module: string;
+  /** The position of the item in the user's list, from 1. The only command also has 1. */
+  readonly number: number;
+  /** The text of `{}`. It is absent for the only command. */
+  readonly argument?: string;
+  readonly file?: SentFile;
+  /** The version of the item's file, if it is on a share. */
+  readonly stamp?: string;
+}
+
+export interface Layout {
+  readonly runId: string;
+  /** The path in the module's working directory that mirrors the current directory. */
+  readonly directory: string;
+  /** The patterns of the outputs that hold the command's files, by output name. */
+  readonly outputs: Readonly<Record<string, string>>;
+  /** The directories below which results may be placed. */
+  readonly allowed: readonly string[];
+  /** The files of `--in`. */
+  readonly shared: readonly SentFile[];
+  /** The symlinks to directories among them. */
+  readonly links: readonly { readonly path: string; readonly link: string }[];
+  /** The versions of the paths of `--in` that are on a share. */
+  readonly stamps?: readonly (readonly [path: string, stamp: string])[];
+  /** The tasks in the order of the items. */
+  readonly tasks: readonly RunTask[];
+}
+
+export function layoutOfPlan(
+  cwd: string,
+  runId: string,
+  { directory }: Invocation,
+  { local, outputs, tasks }: Plan,
+  sent: Compiled['sent'],
+): Layout {
+  const sentFile = ({ path, file, size, executable, modifiedNs, link }: FoundFile): SentFile => ({
+    path,
+    cid: sent.get(file)!.cid,
+    size,
+    executable,
+    modifiedNs: String(modifiedNs),
+    ...(link !== undefined && { link }),
+  });
+  const files = [...local.files, ...tasks.flatMap(({ item }) => item?.file ?? [])];
+  const beside = [cwd, ...local.directories, ...files.map((file) => path.dirname(file.path))];
+  return {
+    runId,
+    directory,
+    outputs: Object.fromEntries(outputs),
+    allowed: local.outputs.length > 0 ? [local.root] : [...new Set(beside)],
+    shared: local.files.map(sentFile),
+    links: local.folders.flatMap(({ path, link }) => (link === undefined ? [] : { path, link })),
+    ...(local.shareInputs && {
+      stamps: local.shareInputs.map((text) => [text, sent.get(text)!.cid] as const),
+    }),
+    tasks: tasks.map(({ module, item }) => ({
+      module,
+      number: item?.number ?? 1,
+      ...(item !== undefined && { argument: item.argument }),
+      ...(item?.isOnShare && { stamp: sent.get(item.argument)!.cid }),
+      ...(item?.file !== undefined && { file: sentFile(item.file) }),
+    })),
+  };
+}
+
+/** Returns the local path that a path in the module's working directory mirrors. */
+export function mirroredPath(home: string, directory: string, remote: string): string {
+  return path.join(home, path.posix.relative(`/${directory}`, `/${remote}`));
+}
+
+export function nameOf({ argument }: { readonly argument?: string | undefined }): string {
+  return argument === undefined ? 'the command' : `item ${JSON.stringify(argument)}`;
+}

@@ -1,0 +1,308 @@
+/**
+ * Moves the results of `skein exec` to their local paths, as their items finish. A result that cannot
+ * safely take its place is set aside in a separate directory, so nothing is lost. If a later result
+ * collides with one that is already in place, that one is taken back and set aside too.
+ */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { cp, rename, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
+import { formatCount } from '../../../../core/text/count.ts';
+import { errorMessage, tryOr } from '../../../../errors.ts';
+import { hashFile } from '../../../../io/blobs/import-file.ts';
+import { isWithin } from '../../../../pipeline/files/links.ts';
+import {
+  clashText,
+  findOverwrites,
+  foldedPath,
+  withParents,
+} from '../../../../pipeline/files/name-clashes.ts';
+import { backUpExisting, isSame, pathExists } from '../../../download/backup-file.ts';
+import { checkDestination, ensureDirectory } from '../../../download/save-file.ts';
+import type { Staging } from '../../../download/staging.ts';
+import { line, type CliIo } from '../../../io.ts';
+import { oneLine } from '../../../output/format.ts';
+import type { Batch, Placement, Writer } from '../batches/batch.ts';
+import { nameOf, type SentFile } from './layout.ts';
+
+/** A copy on another file system may have a slightly different time. */
+const TIME_ROUNDING_MS = 1;
+
+/** A result that has been downloaded. Paths are absolute. */
+export interface Result {
+  readonly staged: string;
+  readonly target: string;
+  readonly writer: Writer;
+  /** For a symlink, the local path of its target. */
+  readonly link: string | undefined;
+  /** The local file that was sent to this path, if any. */
+  readonly original: SentFile | undefined;
+}
+
+export interface PlacerInit {
+  readonly io: CliIo;
+  readonly batch: Batch;
+  /** The directory in which the command was typed, or the one that takes its place. */
+  readonly home: string;
+  /** Whether symlinks must not lead out of `home`, because someone else may have started the run. */
+  readonly isConfined?: boolean;
+}
+
+export class Placer {
+  /** The directories below which results may be placed. */
+  readonly allowed = new Set<string>();
+  /** The name of the directory for results that cannot take their place. */
+  aside = '';
+  /** The number of files that were set aside, by directory. */
+  readonly setAside = new Map<string, number>();
+  readonly #init: PlacerInit;
+  readonly #staging: Staging;
+  /** The relative paths of all results and their parents, by `foldedPath`. */
+  readonly #spellings = new Map<string, Set<string>>();
+  /** The directories that were created for results. */
+  readonly #created = new Set<string>();
+
+  constructor(init: PlacerInit, staging: Staging) {
+    this.#init = init;
+    this.#staging = staging;
+    for (const target of init.batch.results.keys()) this.#similarTo(target);
+  }
+
+  /**
+   * Delivers a result of a command that succeeded.
+   * @param beforeMove Called when nothing but a rename is left to do, unless the result is set aside.
+   */
+  async place(result: Result, beforeMove?: () => void): Promise<void> {
+    const { batch } = this.#init;
+    const { target, writer } = result;
+    const earlier = batch.results.get(target);
+    if (isBytecode(target)) {
+      if (this.#isAllowed(result) && (earlier?.writers.length ?? 0) === 0)
+        await this.#putInPlace(result, beforeMove).catch(() => undefined);
+      return;
+    }
+    let problem: string | undefined;
+    if (earlier !== undefined && earlier.writers.length > 0) {
+      if (earlier.placement !== undefined && !collide(earlier.writers[0]!, writer)) {
+        batch.add({ type: 'result', path: target, writer });
+        return fs.rmSync(result.staged);
+      }
+      await this.#takeBack(target, undefined);
+    } else
+      try {
+        problem = await this.#problemOf(result);
+        if (problem === undefined) return await this.#putInPlace(result, beforeMove);
+      } catch (error) {
+        problem = errorMessage(error);
+      }
+    batch.add({ type: 'result', path: target, writer, problem });
+    await this.putAside(result.staged, writer);
+  }
+
+  /** Moves a file to the separate directory, under another name if its own is taken. */
+  async putAside(staged: string, { number, argument, aside }: Writer): Promise<void> {
+    const own = path.join(this.aside, argument === undefined ? '' : String(number));
+    const parts = [...own.split(path.sep), ...aside.split('/')];
+    this.setAside.set(own, (this.setAside.get(own) ?? 0) + 1);
+    let to = this.#init.home;
+    for (const [at, part] of parts.entries()) {
+      const wanted = path.join(to, part);
+      to = wanted;
+      for (let again = 2; pathExists(to); to = `${wanted}~${again++}`)
+        if (at < parts.length - 1 ? fs.lstatSync(to).isDirectory() : await isSame(staged, to))
+          break;
+    }
+    await moveFile(staged, to);
+  }
+
+  /** Describes the results that are not in their place, and the identical ones that were merged. */
+  findings(): { readonly problems: string[]; readonly merged: string[] } {
+    const problems = new Set<string>();
+    const merged: string[] = [];
+    for (const [target, { writers, placement, problem }] of this.#init.batch.results) {
+      if (writers.length === 0 || (writers.length === 1 && placement !== undefined)) continue;
+      const shown = path.relative(this.#init.home, target);
+      const [first, ...others] = writers.toSorted((a, b) => a.number - b.number);
+      const other = others.find((each) => collide(first!, each));
+      if (other !== undefined)
+        problems.add(
+          `${nameOf(first!)} and ${nameOf(other)} both wrote ${shown}; give each item its own file with {} or {.}`,
+        );
+      else if (placement === undefined) problems.add(problem ?? `${shown} was set aside earlier`);
+      else
+        merged.push(
+          `warning: ${formatCount(writers.length, 'item')} each created the same ${shown}, and one copy was kept; items do not share files, so what they append is not combined`,
+        );
+    }
+    return { problems: [...problems], merged };
+  }
+
+  #isAllowed({ target, link }: Result): boolean {
+    const { home, batch, isConfined = false } = this.#init;
+    if (!isBelowAny(this.allowed, target)) return false;
+    // A path below another result may pass through a symlink.
+    return !isConfined || (isWithin(home, link ?? home) && !isBelowAny(batch.results, target));
+  }
+
+  async #problemOf(result: Result): Promise<string | undefined> {
+    const { home, isConfined } = this.#init;
+    if (this.#isAllowed(result)) return this.#resolveClashes(result.target);
+    const wrote = `${nameOf(result.writer)} wrote ${path.relative(home, result.target)}`;
+    return isConfined === true
+      ? `${wrote}, which leads out of ${home}`
+      : `${wrote}, which is neither in this directory nor beside a file that was sent; name it with --out`;
+  }
+
+  /**
+   * Takes back the results that this disk cannot tell from `target` or one of its parents. Returns
+   * the problem if `target` is such a result itself.
+   */
+  async #resolveClashes(target: string): Promise<string | undefined> {
+    const { home, batch } = this.#init;
+    const absolute = (relative: string): string => path.join(home, relative);
+    const isFile = (where: string): boolean =>
+      absolute(where) === target || (batch.results.get(absolute(where))?.writers.length ?? 0) > 0;
+    let own: string | undefined;
+    for (const similar of this.#similarTo(target)) {
+      const files = similar.filter(isFile);
+      for (const clash of files.length === 0 ? [] : await findOverwrites(home, files, similar)) {
+        const problem = `this disk cannot tell ${clashText(clash)} apart; give them different names`;
+        for (const file of clash.filter(isFile).map(absolute))
+          if (file === target) own = problem;
+          else await this.#takeBack(file, problem);
+      }
+    }
+    return own;
+  }
+
+  /** Notes a path and its parents, and returns the other spellings of each that has any. */
+  #similarTo(target: string): string[][] {
+    const relative = path.relative(this.#init.home, target).replaceAll(path.sep, '/');
+    return [...withParents([relative])].flatMap((where) => {
+      const all = getOrCreate(this.#spellings, foldedPath(where), () => new Set()).add(where);
+      return all.size > 1 ? [[...all]] : [];
+    });
+  }
+
+  /** A local file is replaced without a backup only if it is still the one that the command got. */
+  async #putInPlace(result: Result, beforeMove?: () => void): Promise<void> {
+    const { staged, target, writer, link, original } = result;
+    const there = tryOr(() => fs.lstatSync(target, { throwIfNoEntry: false }), undefined);
+    let how: Pick<Placement, 'real' | 'replaced' | 'kept'> = {};
+    if (there === undefined) await this.#createDirectory(path.dirname(target));
+    else {
+      if (!there.isFile() && (link === undefined || !there.isSymbolicLink()))
+        await checkDestination(target);
+      if (original !== undefined && (await isAsSent(original))) {
+        // A command that changes a file through a symlink changes the link's target.
+        const isThroughLink = there.isSymbolicLink() && (link ?? original.link) === undefined;
+        const real = isThroughLink ? fs.realpathSync(target) : target;
+        how = { real, replaced: 'input', kept: await this.#keep(real) };
+      } else if (!isBytecode(target)) {
+        const made = await backUpExisting(this.#init.io, staged, target);
+        if (made === 'same') how = { replaced: made };
+        else if (made !== undefined) how = { replaced: 'other', kept: made.backup };
+      }
+    }
+    const { size, mtimeMs } = fs.lstatSync(how.replaced === 'same' ? target : staged);
+    const placement = { ...how, size, modifiedMs: mtimeMs };
+    this.#init.batch.add({ type: 'result', path: target, writer, placement });
+    beforeMove?.();
+    if (how.replaced === 'same') fs.rmSync(staged);
+    else await moveFile(staged, how.real ?? target);
+  }
+
+  async #createDirectory(directory: string): Promise<void> {
+    if (tryOr(() => fs.statSync(directory).isDirectory(), false)) return;
+    for (let missing = directory; !pathExists(missing); missing = path.dirname(missing))
+      this.#created.add(missing);
+    await ensureDirectory(directory);
+  }
+
+  /** Returns a second name or a copy of the file, which lasts until the command ends. */
+  async #keep(file: string, mayLink = true): Promise<string> {
+    const kept = this.#staging.newPath();
+    const link = (): boolean => (fs.linkSync(file, kept), true);
+    // On macOS, a hard link to a symlink follows it.
+    if (!(mayLink && fs.lstatSync(file).isFile() && tryOr(link, false))) await copyFile(file, kept);
+    return kept;
+  }
+
+  /** Sets aside the results that are at `target`, and restores what they replaced. */
+  async #takeBack(target: string, problem: string | undefined): Promise<void> {
+    const { io, batch, home } = this.#init;
+    const { writers, placement } = batch.results.get(target)!;
+    if (placement === undefined) return;
+    const { real = target, replaced, kept, size, modifiedMs } = placement;
+    const say = (text: string): void =>
+      line(io.stderr, oneLine(`skein: ${path.relative(home, target)} ${text}`));
+    const there = tryOr(() => fs.lstatSync(real), undefined);
+    if (there?.size !== size || Math.abs(there.mtimeMs - modifiedMs) > TIME_ROUNDING_MS)
+      say(`has changed since ${nameOf(writers[0]!)} wrote it, so it is left as it is`);
+    else {
+      for (const writer of writers) await this.putAside(await this.#keep(real, false), writer);
+      if (kept !== undefined && !pathExists(kept))
+        say(
+          `keeps the result of ${nameOf(writers[0]!)}, because the file that it replaced is gone`,
+        );
+      else if (kept !== undefined) await moveFile(kept, real);
+      else if (replaced === undefined) this.#remove(real);
+      if (replaced === 'other' && !pathExists(kept!)) say('has its earlier content again');
+    }
+    batch.add({ type: 'takenBack', path: target, problem });
+  }
+
+  /** Deletes a result, and the directories that were created only for it. */
+  #remove(file: string): void {
+    fs.rmSync(file);
+    for (let above = path.dirname(file); this.#created.has(above); above = path.dirname(above))
+      if (!tryOr(() => (fs.rmdirSync(above), true), false)) return;
+  }
+}
+
+/** Equal new files are harmless, but of two equal changes to a file only one would be kept. */
+function collide(one: Writer, other: Writer): boolean {
+  return one.isChange || other.isChange || one.content !== other.content;
+}
+
+/**
+ * Whether Python wrote the file as a cache. Each item writes its own version, and any of them will
+ * do, because Python checks it against the source.
+ */
+export function isBytecode(file: string): boolean {
+  return file.endsWith('.pyc') && path.basename(path.dirname(file)) === '__pycache__';
+}
+
+function isBelowAny(directories: Pick<ReadonlySet<string>, 'has'>, file: string): boolean {
+  const parent = path.dirname(file);
+  return parent !== file && (directories.has(parent) || isBelowAny(directories, parent));
+}
+
+async function isAsSent({ path: file, cid, size, modifiedNs }: SentFile): Promise<boolean> {
+  const there = tryOr(() => fs.statSync(file, { bigint: true }), undefined);
+  if (there?.size !== BigInt(size)) return false;
+  if (modifiedNs !== undefined) return String(there.mtimeNs) === modifiedNs;
+  return (await hashFile(file)).cid === cid;
+}
+
+function copyFile(from: string, to: string): Promise<void> {
+  return cp(from, to, { preserveTimestamps: true, verbatimSymlinks: true });
+}
+
+/** Moves a file so that `to` is never partial, even on another file system. */
+export async function moveFile(from: string, to: string): Promise<void> {
+  if (!pathExists(path.dirname(to))) await ensureDirectory(path.dirname(to));
+  try {
+    fs.renameSync(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
+    const copy = path.join(path.dirname(to), `.skein-${randomBytes(6).toString('hex')}.part`);
+    try {
+      await copyFile(from, copy);
+      await rename(copy, to);
+    } finally {
+      await rm(copy, { force: true });
+    }
+  }
+}

@@ -1,0 +1,365 @@
+/** Downloads the files that the commands of `skein exec` created or changed, as each one finishes. */
+import path from 'node:path';
+import { formatCount } from '../../../../core/text/count.ts';
+import { firstLines } from '../../../../core/text/list.ts';
+import { errorMessage, isSkeinError, usageError } from '../../../../errors.ts';
+import type { ModuleJson } from '../../../../http/views/runs.ts';
+import { inParallel } from '../../../../io/in-parallel.ts';
+import type { DownloadFile } from '../../../../io/results/result-tree.ts';
+import type { Client } from '../../../client/client.ts';
+import { GroupQueue } from '../../../download/group-queue.ts';
+import { ensureDirectory, FileSaver } from '../../../download/save-file.ts';
+import { Staging } from '../../../download/staging.ts';
+import { Trees } from '../../../download/trees.ts';
+import { line } from '../../../io.ts';
+import { oneLine } from '../../../output/format.ts';
+import { mirroredPath, nameOf, type Layout, type RunTask } from './layout.ts';
+import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
+import { FILES, MIRROR, STDOUT } from '../invocation.ts';
+import { sweepResults, type ExecLeftovers } from './leftovers.ts';
+import { spoolStdout } from './stdout.ts';
+
+const PROBLEMS_SHOWN_MAX = 10;
+/** The number of items that are downloaded together when the run has ended. */
+const GROUP_MAX = 500;
+
+/** A command that has ended. */
+export type Finished = Pick<ModuleJson, 'name' | 'phase' | 'files'>;
+/** An older node sends no `files` with its events. */
+export type Announced = Omit<Finished, 'files'> & { readonly files: Finished['files'] | undefined };
+
+/** A result that has not been downloaded yet. `file` is undefined for a symlink to a directory. */
+type Change = Omit<Result, 'staged'> & { readonly file: Omit<DownloadFile, 'link'> | undefined };
+
+interface Listed {
+  readonly task: RunTask;
+  readonly finished: Finished;
+  readonly changes: readonly Change[];
+  readonly problems: readonly string[];
+}
+
+interface DeliveryInit extends PlacerInit {
+  readonly client: Client;
+  /** The parent of the temporary directory, by default `home`. */
+  readonly stagesIn?: string;
+  /** Called when the files of more items are in place. */
+  readonly onProgress?: () => void;
+}
+
+export class Delivery {
+  readonly staging: Staging;
+  readonly #init: DeliveryInit;
+  readonly #placer: Placer;
+  /** An item that cannot be delivered during the run is left to `complete`, which reports why. */
+  readonly #queue = new GroupQueue<Announced>((group) =>
+    this.#deliverEarly(group).catch(() => undefined),
+  );
+  readonly #offered = new Set<string>();
+  readonly #lost: string[] = [];
+  /** Results are placed by one item at a time. */
+  #placing: Promise<unknown> = Promise.resolve();
+  #run!: ReturnType<typeof indexOf>;
+
+  constructor(init: DeliveryInit) {
+    this.#init = init;
+    this.staging = new Staging(init.io, init.client, init.stagesIn ?? init.home);
+    this.#placer = new Placer(init, this.staging);
+    for (const { layout } of init.batch.runs.values()) this.#allow(layout);
+  }
+
+  /** Whether the result of a finished command could not be downloaded. */
+  get hasLostResults(): boolean {
+    return this.#lost.length > 0;
+  }
+
+  /** Forgets the results that could not be downloaded, because their items will run again. */
+  forgetLost(): void {
+    this.#lost.length = 0;
+  }
+
+  /** Selects the run whose commands `offer` and `complete` receive. */
+  begin(layout: Layout, aside = `skein-${layout.runId.split('-')[0]}`): void {
+    this.#run = indexOf(layout);
+    this.#placer.aside = aside;
+    this.#offered.clear();
+    this.#allow(layout);
+  }
+
+  #allow({ allowed }: Layout): void {
+    for (const directory of allowed) this.#placer.allowed.add(directory);
+  }
+
+  /** Delivers the results of a command in the background. */
+  offer(finished: Announced): void {
+    if (!this.#run.tasks.has(finished.name) || this.#offered.has(finished.name)) return;
+    this.#offered.add(finished.name);
+    this.#queue.add(finished);
+  }
+
+  /**
+   * Delivers the results of those commands that have not been delivered yet.
+   * @param isFinal Whether the other items will not run again, so that their inputs may be replaced.
+   */
+  async complete(modules: readonly Finished[], isFinal = true): Promise<void> {
+    const { batch } = this.#init;
+    const { layout, tasks } = this.#run;
+    this.#queue.clear();
+    await this.#queue.drain();
+    for (const { name, phase } of modules) {
+      const task = tasks.get(name);
+      // A merge after a partition can overrule a failure whose output has already been delivered.
+      if (task && phase === 'succeeded' && batch.ended.get(task.number)?.hasSucceeded === false)
+        this.#lost.push(
+          `${nameOf(task)} succeeded after it had been reported as failed, so its results are still in run ${layout.runId.split('-')[0]}`,
+        );
+    }
+    const rest = modules
+      .filter(({ name }) => tasks.has(name) && !batch.ended.has(tasks.get(name)!.number))
+      .toSorted((a, b) => tasks.get(a.name)!.number - tasks.get(b.name)!.number);
+    try {
+      for (let at = 0; at < rest.length; at += GROUP_MAX) {
+        const group = rest.slice(at, at + GROUP_MAX);
+        const listed = await this.#download(group, isFinal, false).catch((error: unknown) => {
+          if (!isLost(error)) throw error;
+          return this.#downloadEach(group, isFinal);
+        });
+        await this.#place(listed);
+      }
+    } catch (error) {
+      if (isSkeinError(error) || this.staging.signal.aborted) throw error;
+      throw usageError(`A result cannot be saved: ${errorMessage(error)}`);
+    }
+  }
+
+  /**
+   * Prints what is not in its place, and returns whether all results of successful commands are.
+   * @param label Precedes each message.
+   */
+  report(label = ''): boolean {
+    const { io, batch } = this.#init;
+    const { setAside } = this.#placer;
+    const { problems: misplaced, merged } = this.#placer.findings();
+    const ended = [...batch.ended.values()].toSorted((a, b) => a.number - b.number);
+    const problems = [...this.#lost, ...ended.flatMap((each) => each.problems ?? []), ...misplaced];
+    for (const text of [
+      ...firstLines(merged, PROBLEMS_SHOWN_MAX, { noun: 'files' }),
+      ...firstLines(problems, PROBLEMS_SHOWN_MAX, { noun: 'problems' }),
+    ])
+      line(io.stderr, `skein: ${oneLine(label + text)}`);
+    for (const [top, own] of Map.groupBy(setAside, ([where]) => where.split(path.sep)[0])) {
+      const count = formatCount(
+        own.reduce((sum, [, files]) => sum + files, 0),
+        'file',
+      );
+      const where = own.length === 1 ? `${own[0]![0]}/` : `${top}/, by item number`;
+      line(
+        io.stderr,
+        `skein: ${oneLine(label + count)} that may be incomplete or misplaced went to ${where}`,
+      );
+    }
+    return problems.length === 0;
+  }
+
+  /** Names or removes the files that an earlier result has left beside the delivered ones. */
+  async sweep(options: ExecLeftovers): Promise<void> {
+    const earlier = Array.from(this.#init.batch.runs.values(), ({ layout }) => layout);
+    const inputs = [...new Set([...earlier, this.#run.layout])]
+      .flatMap(({ shared, links, tasks }) => [
+        ...shared,
+        ...links,
+        ...tasks.flatMap(({ file }) => file ?? []),
+      ])
+      .map((file) => file.path);
+    await sweepResults(this.#init, options, inputs, this.staging.signal);
+  }
+
+  /** Ends the downloads, and deletes the temporary files. */
+  async close(): Promise<void> {
+    this.#queue.clear();
+    this.staging.abort();
+    await this.#queue.drain();
+    await this.#placing;
+    await this.staging.remove();
+  }
+
+  async #deliverEarly(group: readonly Announced[]): Promise<void> {
+    const known: Finished[] = [];
+    await inParallel(group, async ({ name, phase, files }) => {
+      const module =
+        files === undefined
+          ? await this.#init.client.call('GET /api/v1/runs/{run}/modules/{module}', {
+              run: this.#run.layout.runId,
+              module: name,
+              signal: this.staging.signal,
+            })
+          : { name, phase, files };
+      if (module.phase === phase) known.push(module);
+    });
+    await this.#place(await this.#download(known, false, true));
+  }
+
+  /** Downloads one item at a time, so that a lost file does not hold back the other items. */
+  async #downloadEach(group: readonly Finished[], isFinal: boolean): Promise<Listed[]> {
+    const listed: Listed[] = [];
+    for (const finished of group)
+      try {
+        listed.push(...(await this.#download([finished], isFinal, false)));
+      } catch (error) {
+        if (!isLost(error)) throw error;
+        const name = nameOf(this.#run.tasks.get(finished.name)!);
+        this.#lost.push(`the results of ${name} cannot be downloaded: ${errorMessage(error)}`);
+      }
+    return listed;
+  }
+
+  async #download(
+    group: readonly Finished[],
+    isFinal: boolean,
+    isEarly: boolean,
+  ): Promise<Listed[]> {
+    const { client, batch } = this.#init;
+    const { signal } = this.staging;
+    const trees = new Trees(client, signal);
+    await trees.load(
+      group.flatMap(({ files }) => Object.values(files).filter(({ count }) => count > 0)),
+    );
+    const listed: Listed[] = [];
+    for (const finished of group) listed.push(await this.#list(finished, trees));
+    const ready = listed.filter((each) => isFinal || !this.#replacesOtherInput(each));
+    const files = ready.flatMap(({ changes }) => changes.flatMap(({ file }) => file ?? []));
+    const stdouts = ready.flatMap(({ finished }) => stdoutOf(finished) ?? []);
+    await Promise.all([
+      isEarly ? this.staging.add(files, true) : this.staging.addMissing(files),
+      spoolStdout(client, batch, stdouts, signal),
+    ]);
+    return ready;
+  }
+
+  /** Such a result must wait, because the other item may still need to send its file. */
+  #replacesOtherInput({ task, changes }: Listed): boolean {
+    return changes.some(({ target }) =>
+      this.#run.readers
+        .get(target)
+        ?.some(({ number }) => number !== task.number && !this.#init.batch.ended.has(number)),
+    );
+  }
+
+  /** Lists the files of a command, except those that came back as they were sent. */
+  async #list(finished: Finished, trees: Trees): Promise<Listed> {
+    const { home } = this.#init;
+    const { layout, tasks, shared, links } = this.#run;
+    const task = tasks.get(finished.name)!;
+    const local = (remote: string): string => mirroredPath(home, layout.directory, remote);
+    const changes = new Map<string, Change>();
+    const problems: string[] = [];
+    for (const [output, pattern] of Object.entries(layout.outputs)) {
+      const ref = finished.files[output];
+      if (ref === undefined || ref.count === 0) {
+        const missing = path.relative(home, local(pattern));
+        if (pattern !== FILES && finished.phase === 'succeeded')
+          problems.push(`${nameOf(task)} made no file that matches --out ${missing}`);
+        continue;
+      }
+      const tree = await trees.of(ref);
+      for (const { link: remoteLink, ...entry } of [...tree.files, ...(tree.folders ?? [])]) {
+        const remote = ref.kind === 'tree' ? entry.path : pattern;
+        const target = local(remote);
+        const file = 'cid' in entry ? { ...entry, path: path.relative(home, target) } : undefined;
+        const link = remoteLink === undefined ? undefined : local(remoteLink);
+        const original = task.file?.path === target ? task.file : shared.get(target);
+        const isUnchanged =
+          link !== undefined || file === undefined
+            ? link === links.get(target)
+            : original?.executable === file.executable && original.cid === file.cid;
+        if (isUnchanged) continue;
+        const writer = {
+          number: task.number,
+          argument: task.argument,
+          content: link ?? file!.cid,
+          isChange: original !== undefined,
+          aside: asidePath(remote),
+        };
+        changes.set(target, { target, file, link, original, writer });
+      }
+    }
+    return { task, finished, changes: [...changes.values()], problems };
+  }
+
+  #place(listed: readonly Listed[]): Promise<void> {
+    const placing = this.#placing.then(async () => {
+      for (const each of listed) {
+        this.staging.signal.throwIfAborted();
+        await this.#placeItem(each);
+      }
+      this.#init.onProgress?.();
+    });
+    this.#placing = placing.catch(() => undefined);
+    return placing;
+  }
+
+  /**
+   * An item's own input is replaced last, and only after the item has been recorded as ended. Its
+   * content then tells `--resume` whether a killed process got that far.
+   */
+  async #placeItem({ task, finished, changes, problems }: Listed): Promise<void> {
+    const { batch } = this.#init;
+    const { number } = task;
+    const hasSucceeded = finished.phase === 'succeeded';
+    const stdout = stdoutOf(finished);
+    const end = (): void => {
+      if (batch.ended.has(number)) return;
+      const more = { ...(stdout && { stdout }), ...(problems.length > 0 && { problems }) };
+      batch.add({ type: 'ended', number, runId: this.#run.layout.runId, hasSucceeded, ...more });
+    };
+    const isInput = ({ target }: Change): boolean => target === task.file?.path;
+    for (const change of changes.toSorted((a, b) => Number(isInput(a)) - Number(isInput(b)))) {
+      const staged = await this.#stagedFile(change);
+      if (hasSucceeded)
+        await this.#placer.place({ ...change, staged }, isInput(change) ? end : undefined);
+      // The files of a failed command may be partial.
+      else if (!isBytecode(change.target)) await this.#placer.putAside(staged, change.writer);
+    }
+    end();
+  }
+
+  /** Where the system does not allow symlinks, a symlink to a file becomes a copy. */
+  async #stagedFile({ file, link, target }: Change): Promise<string> {
+    const { staging } = this;
+    const copy = file && staging.take(file);
+    if (link === undefined) return copy!;
+    await ensureDirectory(staging.directory);
+    const staged = staging.newPath();
+    const text = path.relative(path.dirname(target), link) || '.';
+    const isLinked = await new FileSaver(staging.signal).link(text, staged, file === undefined);
+    return isLinked ? staged : (copy ?? staged);
+  }
+}
+
+function indexOf(layout: Layout) {
+  const { tasks, shared, links } = layout;
+  return {
+    layout,
+    tasks: new Map(tasks.map((task) => [task.module, task])),
+    /** The tasks that were sent each file. */
+    readers: Map.groupBy(tasks, ({ file }) => file?.path),
+    shared: new Map(shared.map((file) => [file.path, file])),
+    links: new Map([...shared, ...links].map((entry) => [entry.path, entry.link])),
+  };
+}
+
+function stdoutOf({
+  files,
+}: Finished): { readonly cid: string; readonly size: number } | undefined {
+  const ref = files[STDOUT];
+  return ref === undefined || ref.size === 0 ? undefined : { cid: ref.cid, size: ref.size };
+}
+
+/** Keeps a file that was written above the mirrored directory inside the separate directory. */
+function asidePath(remote: string): string {
+  const parts = path.posix.relative(`/${MIRROR}`, `/${remote}`).split('/');
+  return parts.map((part) => (part === '..' ? 'parent' : part)).join('/');
+}
+
+function isLost(error: unknown): boolean {
+  return isSkeinError(error, 'BLOB_NOT_FOUND') || isSkeinError(error, 'BLOB_INVALID');
+}

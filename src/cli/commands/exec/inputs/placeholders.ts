@@ -1,0 +1,51 @@
+/** Finds the placeholders in the arguments of `skein exec`. */
+import {
+  placeholderVariables,
+  variablesOfItem,
+  type ExecItem,
+} from '../../../../core/lib/paths/exec-item.ts';
+import type { ExecFlags } from '../flags.ts';
+
+/** `${#}` and the like belong to the shell. */
+export const PLACEHOLDER = /(\{\.?\}|(?<!\$)\{(?:\/[./]?|#)\})/;
+
+/**
+ * The other placeholders of GNU parallel: positional ones, the slot, Perl expressions, and those of
+ * `--plus` without a parameter. A number after `]`, `)` or an escape such as `\d` is taken for part
+ * of a regular expression.
+ */
+const FOREIGN_PLACEHOLDER =
+  /(?<!\$)\{(?:(?<![\])]\{|\\\w\{)-?\d+|-?\d+(?:\.|\/[./]?|#|%)|%|##|\/?\.{2,3}|\+(?:\/|\.{1,3})|(?:-?\d+)?=.*?=)\}/s;
+
+export function hasPlaceholder(word: string): boolean {
+  return PLACEHOLDER.test(word);
+}
+
+/** Whether the command runs once for each item. */
+export function takesItems(words: readonly string[], flags: ExecFlags): boolean {
+  if (flags.literal === true) return false;
+  return words.some(hasPlaceholder) || flags.null === true || flags.values === true;
+}
+
+/** Returns the environment variable that holds the value of a placeholder. */
+export function variableOf(placeholder: string): keyof ReturnType<typeof variablesOfItem> {
+  return placeholderVariables[placeholder as keyof typeof placeholderVariables];
+}
+
+/** Replaces the placeholders in a text with the item's values. */
+export function expandPlaceholders(text: string, item: ExecItem): string {
+  const variables = variablesOfItem(item);
+  return text
+    .split(PLACEHOLDER)
+    .map((piece, at) => (at % 2 === 0 ? piece : variables[variableOf(piece)]))
+    .join('');
+}
+
+/** Returns a warning if the command has a placeholder that only GNU parallel replaces. */
+export function foreignPlaceholderWarning(words: readonly string[]): string | undefined {
+  const foreign = FOREIGN_PLACEHOLDER.exec(words.join(' '))?.[0];
+  return (
+    foreign &&
+    `skein: warning: ${foreign} is a placeholder of GNU parallel, but the command gets it as text. \`skein exec\` replaces only ${Object.keys(placeholderVariables).join(' ')}`
+  );
+}

@@ -1,0 +1,166 @@
+/** The items and `--in` paths of `skein exec` that stay on a share. */
+import path from 'node:path';
+import { shareOfTool, sharePathText } from '../../../../core/cell/spec/shares/share-path.ts';
+import { formatCount } from '../../../../core/text/count.ts';
+import { usageError } from '../../../../errors.ts';
+import { hasPattern } from '../../../../pipeline/files/params/find-files.ts';
+import { isWithin } from '../../../../pipeline/files/links.ts';
+import type { BlobPlace } from '../../../../pipeline/files/params/param-files.ts';
+import { isOnShare } from '../../../../pipeline/files/params/share-files.ts';
+import type { Client } from '../../../client/client.ts';
+import { uploading } from '../../../client/submission/remote-blobs.ts';
+import type { CliIo } from '../../../io.ts';
+import { EXEC_ITEMS_MAX } from '../../../limits.ts';
+import { withClient } from '../../../local/local-node.ts';
+import type { Batch } from '../batches/batch.ts';
+import type { ExecFlags } from '../flags.ts';
+import type { LocalFiles } from './local-files.ts';
+import { say } from '../batches/resume.ts';
+import { listOne, queryOf } from './share-listing.ts';
+
+/** A smaller upload is not worth a request for the node's shares. */
+const HINTED_BYTES_MIN = 1024 * 1024;
+
+/** Tells which items and `--out` paths are on a share. It asks the cluster at most once. */
+export class DeclaredShares {
+  readonly #io: CliIo;
+  readonly #flags: ExecFlags;
+  #names: ReadonlySet<string> | undefined;
+  #hasWarned = false;
+
+  constructor(io: CliIo, flags: ExecFlags) {
+    this.#io = io;
+    this.#flags = flags;
+  }
+
+  /** Text that starts with `share:` stays text unless a node declares that share. */
+  async pathsAmong(items: readonly string[] = []): Promise<Set<string>> {
+    const { values, out } = this.#flags;
+    const texts = [...(values === true ? [] : items), ...(out || [])];
+    const paths = new Set<string>();
+    for (const text of texts.filter((one) => isOnShare(one, this.#io.cwd))) {
+      this.#names ??= await withClient(this.#io, this.#flags, shareNames);
+      if (this.#names.has(shareOfTool(text.split('/')[0]!)!)) paths.add(text);
+      else this.#warn(text, [...this.#names].sort().join(', '));
+    }
+    return paths;
+  }
+
+  #warn(text: string, names: string): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    say(
+      this.#io,
+      `warning: ${text} is taken as plain text, because no node has such a share${names && ` (the shares are: ${names})`}`,
+    );
+  }
+}
+
+async function shareNames(client: Client): Promise<Set<string>> {
+  const { nodes } = await client.call('GET /api/v1/nodes', {});
+  return new Set(nodes.flatMap(({ capabilities }) => Object.keys(capabilities.shares ?? {})));
+}
+
+/** Says so if an argument looks like a path on a share, but the command gets it as text. */
+export function hintAtIn(
+  io: CliIo,
+  words: readonly string[],
+  { shareInputs = [] }: LocalFiles,
+): void {
+  const text = words.find(
+    (word) =>
+      word.includes('/') &&
+      isOnShare(word, io.cwd) &&
+      !shareInputs.some((input) => `${word}/`.startsWith(`${input}/`)),
+  );
+  if (text !== undefined)
+    say(io, `hint: the command gets ${text} as text; for a path on a share, also name it in --in`);
+}
+
+/** Replaces each pattern on a share with its files, which no local shell can list. */
+export async function expandPatterns(
+  io: CliIo,
+  flags: ExecFlags,
+  lines: string[],
+  shares: DeclaredShares,
+): Promise<string[]> {
+  const paths = await shares.pathsAmong(lines);
+  const isPattern = (text: string): boolean => paths.has(text) && hasPattern(text);
+  if (flags.values === true || !lines.some(isPattern)) return lines;
+  const items: string[] = [];
+  const warn = (warning: string): void => say(io, `warning: ${warning}`);
+  const expand = async (place: BlobPlace): Promise<void> => {
+    for (const text of lines) {
+      if (isPattern(text)) {
+        const { cid, share } = await listOne('An item', text, 'files', place, warn);
+        for (const file of await place.files(cid))
+          items.push(`${sharePathText(share!)}/${file.path}`);
+      } else items.push(text);
+      if (items.length > EXEC_ITEMS_MAX)
+        throw usageError(`The patterns give more than ${EXEC_ITEMS_MAX} items`);
+    }
+  };
+  await withClient(io, flags, (client) => uploading(io, client, expand));
+  return items;
+}
+
+/**
+ * Marks the items whose files have changed to run again.
+ * @throws SkeinError OPTION_INVALID if the remaining items would get other files of `--in`
+ */
+export async function checkStamps(
+  io: CliIo,
+  place: BlobPlace,
+  batch: Batch,
+  wanted: ReadonlySet<number>,
+): Promise<void> {
+  const layouts = Array.from(batch.runs.values(), ({ layout }) => layout);
+  for (const [text, stamp] of layouts.at(-1)?.stamps ?? []) {
+    if ((await listOne('--in', text, 'any', place)).cid === stamp) continue;
+    if (batch.ended.size > 0)
+      throw usageError(
+        `${text} of --in has changed since the finished items ran`,
+        'To run all items, omit --resume.',
+      );
+    batch.add({ type: 'redo', numbers: [...batch.runOf.keys()] });
+  }
+  const tasks = layouts.flatMap(({ runId, tasks: all }) =>
+    all.filter(
+      ({ number, stamp }) => stamp && wanted.has(number) && batch.runOf.get(number) === runId,
+    ),
+  );
+  if (tasks.length === 0) return;
+  const now = await place.shares!.list(tasks.map(({ argument }) => queryOf(argument!)));
+  // As with local files, an input that has been deleted cannot give another result.
+  const changed = tasks.filter(({ stamp }, at) => {
+    const ref = now[at]!;
+    return 'problem' in ref ? ref.isMissing !== true : ref.cid !== stamp;
+  });
+  if (changed.length === 0) return;
+  say(
+    io,
+    `repeating ${formatCount(changed.length, 'item')} whose input has changed, such as ${changed[0]!.argument}`,
+  );
+  batch.add({ type: 'redo', numbers: changed.map(({ number }) => number) });
+}
+
+/** Says so if files that are about to be uploaded lie below the path of one of the node's shares. */
+export async function hintAtShares(
+  io: CliIo,
+  client: Client,
+  { files, items = [] }: LocalFiles,
+): Promise<void> {
+  const all = [...files, ...items.flatMap(({ file }) => file ?? [])];
+  if (all.reduce((sum, { size }) => sum + size, 0) < HINTED_BYTES_MIN) return;
+  const answer = await client.call('GET /api/v1/nodes', {}).catch(() => undefined);
+  const shares = answer?.nodes.find(({ self }) => self)?.capabilities.shares ?? {};
+  for (const [name, root] of Object.entries(shares)) {
+    const found = all.find((file) => root !== '' && isWithin(root, file.path));
+    if (found === undefined) continue;
+    const below = path.relative(root, found.path).replaceAll(path.sep, '/');
+    return say(
+      io,
+      `hint: ${path.relative(io.cwd, found.path)} is on a share; to use it without an upload, write ${sharePathText({ name, path: below })}`,
+    );
+  }
+}

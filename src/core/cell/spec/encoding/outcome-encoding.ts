@@ -1,0 +1,199 @@
+/** The encoded form of an outcome in a snapshot. */
+import { isRecord } from '../../../../records/json.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../../lib/encoded-value.ts';
+import {
+  encodeDigests,
+  encodeLogRef,
+  encodeOutcomeFiles,
+  readDigests,
+  readLogRef,
+  readOutcomeFiles,
+} from '../files/files.ts';
+import { errorFields, moduleError } from './module-error.ts';
+import { recordText } from './record-encoding.ts';
+import type { Beginning, ModuleError, Outcome, MemoryTaken, PackRef } from '../types.ts';
+import type { Cid } from '../../../lib/ids.ts';
+import { hashedAhead, parseValues, stringify } from '../../../lib/values/output-values.ts';
+
+export function encodeMemory({ memoryUsed, memoryAsked = 0 }: MemoryTaken): EncodedValue[] {
+  return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
+}
+
+export function encodeBeginning(beginning: Beginning | undefined): EncodedValue {
+  return beginning === undefined ? null : [beginning.filesMs, beginning.beganMs];
+}
+
+export function encodeOutcome(outcome: Outcome): EncodedValue {
+  const {
+    ok,
+    values,
+    error,
+    exitCode,
+    tail,
+    startedAt,
+    durationMs,
+    files,
+    valuesCut,
+    log,
+    digests,
+  } = outcome;
+  return [
+    ok,
+    outcome.keepsOrder ? orderedText(values) : recordText(values),
+    error === null ? null : errorFields(error),
+    exitCode,
+    tail,
+    startedAt,
+    durationMs,
+    encodeOutcomeFiles(files),
+    valuesCut === true,
+    encodeLogRef(log),
+    encodeDigests(digests),
+    ...lastPlain(outcome),
+  ];
+}
+
+/** Sorts the names of the outputs, but not the keys inside their values. */
+function orderedText(values: Outcome['values']): string {
+  const members = Object.keys(values)
+    .sort()
+    .map((name) => `${JSON.stringify(name)}:${stringify(values[name])}`);
+  return `{${members.join()}}`;
+}
+
+/** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
+function lastPlain(outcome: Outcome): EncodedValue[] {
+  const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
+  const { packedValues, packedLog, unread } = outcome;
+  const { memoryExact, cpuMs, milliCpuAsked = 0, inputsDiffered, keepsOrder } = outcome;
+  const flags = keepsOrder ? [inputsDiffered === true, true] : inputsDiffered ? [true] : [];
+  const hasUsage = (memoryExact ?? cpuMs) !== undefined || flags.length > 0;
+  const isLevel6 = hasUsage || (packedValues ?? packedLog ?? unread) !== undefined;
+  if (logIndex !== undefined || isLevel6)
+    return [
+      encodeBeginning(beginning),
+      names === undefined ? null : sortedPairs(names),
+      memoryUsed ?? 0,
+      memoryAsked,
+      logIndex ?? '',
+      ...(isLevel6 ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
+      ...(unread !== undefined || hasUsage ? [unread ?? 0] : []),
+      ...(hasUsage ? [memoryExact === true] : []),
+      ...(cpuMs === undefined && flags.length === 0 ? [] : [cpuMs ?? null, milliCpuAsked]),
+      ...flags,
+    ];
+  const isNamed = names !== undefined || memoryUsed !== undefined;
+  return [
+    ...(beginning !== undefined || isNamed ? [encodeBeginning(beginning)] : []),
+    ...(isNamed ? [names === undefined ? null : sortedPairs(names)] : []),
+    ...encodeMemory(outcome),
+  ];
+}
+
+export function encodePackRef(ref: PackRef | undefined): EncodedValue {
+  return ref === undefined ? null : [ref.cid, ref.size, ref.key];
+}
+
+/** Reads an optional trailing reference. */
+export function readPackRef(reader: EncodedReader): PackRef | undefined {
+  const plain = reader.remaining === 0 ? null : reader.listOrNull();
+  if (plain === null) return undefined;
+  const fields = new EncodedReader(plain, 'reference to a pack');
+  const ref = { cid: fields.text() as Cid, size: fields.count(), key: fields.text() };
+  fields.end();
+  return ref;
+}
+
+function sortedPairs(texts: Readonly<Record<string, string>>): EncodedValue {
+  return Object.keys(texts)
+    .sort()
+    .flatMap((name) => [name, texts[name]!]);
+}
+
+export function readMemory(reader: EncodedReader): MemoryTaken {
+  return reader.remaining === 0 ? {} : { memoryUsed: reader.count(), memoryAsked: reader.count() };
+}
+
+export function readBeginning(reader: EncodedReader): Beginning | undefined {
+  const plain = reader.listOrNull();
+  if (plain === null) return undefined;
+  const times = new EncodedReader(plain, 'beginning of an execution');
+  const beginning = { filesMs: times.number(), beganMs: times.number() };
+  times.end();
+  return beginning;
+}
+
+export function readOutcome(reader: EncodedReader): Outcome {
+  const ok = reader.flag();
+  const values = readValues(reader.text());
+  const error = reader.listOrNull();
+  const exitCode = reader.numberOrNull();
+  const tail = reader.text();
+  const startedAt = reader.number();
+  const durationMs = reader.number();
+  const files = readOutcomeFiles(reader.listOrNull());
+  const valuesCut = reader.flag();
+  const log = readLogRef(reader.listOrNull());
+  const digests = readDigests(reader.listOrNull());
+  const beginning = reader.remaining === 0 ? undefined : readBeginning(reader);
+  const names = reader.remaining === 0 ? null : reader.listOrNull();
+  const memory = readMemory(reader);
+  const logIndex = reader.remaining === 0 ? undefined : reader.text();
+  // An empty index only fills the place before a later field.
+  const hasIndex = logIndex !== undefined && (logIndex !== '' || reader.remaining === 0);
+  const packedValues = readPackRef(reader);
+  const packedLog = readPackRef(reader);
+  const unread = reader.remaining === 0 ? 0 : reader.count();
+  const memoryExact = reader.remaining > 0 && reader.flag();
+  const [cpuMs, milliCpuAsked] =
+    reader.remaining === 0 ? [null, 0] : [reader.numberOrNull(), reader.count()];
+  const inputsDiffered = reader.remaining > 0 && reader.flag();
+  const keepsOrder = reader.remaining > 0 && reader.flag();
+  reader.end();
+  return {
+    ok,
+    values,
+    error: error === null ? null : readError(new EncodedReader(error, 'error')),
+    exitCode,
+    tail,
+    startedAt,
+    durationMs,
+    ...(files === undefined ? {} : { files }),
+    ...(valuesCut ? { valuesCut } : {}),
+    ...(log === null ? {} : { log }),
+    ...(digests === undefined ? {} : { digests }),
+    ...(names === null ? {} : { names: readNames(names) }),
+    ...(beginning === undefined ? {} : { beginning }),
+    // A memory use of 0 only fills the place before a later field.
+    ...(memory.memoryUsed === 0 ? {} : memory),
+    ...(hasIndex && { logIndex }),
+    ...(packedValues && { packedValues }),
+    ...(packedLog && { packedLog }),
+    ...(unread !== 0 && { unread }),
+    ...(memoryExact && { memoryExact }),
+    ...(cpuMs !== null && { cpuMs, milliCpuAsked }),
+    ...(inputsDiffered && { inputsDiffered }),
+    ...(keepsOrder && { keepsOrder }),
+  };
+}
+
+function readNames(plain: readonly EncodedValue[]): Record<string, string> {
+  const reader = new EncodedReader(plain, 'names of files');
+  const names: [string, string][] = [];
+  while (reader.remaining > 0) names.push([reader.text(), reader.text()]);
+  return Object.fromEntries(names);
+}
+
+function readValues(text: string): Outcome['values'] {
+  if (text === '') return {};
+  const values = new EncodedReader([text], 'values').json(parseValues);
+  if (!isRecord(values)) throw damaged('the output values are not a JSON object');
+  return hashedAhead(values as Outcome['values']);
+}
+
+function readError(reader: EncodedReader): ModuleError {
+  const optional = (): string => (reader.remaining === 0 ? '' : reader.text());
+  const error = moduleError(reader.text(), reader.text(), optional(), optional());
+  reader.end();
+  return error;
+}

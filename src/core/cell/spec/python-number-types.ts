@@ -1,0 +1,69 @@
+/** Decides which modules get values with their types (`core/lib/value-types.ts`), and on which nodes. */
+import { changed } from '../../../records/level.ts';
+import { own } from '../../lib/own.ts';
+import { typedNumbersText, typeOfNumber, type ValueTypes } from '../../lib/value-types.ts';
+import { NUMBER_TYPES_TOOL } from './builtin-tools.ts';
+import type { ModuleSpec, Requires, RunSpec } from './types.ts';
+
+type Tools = Requires['tools'];
+
+export function getsTypes({ keepsTypes }: RunSpec, { action }: ModuleSpec): boolean {
+  return keepsTypes === true && action.type === 'python';
+}
+
+export function typeOfParam({ typedParams }: RunSpec, name: string): ValueTypes {
+  const text = own(typedParams, name);
+  return text === undefined ? 0 : typeOfNumber(text);
+}
+
+/**
+ * Makes a run with Python functions keep types. Those whose parameters or items an older node would
+ * get wrong require a newer one.
+ */
+export function withNumberTypes(
+  spec: RunSpec,
+  typedParams: Readonly<Record<string, string>>,
+): RunSpec {
+  if (!spec.modules.some(({ action }) => action.type === 'python')) return spec;
+  const hasParams = Object.keys(typedParams).length > 0;
+  const modules = spec.modules.map((module) =>
+    module.action.type === 'python' && (hasParams || typedItemsText(module) !== '')
+      ? withTools(module, (tools) => ({ ...tools, [NUMBER_TYPES_TOOL]: '*' }))
+      : module,
+  );
+  return { ...spec, modules, keepsTypes: true, ...(hasParams && { typedParams }) };
+}
+
+/** Lets every node run the modules again, for a cell that cannot store their types. */
+export function withoutNumberTypesTool(spec: RunSpec): RunSpec {
+  const modules = changed(spec.modules, (module) =>
+    Object.hasOwn(module.requires.tools, NUMBER_TYPES_TOOL)
+      ? withTools(module, ({ [NUMBER_TYPES_TOOL]: _range, ...tools }) => tools)
+      : module,
+  );
+  return modules === spec.modules ? spec : { ...spec, modules };
+}
+
+/** Identifies the types of a run's parameters and listed items, if the run keeps types. */
+export function numberTypesText(spec: RunSpec): string | undefined {
+  if (spec.keepsTypes !== true) return undefined;
+  const params = Object.keys(spec.typedParams ?? {})
+    .sort()
+    .map((name) => [name, typeOfParam(spec, name)]);
+  return JSON.stringify([params, spec.modules.map(typedItemsText)]);
+}
+
+function typedItemsText({ foreach }: ModuleSpec): string {
+  const source = foreach?.source;
+  return source?.type === 'list' ? typedNumbersText(source.values, source.types) : '';
+}
+
+/** Changes the tools that a module and each of its items require. */
+export function withTools(module: ModuleSpec, change: (tools: Tools) => Tools): ModuleSpec {
+  const { requires, foreach } = module;
+  const edited = (each: Requires): Requires => ({ ...each, tools: change(each.tools) });
+  const whole = { ...module, requires: edited(requires) };
+  if (foreach?.source.type !== 'list' || foreach.source.requires === undefined) return whole;
+  const source = { ...foreach.source, requires: foreach.source.requires.map(edited) };
+  return { ...whole, foreach: { ...foreach, source } };
+}

@@ -1,0 +1,61 @@
+/**
+ * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key therefore stays the
+ * same after a takeover, and when both sides of a partition create a run for the same request.
+ */
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
+import { Hasher } from '../../../lib/hash.ts';
+import { jsonText } from '../../../lib/json-text.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { supports } from '../../spec/level.ts';
+import { shareFilesText } from '../../spec/shares/share-files.ts';
+import { moduleName, specOf } from '../accessors.ts';
+import { paramsThatCount, filesOfParam } from '../../spec/files/files.ts';
+import { hashItem } from '../foreach.ts';
+import { inputsHashOfModule } from '../inputs.ts';
+import { declaredParams } from '../../spec/files/source.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../state.ts';
+import { nodeOfItem } from '../lists/node-lists.ts';
+
+const requestDigests = new WeakMap<RunRecord, string>();
+
+/**
+ * Returns a module's idempotency key.
+ * @returns undefined below level 5, where the worker uses `legacyKey`.
+ */
+export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string | undefined {
+  const { run } = module;
+  if (!supports(state.level, 'requestIdempotency') || mutant(state.hooks, 'key-from-run-id'))
+    return undefined;
+  const name = moduleName(module);
+  if (run.legacyKeyPrefix !== '')
+    return legacyKey(run.legacyKeyPrefix, name, inputsHashOfModule(state, module));
+  if (module.item === -1) return `${requestDigest(run)}/${name}`;
+  // Include the item's content in the key. Two sides of a partition may have computed different
+  // lists, and an external service must not mistake one item for another.
+  const hasher = new Hasher().text(requestDigest(run));
+  hashItem(hasher, module);
+  // A node may have another position in the other side's list.
+  return `${hasher.hex()}/${nodeOfItem(module) === undefined ? name : specOf(module).name}`;
+}
+
+/** Returns the idempotency key as versions before level 5 compute it. */
+export function legacyKey(runId: string, module: string, inputsHash: string): string {
+  return `${runId}/${module}/${inputsHash}`;
+}
+
+/**
+ * Hashes a run's request. The pipeline name and parameters are included, because a forgotten
+ * request key may be reused for other work.
+ */
+function requestDigest(run: RunRecord): string {
+  return getOrCreate(requestDigests, run, () => {
+    const values = { ...paramsThatCount(declaredParams(run.spec.params)) };
+    // Two sides of a partition may list different files for one occasion, whose key is never reused.
+    for (const name of run.spec.occasion === undefined ? [] : Object.keys(values)) {
+      const share = filesOfParam(run.spec.params, name)?.share;
+      if (share !== undefined) values[name] = shareFilesText(share);
+    }
+    const params = jsonText(values);
+    return new Hasher().text(run.requestKey).text(run.spec.name).text(params).hex();
+  });
+}

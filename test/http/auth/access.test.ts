@@ -1,0 +1,186 @@
+/** Over real TCP sockets, only programs of the node's own user get in without a token. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { promisify } from 'node:util';
+import { httpTokenFor } from '../../../src/cli/client/connection/http-token.ts';
+import { isSkeinError } from '../../../src/errors.ts';
+import { httpAccess } from '../../../src/http/auth/access.ts';
+import { listenHttp } from '../../../src/http/server/listen.ts';
+import { loadHttpToken, type HttpToken } from '../../../src/io/key/http-token.ts';
+import { trustedUsers } from '../../../src/io/peer-user.ts';
+import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
+import { sharedBlobs } from '../../support/node-blobs.ts';
+
+const trusted = await trustedUsers();
+const apart = trusted.size > 0 ? false : 'users cannot be told apart here';
+const root =
+  process.geteuid?.() === 0 && apart === false ? false : 'only root can become another user';
+const TOKEN = 'a-token-that-was-made';
+
+async function listen(
+  t: TestContext,
+  source: HttpToken['source'] = 'file',
+  host = '127.0.0.1',
+  trustsLocal = true,
+) {
+  const token: HttpToken = { text: TOKEN, source, path: '/config/http.token', warnings: [] };
+  const listener = await listenHttp({
+    api: new FakeNode(),
+    blobs: sharedBlobs(),
+    observer: { notify: () => undefined },
+    compile: () => fakeSpec(),
+    version: '0',
+    host,
+    port: { port: 0, fixed: false },
+    ...(await httpAccess(token, host, trustsLocal)),
+  });
+  t.after(() => listener.close());
+  return listener;
+}
+
+async function statusOf(url: string, headers: Record<string, string> = {}): Promise<number> {
+  const answer = await fetch(`${url}/api/v1/status`, { headers });
+  await answer.body?.cancel();
+  return answer.status;
+}
+
+test(
+  "requests from the node's OS user need no valid token unless they are forwarded",
+  { skip: apart },
+  async (t) => {
+    const { url } = await listen(t);
+    assert.equal(await statusOf(url), 200);
+    assert.equal(await statusOf(url, { authorization: 'Bearer of-another-time' }), 200);
+    for (const name of ['x-forwarded-for', 'forwarded', 'X-Forwarded-Proto', 'via', 'x-real-ip']) {
+      assert.equal(await statusOf(url, { [name]: 'x' }), 401, name);
+      assert.equal(
+        await statusOf(url, { [name]: 'x', authorization: `Bearer ${TOKEN}` }),
+        200,
+        name,
+      );
+    }
+  },
+);
+
+test(
+  'a node listening on all interfaces recognises its OS user on every local address',
+  { skip: apart },
+  async (t) => {
+    const { port } = await listen(t, 'file', '0.0.0.0');
+    assert.equal(await statusOf(`http://127.0.0.1:${port}`), 200);
+    assert.equal(await statusOf(`http://127.0.0.2:${port}`), 200);
+  },
+);
+
+test("without local trust, the node's own user needs the token, except for health checks", async (t) => {
+  const { url } = await listen(t, 'file', '127.0.0.1', false);
+  assert.equal(await statusOf(url), 401);
+  assert.equal(await statusOf(url, { authorization: `Bearer ${TOKEN}` }), 200);
+  assert.equal((await fetch(`${url}/livez`, { method: 'HEAD' })).status, 200);
+});
+
+test('every client must authenticate if a token is explicitly configured', async (t) => {
+  const { url } = await listen(t, 'environment');
+  assert.equal(await statusOf(url), 401);
+  assert.equal(await statusOf(url, { authorization: `Bearer ${TOKEN}` }), 200);
+});
+
+const asOther = promisify(execFile);
+// It switches user itself, because Node.js may be in a directory that the other user cannot enter.
+const script =
+  "process.setgid(65533); process.setuid(65533); const [url, token] = process.argv.slice(1); const answer = await fetch(url + '/api/v1/status', { headers: token === '' ? {} : { authorization: 'Bearer ' + token } }); console.log(JSON.stringify([answer.status, await answer.json()]))";
+
+test(
+  "other OS users need the API token and are not shown the token file's path",
+  { skip: root },
+  async (t) => {
+    const { url } = await listen(t);
+    const ask = async (token: string): Promise<[number, { detail: string; hint: string }]> => {
+      const args = ['--input-type=module', '-e', script, url, token];
+      const other = { cwd: '/', env: {} };
+      return JSON.parse((await asOther(process.execPath, args, other)).stdout);
+    };
+    for (const wrong of ['', 'wrong-token-of-some-length']) {
+      const [status, problem] = await ask(wrong);
+      assert.equal(status, 401);
+      assert.match(problem.detail, /Authorization: Bearer/);
+      assert.match(problem.hint, /http\.token/);
+      assert.doesNotMatch(JSON.stringify(problem), /\/config/);
+    }
+    assert.equal((await ask(TOKEN))[0], 200);
+  },
+);
+
+function folder(t: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), 'skein-token-'));
+  t.after(() => rmSync(path, { recursive: true, force: true }));
+  return path;
+}
+
+test('the API token file is created once, with owner-only permissions', (t) => {
+  const home = folder(t);
+  const init = {
+    token: '',
+    tokenFile: '',
+    keyFile: join(home, 'cluster.key'),
+    dataDir: join(home, 'data'),
+  };
+  const made = loadHttpToken(init);
+  assert.deepEqual(
+    [made.source, made.path, made.warnings],
+    ['created', join(home, 'http.token'), []],
+  );
+  assert.equal(statSync(made.path).mode & 0o777, 0o600);
+  assert.deepEqual(loadHttpToken(init), { ...made, source: 'file' });
+  assert.equal(loadHttpToken({ ...init, keyFile: '' }).path, join(home, 'data', 'http.token'));
+  // No user, not even root, can write to a path under a regular file.
+  const closed = join(made.path, 'cluster.key');
+  assert.equal(loadHttpToken({ ...init, keyFile: closed }).path, join(home, 'data', 'http.token'));
+  assert.equal(loadHttpToken({ ...init, token: TOKEN }).source, 'environment');
+  chmodSync(made.path, 0o644);
+  assert.match(loadHttpToken(init).warnings.join(), /is readable by other users \(mode 0644\)/);
+  writeFileSync(made.path, 'short\n');
+  assert.throws(
+    () => loadHttpToken(init),
+    (error) =>
+      isSkeinError(error, 'OPTION_INVALID') && /at least 16 .* on one line/.test(error.message),
+  );
+  assert.throws(() => loadHttpToken({ ...init, tokenFile: closed }), /cannot be used: ENOTDIR/);
+});
+
+test('the CLI finds the token of a local node and never sends it to another host', (t) => {
+  const home = folder(t);
+  const env = { XDG_CONFIG_HOME: home, XDG_DATA_HOME: join(home, 'data') };
+  const local = new URL('http://127.0.0.1:1');
+  assert.equal(httpTokenFor(local, env), '');
+  const dataDir = join(home, 'data', 'skein', '0');
+  const inDataDir = loadHttpToken({ token: '', tokenFile: '', keyFile: '', dataDir }).text;
+  assert.equal(httpTokenFor(local, env), inDataDir);
+  const keyFile = join(home, 'skein', 'cluster.key');
+  const { text, path } = loadHttpToken({ token: '', tokenFile: '', keyFile, dataDir });
+  for (const url of [
+    'http://127.0.0.1:1',
+    'http://localhost:1',
+    'http://[::1]:1',
+    'https://127.0.0.1',
+  ])
+    assert.equal(httpTokenFor(new URL(url), env), text, url);
+  for (const url of [
+    'http://192.0.2.1:1',
+    'http://skein.example',
+    'http://127.0.0.1.skein.example',
+  ])
+    assert.equal(httpTokenFor(new URL(url), env), '', url);
+  assert.equal(
+    httpTokenFor(new URL('http://192.0.2.1:1'), { ...env, SKEIN_HTTP_TOKEN: 'given' }),
+    'given',
+  );
+  assert.equal(httpTokenFor(local, { SKEIN_HTTP_TOKEN_FILE: path }), text);
+  writeFileSync(path, 'short');
+  assert.equal(httpTokenFor(local, env), inDataDir, 'a file that holds none is passed over');
+  assert.throws(() => httpTokenFor(local, { SKEIN_HTTP_TOKEN_FILE: path }), /at least 16/);
+});

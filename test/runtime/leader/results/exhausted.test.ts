@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import {
+  EXHAUSTED_MAX,
+  attributeExhaustion,
+} from '../../../../src/runtime/leader/results/exhausted.ts';
+import type { CellState } from '../../../../src/core/cell/state/state.ts';
+import type { ResultItem } from '../../../../src/core/cell/spec/types.ts';
+
+function item(code: string, exitCode: number | null, tail: string): ResultItem {
+  return {
+    run: 1,
+    module: 0,
+    generation: 0,
+    fence: 99,
+    inputsHash: '',
+    outcome: {
+      ok: false,
+      values: {},
+      error: { code, message: 'the disk is full: exit code 1' },
+      exitCode,
+      tail,
+      startedAt: 0,
+      durationMs: 1,
+    },
+  };
+}
+
+/** Returns a state with a module that was requeued `times` times. */
+function after(times: number): CellState {
+  const executions = Array.from({ length: times }, (_, i) => ({
+    code: 'NODE_EXHAUSTED',
+    fence: i,
+  }));
+  const runs = new Map([[1, { modules: [{ executions }] }]]);
+  return { runs } as unknown as CellState;
+}
+
+test('fails a module that repeatedly runs out of resources', () => {
+  const result = item('NODE_EXHAUSTED', 1, 'head: no space left\n');
+  for (let times = 0; times < EXHAUSTED_MAX - 1; times++)
+    assert.equal(attributeExhaustion(after(times), result), result);
+  const { code, message } = attributeExhaustion(after(EXHAUSTED_MAX - 1), result).outcome.error!;
+  assert.equal(code, 'MODULE_EXIT');
+  assert.match(message, /the disk is full: exit code 1 \(the module was already requeued 3 times/);
+  const unkept = item('NODE_EXHAUSTED', 0, 'no room\n');
+  assert.equal(
+    attributeExhaustion(after(EXHAUSTED_MAX), unkept).outcome.error?.code,
+    'MODULE_OUTPUT',
+  );
+});
+
+test('the limit on out-of-resources requeues ignores other failures and executions that never started', () => {
+  for (const result of [item('MODULE_EXIT', 1, 'x'), item('NODE_EXHAUSTED', null, '')])
+    assert.equal(attributeExhaustion(after(EXHAUSTED_MAX), result), result);
+});
