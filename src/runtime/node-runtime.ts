@@ -77,7 +77,7 @@ import { Elastic } from '../features/elastic/runtime/elastic.ts';
 import { otherMembers } from './member/other-members.ts';
 import { StateBlobs } from './blobs/state-blobs.ts';
 import { PackStore } from './packs/pack-store.ts';
-import { CutOff } from './cluster/cut-off.ts';
+import { CutOff } from './takeover/cut-off.ts';
 import type { CellState } from '../core/cell/state/state.ts';
 import type { ShareMessage } from '../protocol/blobs/blob-codec.ts';
 import { soleVoterMs } from './fencing/sole-voter.ts';
@@ -655,7 +655,7 @@ export class NodeRuntime {
   }
 
   get phase(): CellPhase {
-    return this.#finder.phase;
+    return this.#finder.reportedPhase;
   }
 
   leaderHint(): LeaderHint {

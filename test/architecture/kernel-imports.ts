@@ -104,7 +104,6 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
   ],
   'runtime/client/views/health-view.ts': ['triggers/runtime/conflicts.ts'],
   'runtime/client/views/views.ts': ['triggers/core/occasions/stand-ins.ts'],
-  'runtime/cluster/cut-off.ts': ['http-workers/runtime/desk.ts'],
   'runtime/inbox.ts': ['elastic/runtime/elastic.ts'],
   'runtime/node-api.ts': [
     'history/runtime/history-api.ts',
@@ -120,5 +119,6 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
   'runtime/resources/nodes.ts': ['elastic/runtime/wake-request.ts'],
   'runtime/resources/run-writes.ts': ['history/runtime/history-api.ts'],
   'runtime/secrets/trigger-secrets.ts': ['triggers/core/outline.ts'],
+  'runtime/takeover/cut-off.ts': ['http-workers/runtime/desk.ts'],
   'start/running-node.ts': ['repositories/io/follow-types.ts'],
 };

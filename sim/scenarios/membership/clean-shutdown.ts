@@ -2,7 +2,7 @@
  * Three nodes are shut down, and two are started again. They continue by themselves unless the third
  * may have worked without them. In that case they name one command, which is enough.
  */
-import { recoverAndVouch } from '../../../src/runtime/cluster/vouched-recovery.ts';
+import { recoverAndVouch } from '../../../src/runtime/takeover/vouched-recovery.ts';
 import { run } from '../../../src/runtime/flow.ts';
 import { urlOf } from '../../checkers/automation/notifications.ts';
 import type { SimNode } from '../../sim-node.ts';

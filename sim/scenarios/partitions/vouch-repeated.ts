@@ -3,7 +3,7 @@
  * retry finds nothing left to do, and must still report success.
  */
 import { absentNodes } from '../../../src/core/cell/rules/partitions/diverged-cells.ts';
-import { recoverAndVouch } from '../../../src/runtime/cluster/vouched-recovery.ts';
+import { recoverAndVouch } from '../../../src/runtime/takeover/vouched-recovery.ts';
 import { run } from '../../../src/runtime/flow.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,7 +1,7 @@
 /**
  * Turns a copy of a cell that has lost its quorum into a new cell, its successor, which continues
  * from the same state. The old voters may still be alive behind a partition. In that case both
- * cells continue, and merge later. See src/runtime/cluster/DESIGN.md.
+ * cells continue, and merge later. See src/runtime/takeover/DESIGN.md.
  */
 import { assert } from '../lib/assert.ts';
 import type { CellId, LogIndex, NodeId } from '../lib/ids.ts';

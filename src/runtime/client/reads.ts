@@ -19,7 +19,7 @@ import type { PackAccess } from '../packs/pack-store.ts';
 import { withPacks } from '../packs/filled.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
-import type { CutOff } from '../cluster/cut-off.ts';
+import type { CutOff } from '../takeover/cut-off.ts';
 import type { StateBlobAccess } from '../blobs/state-blobs.ts';
 
 const READ_TIMEOUT_MS = 10_000;

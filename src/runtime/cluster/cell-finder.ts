@@ -14,13 +14,14 @@ import type { Beacon, CellSighting, Contact, LeaderHint } from '../../protocol/m
 import type { CellPhase } from '../api.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
-import type { Replica } from '../member/replica.ts';
 import type { Beacons } from './beacons.ts';
 import { KnownCell } from './known-cell.ts';
 import type { MergeSource } from './merge-source.ts';
 import { LogTransition } from './log-transition.ts';
 import type { Worker } from '../worker/worker.ts';
-import type { CutOff, DueTakeover } from './cut-off.ts';
+import type { CutOff, DueTakeover } from '../takeover/cut-off.ts';
+import { takeoverFacts, yieldFacts, type FactSources } from '../takeover/facts.ts';
+import { decideTakeover, mustYield } from '../takeover/rule.ts';
 import { supersedesLog } from './damaged-log.ts';
 
 /**
@@ -40,6 +41,19 @@ const HINT_ADDRESSES_MAX = 16;
  */
 const INCOMPATIBLE_PEER_MS = 3 * 60_000;
 
+/** What the node is doing about its cell. `since` is when the phase began, in monotonic ms. */
+type Phase =
+  /** The node has no cell. It joins one that a beacon names, or founds one after a while. */
+  | { readonly name: 'seeking'; readonly cell: ''; readonly since: number }
+  /** The node works for the cell. If the leader stays silent, it considers a takeover. */
+  | { readonly name: 'working'; readonly cell: CellId }
+  /** The node leads a cell without runs, and has proposed to close it for a higher-ranked one. */
+  | { readonly name: 'closing'; readonly cell: CellId }
+  /** The log says that the cell has closed, so the node is about to join the merge target. */
+  | { readonly name: 'closed'; readonly cell: CellId; readonly since: number }
+  /** The cell has no leader and this node stores no runs, so it is about to join another cell. */
+  | { readonly name: 'abandoning'; readonly cell: CellId; readonly since: number };
+
 export interface CellFinderParts {
   readonly host: CellHost;
   readonly worker: Worker;
@@ -51,13 +65,10 @@ export interface CellFinderParts {
 export class CellFinder {
   readonly #context: NodeContext;
   readonly #parts: () => CellFinderParts;
-  /** The cell that this node works for; '' while it is searching. */
-  #cell: CellId | '' = '';
+  #phase: Phase;
   #hint: LeaderHint = { cell: '', node: '', addresses: [] };
-  #seekingSince: number;
   #seekTimer: Timer | undefined;
   #leaderSeenAt: number;
-  #otherSeenSince: number | undefined;
   /**
    * When this process last resumed from a pause. Silence before that time is no evidence that the
    * leader is gone.
@@ -69,8 +80,7 @@ export class CellFinder {
    * the cell may be outdated.
    */
   #hasSeenLeader = false;
-  #closing = false;
-  #closedSince: number | undefined;
+  /** A node can be stopping in any phase, and may still have to follow its cell into a merge. */
   #stopping = false;
   /** The cut-off member that serves this node's clients, because this node has no log. */
   #cutOffMember: NodeId | '' = '';
@@ -92,25 +102,27 @@ export class CellFinder {
     this.#parts = parts;
     this.#knownCell = new KnownCell(context);
     this.#logTransition = new LogTransition(context, parts);
-    this.#seekingSince = context.now();
+    this.#phase = { name: 'seeking', cell: '', since: context.now() };
     this.#leaderSeenAt = context.now();
     this.#awakeSince = context.now();
     this.#tickedAt = context.now();
   }
 
+  /** The cell that this node works for; '' while it is seeking. */
   get cell(): CellId | '' {
-    return this.#cell;
+    return this.#phase.cell;
   }
 
   get stopping(): boolean {
     return this.#stopping;
   }
 
-  get phase(): CellPhase {
+  /** The phase that the API shows, which also reflects the node's log and session. */
+  get reportedPhase(): CellPhase {
     const { host, worker } = this.#parts();
     if (this.#stopping) return 'stopping';
     if (host.damaged !== undefined && worker.sessionId === 0) return 'damaged';
-    if (this.#cell === '') return 'seeking';
+    if (this.#phase.name === 'seeking') return 'seeking';
     if (this.#context.now() - this.#leaderSeenAt > this.#context.timing.stalledMs) return 'stalled';
     if (worker.sessionId === 0) return 'joining';
     return host.isMember ? 'member' : 'worker';
@@ -129,19 +141,19 @@ export class CellFinder {
   /** Whether this side of a partition leaves the runs of `cell` to the other side. */
   yieldsTo(cell: CellId): boolean {
     if (this.standIn !== '') return true;
-    if (cell === this.#cell) return false;
+    if (cell === this.cell) return false;
     const state = this.#parts().host.replica?.state;
-    if (state?.cellId !== this.#cell) return cell === this.#yieldedTo;
+    if (state?.cellId !== this.cell) return cell === this.#yieldedTo;
     const diverged = state.lineage.divergedCells.get(cell);
     return diverged?.yields === true && !diverged.over;
   }
 
   /** Starts the clock of the search. Call this when the transport starts. */
   start(): void {
-    this.#seekingSince = this.#context.now();
+    if (this.#phase.name === 'seeking') this.#becomeSeeking();
     const { keyWait } = this.#context;
     // The time spent waiting is no evidence that the leader is gone, so the clocks start again.
-    if (keyWait.isWaiting) keyWait.whenOver(() => this.setCell(this.#cell));
+    if (keyWait.isWaiting) keyWait.whenOver(() => this.setCell(this.cell));
   }
 
   /** Announces that the node is stopping. It no longer joins or creates cells. */
@@ -156,28 +168,60 @@ export class CellFinder {
     this.#hasSeenLeader = false;
   }
 
+  // ── Phases ──
+
+  /** Any phase → seeking: the node has started, or has left its cell. */
+  #becomeSeeking(): void {
+    this.#phase = { name: 'seeking', cell: '', since: this.#context.now() };
+  }
+
+  /** Any phase → working: the node has recovered, founded, joined or taken over a cell. */
+  #becomeWorking(cell: CellId): void {
+    this.#phase = { name: 'working', cell };
+  }
+
+  /** Working or abandoning → closing: this node leads, and proposes the `close` command. */
+  #becomeClosing(cell: CellId): void {
+    this.#phase = { name: 'closing', cell };
+  }
+
+  /** Any phase in a cell → closed: the `close` command has been applied. */
+  #becomeClosed(cell: CellId, since: number): void {
+    if (this.#phase.name !== 'closed') this.#phase = { name: 'closed', cell, since };
+  }
+
+  /** Working → abandoning: another cell has a leader, and this one has none. */
+  #becomeAbandoning(cell: CellId, since: number): void {
+    if (this.#phase.name === 'working') this.#phase = { name: 'abandoning', cell, since };
+  }
+
+  /** Returns to working if the node is in this phase, whose reason no longer holds. */
+  #endPhase(name: 'closing' | 'closed' | 'abandoning'): void {
+    if (this.#phase.name === name) this.#becomeWorking(this.#phase.cell);
+  }
+
   // ── Leader tracking ──
 
   target(): { readonly cell: CellId | ''; readonly node: NodeId | '' } {
     const { host } = this.#parts();
-    if (this.#cell === '') return { cell: '', node: '' };
+    if (this.cell === '') return { cell: '', node: '' };
     // Prefer Raft's view of the leader while it is fresh. A member that was removed from the
     // configuration has only hints.
     const leader = host.replica?.raft.leader ?? '';
     if (leader !== '' && host.hasLiveLeader())
-      return { cell: this.#cell, node: nodeOfMember(leader) };
-    if (this.#hint.cell === this.#cell && this.#hint.node !== this.#context.self)
-      return { cell: this.#cell, node: this.#hint.node };
-    return { cell: this.#cell, node: '' };
+      return { cell: this.cell, node: nodeOfMember(leader) };
+    if (this.#hint.cell === this.cell && this.#hint.node !== this.#context.self)
+      return { cell: this.cell, node: this.#hint.node };
+    return { cell: this.cell, node: '' };
   }
 
   leaderHint(): LeaderHint {
     const { node } = this.target();
     const { transport } = this.#context.ports;
-    if (node === '') return { cell: this.#cell, node, addresses: [] };
+    if (node === '') return { cell: this.cell, node, addresses: [] };
     const addresses =
       node === this.#context.self ? transport.addresses() : transport.addressesOf(node);
-    return { cell: this.#cell, node, addresses: addresses.slice(0, HINT_ADDRESSES_MAX) };
+    return { cell: this.cell, node, addresses: addresses.slice(0, HINT_ADDRESSES_MAX) };
   }
 
   /**
@@ -192,12 +236,12 @@ export class CellFinder {
 
   #sighting(): CellSighting | null {
     const { host, beacons } = this.#parts();
-    if (this.#cell === '') return null;
+    if (this.cell === '') return null;
     const replica = host.replica;
-    if (replica === undefined || replica.state.cellId !== this.#cell) {
-      const known = beacons.leaderOf(this.#cell);
+    if (replica === undefined || replica.state.cellId !== this.cell) {
+      const known = beacons.leaderOf(this.cell);
       return {
-        id: this.#cell,
+        id: this.cell,
         createdAt: known?.createdAt ?? 0,
         established: known?.established ?? true,
         term: 0,
@@ -214,7 +258,7 @@ export class CellFinder {
         ? this.leaderHint()
         : { node: '' as const, addresses: [] };
     return {
-      id: this.#cell,
+      id: this.cell,
       createdAt,
       established,
       term: replica.raft.term,
@@ -230,7 +274,7 @@ export class CellFinder {
   }
 
   hinted(hint: LeaderHint): void {
-    if (hint.cell === '' || hint.cell !== this.#cell || hint.node === '') return;
+    if (hint.cell === '' || hint.cell !== this.cell || hint.node === '') return;
     if (hint.node !== this.#context.self && hint.addresses.length > 0)
       this.#context.ports.transport.learn(hint.node, hint.addresses);
     this.#hint = hint;
@@ -241,8 +285,8 @@ export class CellFinder {
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
     this.#endCutOff();
-    this.#logTransition.contacts(this.#cell, contacts);
-    this.#knownCell.contacts(this.#cell, contacts);
+    this.#logTransition.contacts(this.cell, contacts);
+    this.#knownCell.contacts(this.cell, contacts);
     // Pass this node's own entry to the transport too, because an unfamiliar address in it may
     // reveal a clone of this node.
     for (const { node, addresses } of contacts)
@@ -265,12 +309,12 @@ export class CellFinder {
     const { host, beacons } = this.#parts();
     const { cell } = beacon;
     if (cell === null || this.#context.keyWait.isWaiting) return;
-    if (cell.id === this.#cell && cell.leader !== '' && !host.hasLiveLeader()) {
+    if (cell.id === this.cell && cell.leader !== '' && !host.hasLiveLeader()) {
       const known = beacons.leaderOf(cell.id);
       if (known !== undefined) this.#hintedBy(known);
     }
-    if (this.#cell === '') this.#maybeJoin();
-    else if (cell.id !== this.#cell && cell.leader !== '') this.#maybeClose(cell);
+    if (this.#phase.name === 'seeking') this.#maybeJoin();
+    else if (cell.id !== this.cell && cell.leader !== '') this.#maybeClose(this.#phase.cell, cell);
   }
 
   #hintedBy({ id, leader, leaderAddresses, generation = 0 }: CellSighting): void {
@@ -279,12 +323,10 @@ export class CellFinder {
   }
 
   setCell(cell: CellId | ''): void {
-    this.#cell = cell;
+    if (cell === '') this.#becomeSeeking();
+    else this.#becomeWorking(cell);
     this.#hint = { cell: '', node: '', addresses: [] };
-    this.#seekingSince = this.#context.now();
     this.#leaderSeenAt = this.#context.now();
-    this.#otherSeenSince = undefined;
-    this.#closing = false;
     this.#hasSeenLeader = false;
     this.#yieldedTo = '';
     this.#endCutOff();
@@ -296,7 +338,7 @@ export class CellFinder {
     this.#parts().worker.endLease();
     // Keep the worker's executions only if the new cell continues the current log. After restoring
     // the previous log, their run numbers would refer to a different cell.
-    if (before === this.#cell) this.#parts().worker.renamed(cell);
+    if (before === this.cell) this.#parts().worker.renamed(cell);
     this.setCell(cell);
   }
 
@@ -339,14 +381,14 @@ export class CellFinder {
    * Joins `other` if it outranks this cell. A cell that never had a run closes immediately; any
    * other cell merges. See src/runtime/cluster/DESIGN.md.
    */
-  #maybeClose(other: CellSighting): void {
+  #maybeClose(cell: CellId, other: CellSighting): void {
     const { leader, replica } = this.#parts().host;
     const state = replica?.state;
     if (
       leader === undefined ||
       replica === undefined ||
       state === undefined ||
-      this.#closing ||
+      this.#phase.name === 'closing' ||
       state.closedFor !== '' ||
       !replica.mayPlan()
     )
@@ -355,7 +397,7 @@ export class CellFinder {
     const { generation } = lineage;
     if (!outranks(other, { id: replica.cell, createdAt, established, generation })) return;
     if (established) return this.#parts().mergeSource.sighted(other);
-    this.#closing = true;
+    this.#becomeClosing(cell);
     this.#context.note(
       'info',
       'cell-closing',
@@ -363,7 +405,7 @@ export class CellFinder {
       { senior: other.id },
     );
     leader.command([{ type: 'close', now: leader.stamp(), senior: other.id }], () => {
-      this.#closing = false;
+      this.#endPhase('closing');
     });
   }
 
@@ -372,12 +414,12 @@ export class CellFinder {
    * followers learn of the commit.
    */
   closed(mergeTarget: CellId): void {
-    const closed = this.#cell;
+    const closed = this.cell;
     this.#parts().beacons.publishIfChanged();
     const delay =
       this.#parts().host.leader === undefined ? 0 : 5 * this.#context.timing.heartbeatMs;
     this.#context.after(delay, () => {
-      if (this.#cell === closed) this.#switchCell(mergeTarget);
+      if (this.cell === closed) this.#switchCell(mergeTarget);
     });
   }
 
@@ -389,7 +431,7 @@ export class CellFinder {
         'member-removed',
         'the leader removed this node from the Raft configuration; rejoining as a new member',
       );
-      this.#logTransition.leave(this.#cell, () => this.followLeader());
+      this.#logTransition.leave(this.cell, () => this.followLeader());
     } else if (code === 'CELL_CLOSED') {
       this.#leaveClosedCell();
     }
@@ -403,7 +445,7 @@ export class CellFinder {
     const { host, beacons } = this.#parts();
     const state = host.replica?.state;
     const mergeTarget =
-      state?.closedFor || state?.lineage.mergingInto || beacons.bestCell(this.#cell)?.id;
+      state?.closedFor || state?.lineage.mergingInto || beacons.bestCell(this.cell)?.id;
     if (mergeTarget !== undefined) this.#switchCell(mergeTarget);
     else if (!host.holdsRuns && host.previous === undefined) this.#switchCell('');
   }
@@ -436,11 +478,35 @@ export class CellFinder {
     }
     this.followLeader();
     if (this.#stopping || this.#context.keyWait.isWaiting) return;
-    if (this.#cell !== '' && this.#cell === host.cell && worker.sessionId !== 0) host.heldByCell();
-    if (worker.sessionId !== 0 && host.cell === '') this.#knownCell.record(this.#cell);
-    if (this.#cell === '') this.#seek(now);
-    else if (this.#isStuckInClosedCell(now)) this.#switchCell(host.replica?.state.closedFor ?? '');
-    else this.#checkLeader(this.#cell, now);
+    if (this.cell !== '' && this.cell === host.cell && worker.sessionId !== 0) host.heldByCell();
+    if (worker.sessionId !== 0 && host.cell === '') this.#knownCell.record(this.cell);
+    this.#checkClosed(now);
+    this.#tickPhase(this.#phase, now);
+  }
+
+  #checkClosed(now: number): void {
+    const { host } = this.#parts();
+    if (this.#phase.name === 'seeking') return;
+    const { closedFor = '' } = host.replica?.state ?? {};
+    if (closedFor === '' || host.busy) this.#endPhase('closed');
+    else this.#becomeClosed(this.#phase.cell, now);
+  }
+
+  #tickPhase(phase: Phase, now: number): void {
+    switch (phase.name) {
+      case 'seeking':
+        return this.#seek(phase.since, now);
+      case 'working':
+      case 'closing':
+      case 'abandoning':
+        return this.#checkLeader(phase.cell, now);
+      case 'closed':
+        // The node normally leaves on the close event. It is stuck if the close arrived in a
+        // snapshot, which emits no events, or if it became the leader afterwards.
+        if (now - phase.since > 3 * this.#context.timing.electionMs)
+          return this.#switchCell(this.#parts().host.replica?.state.closedFor ?? '');
+        return this.#checkLeader(phase.cell, now);
+    }
   }
 
   /** Takes over, waits or switches cells if the leader has been silent for too long. */
@@ -448,17 +514,14 @@ export class CellFinder {
     const { host, worker, cutOff } = this.#parts();
     if (host.busy && cutOff.isWaiting) return;
     // Leaving the cell would kill the exclusive modules before the fence timeout has passed.
-    if (worker.holdsLease && !cutOff.isWaiting) {
-      this.#otherSeenSince = undefined;
-      return;
-    }
+    if (worker.holdsLease && !cutOff.isWaiting) return this.#endPhase('abandoning');
     const takeover = this.#dueTakeover(cell, now);
     if (takeover !== undefined) return cutOff.consider(takeover);
     cutOff.end();
     if (host.restorable !== undefined) return;
     const needsMember = !host.holdsRuns && this.leaderSilentMs > this.#context.timing.sessionTtlMs;
     this.#cutOffMember = needsMember ? cutOff.visibleMember() : '';
-    this.#maybeAbandon(now);
+    this.#maybeAbandon(cell, now);
     this.#maybeLeaveDamagedLog(cell, now);
   }
 
@@ -480,8 +543,10 @@ export class CellFinder {
     if (!cutOff.isWaiting && this.#silentMs(now) <= this.#context.timing.stalledMs)
       return undefined;
     if (host.restorable !== undefined) return this.#logTransition.dueTakeover(cell);
-    if (!this.#isOnItsOwn()) return undefined;
-    const yields = this.#wouldYield();
+    if (host.replica === undefined || host.busy) return undefined;
+    const outcome = decideTakeover(takeoverFacts(this.#factSources(), host.replica));
+    if (outcome === 'wait' || mutant(this.#context.init, 'nobody-goes-on')) return undefined;
+    const yields = outcome === 'yield';
     return { yields, awaited: host.possibleLeaders, perform: () => host.takeOver(yields) };
   }
 
@@ -490,101 +555,20 @@ export class CellFinder {
     this.#parts().cutOff.end();
   }
 
-  /**
-   * Whether the node is stuck in a closed cell because it did not act on the close event. This
-   * happens if the close arrived in a snapshot, which emits no events, or if the node became leader
-   * afterwards.
-   */
-  #isStuckInClosedCell(now: number): boolean {
-    const { host } = this.#parts();
-    const { closedFor = '' } = host.replica?.state ?? {};
-    if (closedFor === '' || host.busy) {
-      this.#closedSince = undefined;
-      return false;
-    }
-    this.#closedSince ??= now;
-    return now - this.#closedSince > 3 * this.#context.timing.electionMs;
-  }
-
-  /**
-   * Whether this node may take over, because the reachable voters cannot elect a leader. If the
-   * others are alive behind a partition, both sides continue and merge later.
-   */
-  #isOnItsOwn(): boolean {
+  #factSources(): FactSources {
     const { host, beacons } = this.#parts();
-    const { replica } = host;
-    if (this.#context.init.takeover === 'never' || replica === undefined || host.busy) return false;
-    if (mutant(this.#context.init, 'nobody-goes-on')) return false;
-    const { state, config } = replica;
-    // A disk that was removed from the configuration may still hold the last copy of the cell's
-    // runs.
-    if (!host.isMember && !host.holdsRuns) return false;
-    if (state.closedFor !== '' || beacons.leaderOf(replica.cell) !== undefined) return false;
-    // Do not count a voter whose node also appears as a standby. That node rejoined with a new
-    // disk, so its old vote is lost.
-    const anew = new Set(config.standbys.map(nodeOfMember));
-    // A single voter would elect itself. If it is cut off instead, it has passed the vote on.
-    const hasPassedOn = (voter: NodeId): boolean =>
-      config.voters.length + config.outgoing.length === 1 &&
-      beacons.node(voter)?.beacon.cell?.cutOff === true &&
-      !mutant(this.#context.init, 'cut-off-voter-counted');
-    const lacksMajority = [config.voters, config.outgoing].some((voters) => {
-      const there = voters
-        .map(nodeOfMember)
-        .filter((voter) => !anew.has(voter) && !hasPassedOn(voter) && this.#canVote(voter));
-      return voters.length > 0 && 2 * there.length <= voters.length;
-    });
-    return lacksMajority && (supports(replica.levelInLog, 'merges') || this.#isReplaced(replica));
-  }
-
-  /**
-   * Whether the cell has given way to one that can merge: a successor, or a cell with so many of its
-   * voters that no quorum is left. Even a log from before takeovers existed may then continue.
-   */
-  #isReplaced({ cell, config }: Replica): boolean {
-    const { beacons } = this.#parts();
-    const { init, level } = this.#context;
-    if (!supports(level, 'merges') || mutant(init, 'old-log-ignores-successor')) return false;
-    if (beacons.successorOf(cell) !== undefined) return true;
-    const hasMoved = (voter: NodeId): boolean => {
-      const other = beacons.node(voter)?.beacon.cell?.id ?? cell;
-      return other !== cell && supports(beacons.leaderOf(other)?.level ?? 0, 'merges');
+    return {
+      context: this.#context,
+      host,
+      beacons,
+      cell: this.cell,
+      hasSeenLeader: this.#hasSeenLeader,
     };
-    return [config.voters, config.outgoing].some(
-      (voters) =>
-        voters.length > 0 && 2 * voters.map(nodeOfMember).filter(hasMoved).length >= voters.length,
-    );
   }
 
   /** Returns how long this node has been running without contact with a leader. */
   #silentMs(now: number): number {
     return now - Math.max(this.#leaderSeenAt, this.#awakeSince);
-  }
-
-  /** Whether the node is alive and still in this cell, and so could vote. */
-  #canVote(node: NodeId): boolean {
-    const { beacons } = this.#parts();
-    const known = beacons.node(node);
-    if (node === this.#context.self) return true;
-    if (known === undefined || !beacons.isFresh(known)) return false;
-    const { cell } = known.beacon;
-    if (cell?.id !== this.#cell) return false;
-    // A node whose log is damaged reports no term. It must not keep this one from a successor.
-    return cell.term > 0 || beacons.successorOf(cell.id) === undefined;
-  }
-
-  /**
-   * By default, a new cell continues unfinished runs only if this node is the standby of a two-node
-   * cell and has seen the leader since startup. A freshly started node may have been replaced long
-   * ago, and a roaming node is usually the one that has left.
-   */
-  #wouldYield(): boolean {
-    const { init } = this.#context;
-    if (init.roaming === true && !mutant(init, 'roaming-takes-over')) return true;
-    const wasThere =
-      this.#hasSeenLeader || mutant(this.#context.init, 'stranger-takes-all') === true;
-    const isSecond = this.#parts().host.isSecondOfTwo && wasThere;
-    return this.#context.init.takeover !== 'always' && !isSecond;
   }
 
   /** Predicts the takeover that follows if the `offline` nodes stay unreachable, if there is one. */
@@ -600,7 +584,7 @@ export class CellFinder {
     const { holdsLease, lease } = this.#parts().worker;
     const leaseMs = holdsLease ? lease.remainingMs : 0;
     const inMs = Math.max(leaseMs, timing.stalledMs - this.#silentMs(this.#context.now()));
-    return { inMs, yields: this.#wouldYield() };
+    return { inMs, yields: mustYield(yieldFacts(this.#factSources())) };
   }
 
   /**
@@ -627,10 +611,10 @@ export class CellFinder {
     return this.#incompatiblePeers.size > 0;
   }
 
-  #seek(now: number): void {
+  #seek(since: number, now: number): void {
     const { host, beacons } = this.#parts();
     this.#maybeJoin();
-    if (this.#cell !== '' || !this.#context.init.vote || host.busy || host.damaged !== undefined)
+    if (this.cell !== '' || !this.#context.init.vote || host.busy || host.damaged !== undefined)
       return;
     const { seekMs, seekStepMs, stalledMs } = this.#context.timing;
     if (this.#seesIncompatiblePeer(now)) return;
@@ -640,7 +624,7 @@ export class CellFinder {
     const wait = beacons.isLowestSeeker() ? searchMs : searchMs + seekStepMs;
     const searchedMs = wait === seekMs ? (this.#context.ports.transport.headStartMs?.() ?? 0) : 0;
     const headStartMs = Math.min(searchedMs, seekMs * HEAD_START_SHARE_MAX);
-    const leftMs = Math.ceil(wait - headStartMs - (now - this.#seekingSince));
+    const leftMs = Math.ceil(wait - headStartMs - (now - since));
     if (leftMs <= 0) host.found();
     else if (headStartMs > 0) {
       // A head start makes the search end between two ticks.
@@ -653,40 +637,27 @@ export class CellFinder {
    * Switches to another visible cell if the current cell has no leader. A node that stores a log
    * switches only if the log has no runs, and then joins as a new member.
    */
-  #maybeAbandon(now: number): void {
+  #maybeAbandon(cell: CellId, now: number): void {
     const { host, beacons } = this.#parts();
     const { electionMs, sessionTtlMs } = this.#context.timing;
     const replica = host.replica;
     const leaderless = now - this.#leaderSeenAt > 3 * electionMs + sessionTtlMs / 2;
-    const other = leaderless
-      ? this.#cell === ''
-        ? undefined
-        : (beacons.successorOf(this.#cell) ?? beacons.bestCell(this.#cell))
-      : undefined;
-    if (
-      this.#cell === '' ||
-      other === undefined ||
-      host.holdsRuns ||
-      host.busy ||
-      beacons.leaderOf(this.#cell) !== undefined
-    ) {
-      this.#otherSeenSince = undefined;
-      return;
-    }
-    this.#otherSeenSince ??= now;
-    if (now - this.#otherSeenSince < (replica === undefined ? electionMs : ABANDON_AFTER_MS))
-      return;
+    const other = leaderless ? (beacons.successorOf(cell) ?? beacons.bestCell(cell)) : undefined;
+    if (other === undefined || host.holdsRuns || host.busy || beacons.leaderOf(cell) !== undefined)
+      return this.#endPhase('abandoning');
+    this.#becomeAbandoning(cell, now);
+    const waitMs = replica === undefined ? electionMs : ABANDON_AFTER_MS;
+    if (this.#phase.name !== 'abandoning' || now - this.#phase.since < waitMs) return;
     this.#context.note(
       'debug',
       'cell-abandoned',
-      `cell ${this.#cell.slice(0, 8)} has no leader; switching to cell ${other.id.slice(0, 8)}`,
+      `cell ${cell.slice(0, 8)} has no leader; switching to cell ${other.id.slice(0, 8)}`,
     );
     // The other cell took over from this one, so keep the running executions and report them to the
     // new cell.
-    if (replica === undefined && other.former?.some(({ id }) => id === this.#cell) === true) {
-      const before = this.#cell;
-      this.tookOver(other.id, before);
-      if ((other.generation ?? 0) === this.#generation) this.#yieldedTo = before;
+    if (replica === undefined && other.former?.some(({ id }) => id === cell) === true) {
+      this.tookOver(other.id, cell);
+      if ((other.generation ?? 0) === this.#generation) this.#yieldedTo = cell;
       this.#hintedBy(other);
     } else this.#switchCell(other.id);
   }

@@ -11,7 +11,8 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
 import type { Beacons } from './beacons.ts';
-import type { DueTakeover } from './cut-off.ts';
+import type { DueTakeover } from '../takeover/cut-off.ts';
+import { mustYield } from '../takeover/rule.ts';
 
 /**
  * A node deletes its previous log if the new cell's leader responds for this long but does not add
@@ -119,7 +120,8 @@ export class LogTransition {
     // again, which would leave other workers in this node's position, without end.
     const isSuperseded =
       canMerge && beacons.votersOf(other.id).some((node) => nodes.includes(node));
-    const yields = init.roaming === true || (init.takeover !== 'always' && !isSecondOfTwo);
+    const setting = init.takeover ?? 'two';
+    const yields = mustYield({ setting, isRoaming: init.roaming === true, isSecondOfTwo });
     return { yields, awaited: nodes, perform: () => this.restore(yields, yields || isSuperseded) };
   }
 

@@ -8,7 +8,7 @@ import { readKnownCell } from '../cluster/known-cell.ts';
 import type { NodeContext } from '../context.ts';
 import type { Recovered } from '../storage/recover.ts';
 import type { Replica } from './replica.ts';
-import { replayWholeLog } from './takeover.ts';
+import { replayWholeLog } from '../takeover/write-successor.ts';
 
 const NAMES_SHOWN_MAX = 3;
 

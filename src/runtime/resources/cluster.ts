@@ -5,7 +5,7 @@ import type { ClusterClient, Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import { clusterStatus } from '../client/views/cluster-status.ts';
 import { writeId } from '../client/write-ids.ts';
-import { VOUCHED_RECOVERY, recoverAndVouch } from '../cluster/vouched-recovery.ts';
+import { VOUCHED_RECOVERY, recoverAndVouch } from '../takeover/vouched-recovery.ts';
 import { run as runFlow } from '../flow.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 

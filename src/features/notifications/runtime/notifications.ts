@@ -1,6 +1,6 @@
 /** Runs the notifications that need no leader. It has no timer of its own. */
 import { leavesSchedules } from '../../../core/cell/occasions/rows.ts';
-import type { CutOff } from '../../../runtime/cluster/cut-off.ts';
+import type { CutOff } from '../../../runtime/takeover/cut-off.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
 import type { Replica } from '../../../runtime/member/replica.ts';
 import { Heartbeat } from './heartbeat.ts';

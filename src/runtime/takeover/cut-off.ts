@@ -1,7 +1,7 @@
 /**
  * A member without a quorum that would leave its runs to the other side is cut off. It founds no
  * cell until a client wants to write, so it usually rejoins through Raft, with nothing to merge.
- * Meanwhile it answers reads from its own log. See src/runtime/cluster/DESIGN.md.
+ * Meanwhile it answers reads from its own log. See src/runtime/takeover/DESIGN.md.
  */
 import { absentNodes } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import { supports } from '../../core/cell/spec/level.ts';
@@ -11,7 +11,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { Config } from '../../core/raft/types.ts';
 import type { NodeContext } from '../context.ts';
 import { WorkerDesk } from '../../features/http-workers/runtime/desk.ts';
-import type { Beacons } from './beacons.ts';
+import type { Beacons } from '../cluster/beacons.ts';
 
 /** What a cut-off member knows. A cell that it founds starts from the same state. */
 export interface LastKnown {

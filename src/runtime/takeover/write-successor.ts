@@ -14,7 +14,7 @@ import { wait, type Flow } from '../flow.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
-import { restoreImageInSlices, SnapshotImage } from './snapshot-image.ts';
+import { restoreImageInSlices, SnapshotImage } from '../member/snapshot-image.ts';
 
 /** Replaying an entry costs this many steps of the `Slice` work budget. */
 const ENTRY_STEPS = 50;
