@@ -1,10 +1,11 @@
 /** Declares the options and arguments of a command as data, and infers the types of their values. */
 import { Option } from 'commander';
+import type { ReferenceText } from '../pipeline/fields/reference-text.ts';
 
 export interface OptionRow {
   readonly help: string;
-  /** Paragraphs of Markdown that the reference shows, but `--help` does not. */
-  readonly reference?: readonly string[];
+  /** Details that the reference shows, but `--help` does not. */
+  readonly reference?: ReferenceText;
   /** Converts the text. For a repeated option, it also receives its previous result. */
   readonly parse?: (text: string, before: never) => unknown;
   readonly choices?: readonly string[];

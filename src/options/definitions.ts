@@ -3,27 +3,7 @@
  * option has a flag and an environment variable. Secrets have no flag, because all users of a host
  * can read the command line of a process.
  */
-import { shareReference } from './reference/share.ts';
-import { gpuReference } from './reference/gpu.ts';
-import { cacheQuotaReference } from './reference/cache-quota.ts';
-import { packageOverlaysReference } from './reference/package-overlays.ts';
-import { allowContainerOptionReference } from './reference/allow-container-option.ts';
-import { allowContainerVolumeReference } from './reference/allow-container-volume.ts';
-import {
-  enforceLimitsReference,
-  moduleNiceReference,
-  moduleUserReference,
-} from './reference/isolation.ts';
-import { bootstrapReference, noMdnsReference, transportReference } from './reference/network.ts';
-import { tlsCertReference, tlsSelfSignedReference } from './reference/https.ts';
-import {
-  exitWhenIdleReference,
-  roamingReference,
-  takeoverReference,
-} from './reference/membership.ts';
-import { onBacklogReference, onIdleReference, wakeOnLanReference } from './reference/elastic.ts';
-import { blobQuotaReference, dataDirReference } from './reference/storage.ts';
-import { logFormatReference, logLevelReference } from './reference/log-events.ts';
+import type { ReferenceText } from '../pipeline/fields/reference-text.ts';
 
 export interface OptionDefinition {
   /**
@@ -51,8 +31,8 @@ export interface OptionDefinition {
     | 'Logging';
   /** The help text, which begins with a verb. */
   readonly meaning: string;
-  /** Paragraphs of Markdown that the reference shows, but `--help` does not. */
-  readonly reference?: readonly string[];
+  /** Details that the reference shows, but `--help` does not. */
+  readonly reference?: ReferenceText;
   /** The default value, as described in the help text. */
   readonly fallback: string;
 }
@@ -84,7 +64,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Offer a directory, such as a mounted NAS, whose files pipelines use in place as `share:NAME/FILE`.',
-    reference: shareReference,
+    reference: 'src/options/reference/share.md',
   },
   {
     flag: 'slots',
@@ -94,12 +74,7 @@ const optionDefinitions = [
     fallback: 'the number of cores',
     meaning:
       'Offer this many CPU slots to modules, from 0 to 65536. With 0, the node can still lead and store data but runs no modules.',
-    reference: [
-      "On Linux, the default respects the CPU quota of the node's cgroup (v1 or v2) and of every parent, and the offered memory respects their limits. A quota is rounded down to whole slots, but to at least one. Limits are read when the node starts.",
-      '#### A small third voter',
-      'With `--slots 0`, a Raspberry Pi or a NAS votes and stores the log, but runs no modules. Every voter holds all retained runs in memory, so give it 1 GB. The [performance page](bench/RESULTS.md#a-small-voter) has its memory with many runs and with a large one.',
-      'A node without slots spends some CPU and disk writes to save memory. A leader needs more memory than a follower. If a node without slots is elected, it passes the leadership within seconds to a healthy voter with at least twice its memory. It waits five minutes if that voter has just lost the leadership itself.',
-    ],
+    reference: 'src/options/reference/slots.md',
   },
   {
     flag: 'reserve',
@@ -123,7 +98,7 @@ const optionDefinitions = [
     fallback: 'auto',
     meaning:
       'Give each module a private overlay of its `packages` on Linux, so that it cannot change them for others. `auto`: if the node may mount file systems, and its mounts are shared. `always`: also elsewhere, if necessary in a user namespace, where `sudo` fails.',
-    reference: packageOverlaysReference,
+    reference: 'src/options/reference/package-overlays.md',
   },
   {
     flag: 'module-nice',
@@ -133,7 +108,7 @@ const optionDefinitions = [
     fallback: '10',
     meaning:
       "Lower the CPU priority of modules by this much, from 0 to 19, as `nice -n` does. With 0, they have the node's priority and can delay its heartbeats.",
-    reference: moduleNiceReference,
+    reference: 'src/options/reference/module-nice.md',
   },
   {
     flag: 'gpu',
@@ -144,7 +119,7 @@ const optionDefinitions = [
     fallback: 'the detected GPUs, visible to all modules',
     meaning:
       'Offer one GPU, such as `A100` or `A100:memory=80GB:id=2`, and hide the GPUs from modules that request none. `auto` offers the detected GPUs, and `none` offers none.',
-    reference: gpuReference,
+    reference: 'src/options/reference/gpu.md',
   },
   {
     flag: 'tool',
@@ -174,7 +149,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Join the cluster through the node at this address: a multiaddr, host:port, a DNS name (port 9000), an SRV name such as _skein._tcp.example.org, or a wss:// or ws:// URL. Required where mDNS is not available.',
-    reference: bootstrapReference,
+    reference: 'src/options/reference/bootstrap.md',
   },
   {
     flag: 'p2p-host',
@@ -214,7 +189,7 @@ const optionDefinitions = [
     fallback: 'tcp',
     meaning:
       'Choose how other nodes connect to this one: `tcp` or `websocket`. With `websocket`, the p2p port can be behind an HTTPS proxy or tunnel, and still accepts TCP. Every node can dial both.',
-    reference: transportReference,
+    reference: 'src/options/reference/transport.md',
   },
   {
     flag: 'no-mdns',
@@ -222,7 +197,7 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'mDNS is on',
     meaning: 'Disable node discovery by multicast DNS.',
-    reference: noMdnsReference,
+    reference: 'src/options/reference/no-mdns.md',
   },
   {
     flag: 'http-host',
@@ -259,10 +234,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Accept webhooks on this additional TCP port, which serves nothing else. 0 picks any free port.',
-    reference: [
-      "With a certificate, this port also serves HTTPS. Use that with GitLab's secret token, which is sent as it is.",
-      "By default, Gitea and Forgejo do not deliver to private addresses. Add the node's host to `ALLOWED_HOST_LIST` in the `[webhook]` section of their `app.ini`.",
-    ],
+    reference: 'src/options/reference/hook-port.md',
   },
   {
     flag: 'hook-host',
@@ -289,7 +261,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Serve HTTPS as well as HTTP on the HTTP port, with the certificate chain in this PEM file. A renewed file is used without a restart.',
-    reference: tlsCertReference,
+    reference: 'src/options/reference/tls-cert.md',
   },
   {
     flag: 'tls-key',
@@ -306,7 +278,7 @@ const optionDefinitions = [
     fallback: 'off',
     meaning:
       'Serve HTTPS as well as HTTP on the HTTP port, with a self-signed certificate that is kept in the data directory. Clients pin the fingerprint that the node prints.',
-    reference: tlsSelfSignedReference,
+    reference: 'src/options/reference/tls-self-signed.md',
   },
   {
     flag: 'cluster-name',
@@ -338,7 +310,7 @@ const optionDefinitions = [
     fallback: 'off',
     meaning:
       'Mark a node that often leaves the network, such as a laptop. It votes only if no other node can, never takes over runs or schedules, and is shown as away instead of offline.',
-    reference: roamingReference,
+    reference: 'src/options/reference/roaming.md',
   },
   {
     flag: 'exit-when-idle',
@@ -348,7 +320,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Run as a temporary node, which hands over its artifacts and exits once it has had no work for this long, such as 5m. It implies `--no-vote`, and is never reported as offline.',
-    reference: exitWhenIdleReference,
+    reference: 'src/options/reference/exit-when-idle.md',
   },
   {
     flag: 'takeover',
@@ -359,7 +331,7 @@ const optionDefinitions = [
     fallback: 'two',
     meaning:
       'Choose what happens when a majority of the voters is unreachable. `two`: in a two-node cluster the remaining node takes over all runs, while a minority of a larger cluster accepts only new runs. `always`: take over all runs. `never`: wait for a quorum.',
-    reference: takeoverReference,
+    reference: 'src/options/reference/takeover.md',
   },
   {
     flag: 'fence',
@@ -458,7 +430,7 @@ const optionDefinitions = [
     fallback: 'off',
     meaning:
       "Make `requires.memory` a hard limit and `requires.cpu` a share, and bound each module's number of processes. The node refuses to start without a delegated cgroup v2.",
-    reference: enforceLimitsReference,
+    reference: 'src/options/reference/enforce-limits.md',
   },
   {
     flag: 'module-user',
@@ -468,7 +440,7 @@ const optionDefinitions = [
     fallback: "the node's user",
     meaning:
       'Run modules as this user, who cannot read the cluster key or control the node. It implies `--no-local-trust`. The node refuses to start if it cannot switch users.',
-    reference: moduleUserReference,
+    reference: 'src/options/reference/module-user.md',
   },
   {
     flag: 'no-local-trust',
@@ -477,10 +449,7 @@ const optionDefinitions = [
     fallback: "the node's user and root need no token",
     meaning:
       "Reject HTTP requests over TCP without a token, even from the node's own user and root. The Unix socket needs none.",
-    reference: [
-      "A proxy or tunnel that runs as the node's user or root looks like that user, unless it adds a header such as `X-Forwarded-For`. Without this option, it makes every visitor an admin, and a `notify` address on loopback has the same rights.",
-      "With it, the node's user still reaches the Unix socket with the command line and the Python client, and root does with `--data-dir`. A browser logs in with `skein open`. Health checks need no token.",
-    ],
+    reference: 'src/options/reference/no-local-trust.md',
   },
   {
     flag: 'allow-container-option',
@@ -491,7 +460,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Allow a container option that `--module-user` or `--enforce-limits` would refuse, such as `privileged` or `network=host`.',
-    reference: allowContainerOptionReference,
+    reference: 'src/options/reference/allow-container-option.md',
   },
   {
     flag: 'allow-container-volume',
@@ -502,7 +471,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Allow containers to mount this host path or named volume, which `--module-user` would refuse.',
-    reference: allowContainerVolumeReference,
+    reference: 'src/options/reference/allow-container-volume.md',
   },
   {
     flag: 'hours',
@@ -534,7 +503,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Run this command when modules wait for capacity, to add nodes. One node of the cluster runs it, with $SKEIN_BACKLOG_MODULES and the requirements as JSON on standard input.',
-    reference: onBacklogReference,
+    reference: 'src/options/reference/on-backlog.md',
   },
   {
     flag: 'backlog-after',
@@ -552,7 +521,7 @@ const optionDefinitions = [
     fallback: 'none',
     meaning:
       'Run this command on this node when it is idle and the cluster can do without it, such as `systemctl suspend`.',
-    reference: onIdleReference,
+    reference: 'src/options/reference/on-idle.md',
   },
   {
     flag: 'idle-after',
@@ -589,7 +558,7 @@ const optionDefinitions = [
     fallback: 'never woken',
     meaning:
       'Allow other nodes to wake this one through this network interface when waiting work fits it. `auto` uses the only interface.',
-    reference: wakeOnLanReference,
+    reference: 'src/options/reference/wake-on-lan.md',
   },
   {
     flag: 'data-dir',
@@ -599,7 +568,7 @@ const optionDefinitions = [
     fallback: '$XDG_DATA_HOME/skein/N, with the first N not in use',
     meaning:
       'Store the Raft log, snapshots and node key in this directory. Each node needs its own.',
-    reference: dataDirReference,
+    reference: 'src/options/reference/data-dir.md',
   },
   {
     flag: 'scratch-dir',
@@ -609,9 +578,7 @@ const optionDefinitions = [
     fallback: 'in the data directory, or beside it with --module-user',
     meaning:
       "Create the modules' working directories under this directory. With `--module-user`, that user must be able to reach it.",
-    reference: [
-      'With `--module-user`, the data directory stays closed to that user, so modules run outside it: in `/var/lib/skein-work` for the data directory `/var/lib/skein`, or below `--scratch-dir`. The module user must be able to enter the directories above it, and for `sandbox: true`, to read them. If it is on a different mount from the data directory, outputs and logs are copied once more.',
-    ],
+    reference: 'src/options/reference/scratch-dir.md',
   },
   {
     flag: 'blob-retention',
@@ -631,7 +598,7 @@ const optionDefinitions = [
     fallback: '80%',
     meaning:
       'Limit the disk space for files to a size such as 200GiB, or a share of the disk such as 50%. Least recently used files that no active run needs are evicted first. 5% of the disk, up to 10 GiB, always stays free.',
-    reference: blobQuotaReference,
+    reference: 'src/options/reference/blob-quota.md',
   },
   {
     flag: 'cache-quota',
@@ -641,7 +608,7 @@ const optionDefinitions = [
     fallback: '10GiB',
     meaning:
       'Limit the total size of dependency caches (`cache: { key, paths }`). Least recently used caches are evicted first.',
-    reference: cacheQuotaReference,
+    reference: 'src/options/reference/cache-quota.md',
   },
   {
     flag: 'blob-bandwidth',
@@ -660,7 +627,7 @@ const optionDefinitions = [
     group: 'Logging',
     fallback: 'info',
     meaning: 'Set the minimum log level: `debug`, `info`, `warn` or `error`.',
-    reference: logLevelReference,
+    reference: 'src/options/reference/log-level.md',
   },
   {
     flag: 'log-format',
@@ -670,7 +637,7 @@ const optionDefinitions = [
     group: 'Logging',
     fallback: 'pretty on a terminal, otherwise json',
     meaning: 'Set the log format: `pretty`, or `json` for one object per line.',
-    reference: logFormatReference,
+    reference: 'src/options/reference/log-format.md',
   },
   {
     flag: '',

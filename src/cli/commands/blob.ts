@@ -20,7 +20,6 @@ import { defineCommand, type Session } from '../command.ts';
 import { connectionOptions, outputAs, readOptions } from '../options.ts';
 import { waitForBlob } from '../client/submission/remote-blobs.ts';
 import { formats } from '../output/output.ts';
-import { blobReference, gcReference, listReference } from './reference/storage.ts';
 
 const put = defineCommand({
   usage: 'put <file>',
@@ -76,7 +75,7 @@ const list = defineCommand({
   alias: 'ls',
   summary: "List the node's blobs, or the disk usage of all nodes",
   details: ['The least recently used blob comes first.'],
-  reference: listReference,
+  reference: 'src/cli/commands/blob-list.md',
   examples: [
     ['List the blobs', 'skein blob list'],
     ['See what takes the disk space', 'skein blob list --all-nodes'],
@@ -153,7 +152,7 @@ const gc = defineCommand({
   details: [
     'It lists what stays, why and for how long. To free the files of a finished run, first delete the run with `skein runs rm`. Files that were written or read in the last ten minutes always stay. `--wait` waits until that time is up for deleted runs.',
   ],
-  reference: gcReference,
+  reference: 'src/cli/commands/blob-gc.md',
   examples: [
     ['Free disk space on all nodes', 'skein blob gc --all-nodes'],
     ['Free the results of runs that you have just deleted', 'skein blob gc --all-nodes --wait'],
@@ -224,7 +223,7 @@ export const blobCommand = defineCommand({
   details: [
     'A blob is a file that is named by its content ID (CID). Any node can fetch a blob from the others by its CID. The examples abbreviate CIDs, but the commands need them in full.',
   ],
-  reference: blobReference,
+  reference: 'src/cli/commands/blob.md',
   subcommands: [put, get, list, verify, pin, unpin, gc, remove],
 });
 

@@ -6,7 +6,6 @@ import type { FenceTimeoutJson } from '../../http/routes/fence-timeout.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { parseDuration } from '../../pipeline/text/units.ts';
 import { usageError } from '../../errors.ts';
-import { clusterReference } from './reference/cluster.ts';
 
 const VOUCHED = `The unreachable nodes are confirmed to be off. All runs and schedules continue in a few seconds. Nodes that return will rejoin automatically.\n${VOUCH_WARNING}`;
 const RECOVERED = [
@@ -93,6 +92,6 @@ function describeFenceTimeout({
 export const clusterCommand = defineCommand({
   usage: 'cluster',
   summary: 'Recover from a loss of quorum, and set the fence timeout',
-  reference: clusterReference,
+  reference: 'src/cli/commands/cluster.md',
   subcommands: [recover, fenceTimeout],
 });

@@ -15,7 +15,6 @@ import { line, type CliIo } from '../io.ts';
 import { defineCommand } from '../command.ts';
 import { writeOptions } from '../options.ts';
 import type { FlagsOf } from '../flags.ts';
-import { acceptReference, keyReference, rotateReference } from './reference/key.ts';
 
 const ADDRESSES_SHOWN_MAX = 3;
 
@@ -55,7 +54,7 @@ const rotate = defineCommand({
     'Every node stores a new key, and then stops accepting the old one. Runs continue. If a node is unreachable, the command names it and changes nothing.',
     'The secrets in earlier backups still need the old key, so it is kept in a file that the command names.',
   ],
-  reference: rotateReference,
+  reference: 'src/cli/commands/key-rotate.md',
   examples: [
     ['Change the key on all nodes', 'skein key rotate'],
     ['Lock out a node that was lost', 'skein key rotate --force'],
@@ -96,7 +95,7 @@ const accept = defineCommand({
     'A node that is started with another key than its cluster had waits until it meets a member with that key. This command ends the wait, whether the node is running or not. It can also allow the key in `SKEIN_KEY` or in the key file before the node starts with it.',
     'The node may then lead or take over on its own. Its runs are kept, and are merged into the cluster that has that key.',
   ],
-  reference: acceptReference,
+  reference: 'src/cli/commands/key-accept.md',
   examples: [['Accept a key file that was replaced', 'skein key accept']],
   options: {
     '--key-file <file>': 'Read the key from this file instead of the default location',
@@ -137,7 +136,7 @@ const accept = defineCommand({
 export const keyCommand = defineCommand({
   usage: 'key',
   summary: 'Show or change the cluster key',
-  reference: keyReference,
+  reference: 'src/cli/commands/key.md',
   subcommands: [show, rotate, accept],
 });
 

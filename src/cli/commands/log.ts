@@ -31,15 +31,7 @@ const recover = defineCommand({
     'If other nodes may have a copy of the log, the command exits with code 6: start those nodes and then this one, and they repair it.',
   ],
   arguments: { dir: DIR_ARGUMENT },
-  reference: [
-    'The leader of two nodes gets no new copy from the other, because its own log may have more. After a recovery:',
-    [
-      '- Runs keep their IDs. Modules whose results were lost run again.',
-      '- Runs with effectful modules that may already have run are paused. Check each one, then continue it with `skein runs resume RUN`.',
-      '- Effectful runs for times and files from before the recovery are held, as [after a restore](docs/reference/cli/restore.md#triggers-after-a-restore).',
-      '- The damaged log stays in the data directory as `log-set-aside-TIME` until you delete it.',
-    ].join('\n'),
-  ],
+  reference: 'src/cli/commands/log-recover.md',
   examples: [
     ['Recover the log of a single node', 'skein log recover /var/lib/skein'],
     [

@@ -26,7 +26,6 @@ import { noteStoredStdout } from './logs/stored-stdout.ts';
 import { defineCommand } from '../command.ts';
 import { availableRun } from '../client/available.ts';
 import { logsOptions, type LogsFlags } from './logs/flags.ts';
-import { logsReference } from './reference/logs.ts';
 
 export const logsCommand = defineCommand({
   usage: 'logs [run] [module]',
@@ -37,7 +36,7 @@ export const logsCommand = defineCommand({
     'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
     '`--grep` prints the matching lines of one run, or with `--since` of all runs, newest first. As with grep, the exit code is 0 if a line matches, 1 if none does, and 2 if some logs could not be searched.',
   ],
-  reference: logsReference,
+  reference: 'src/cli/commands/logs.md',
   examples: [
     ['Follow all modules of the most recent run', 'skein logs latest -f'],
     [

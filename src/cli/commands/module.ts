@@ -23,7 +23,6 @@ import { defineCommand, type Session } from '../command.ts';
 import { readOptions } from '../options.ts';
 import { moduleLogOptions } from './logs/flags.ts';
 import { printLogs } from './logs.ts';
-import { explainReference } from './reference/explain.ts';
 
 const list = defineCommand({
   usage: 'list <run>',
@@ -67,7 +66,7 @@ const explain = defineCommand({
   details: [
     'The first line gives the reason, and one line for each node follows. For a module with `cache: true`, it also lists what changed since its latest cached result. Without a module name, all ready modules of the run are explained.',
   ],
-  reference: explainReference,
+  reference: 'src/cli/commands/module-explain.md',
   examples: [
     ['Explain one module', 'skein module explain 7f01 deploy'],
     ['Explain all ready modules of the most recent run', 'skein module explain latest'],

@@ -31,18 +31,7 @@ const list = defineCommand({
   details: [
     'The node that answers the request is marked with `*`. An offline node stays listed until it returns or is removed.',
   ],
-  reference: [
-    [
-      '| Node | Listed as |',
-      '|---|---|',
-      '| Crashed, or unreachable | Offline (`dead` in JSON) |',
-      '| Stopped gracefully | Offline and shut down, until a new node joins with the same name |',
-      '| Started with `--no-vote` or with registered functions, and stopped gracefully within 10 minutes of first joining | Not listed |',
-    ].join('\n'),
-    'The cluster remembers the 256 nodes that went offline last. A node that stores no log shows the last 16.',
-    'A lost node is `suspect` before it is `offline`. A node that stores no log may list it as `alive` for up to about 10 s.',
-    'With `-o wide`, `TRANSPORT` shows how the answering node is connected to each other node: `tcp`, `websocket` or `relay`. Above 64 nodes, it is empty between workers that are not connected.',
-  ],
+  reference: 'src/cli/commands/node-list.md',
   examples: [
     ['List the nodes', 'skein node list'],
     ['Include labels, tools and addresses', 'skein node list -o wide'],

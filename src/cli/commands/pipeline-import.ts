@@ -14,7 +14,6 @@ import { line, type CliIo } from '../io.ts';
 import { readAll, textOf } from '../read-text.ts';
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
-import { importReference } from './reference/import.ts';
 
 const options = {
   '--scale <factor>': {
@@ -36,7 +35,7 @@ export const importCommand = defineCommand({
   details: [
     'The format is detected automatically. Recorded workflows in WfFormat are also accepted; their modules sleep for the recorded run times. Anything that is not translated exactly is listed on stderr with its line number. If it could change what runs, its module gets a `todo` and fails until you edit it.',
   ],
-  reference: importReference,
+  reference: 'src/cli/commands/pipeline-import.md',
   arguments: { file: 'A workflow file, or `-` for standard input' },
   examples: [
     [

@@ -41,25 +41,7 @@ export const plan = defineCommand({
     'The plan lists the critical path and the waves of modules that can run in parallel. `--workers` estimates the duration on identical workers. `--cluster` predicts the placement on the current nodes, using durations and file sizes from the last successful run of the pipeline.',
   ],
   arguments: { file: PIPELINE_ARGUMENT },
-  reference: [
-    'The lower bound is the time that no schedule can beat with that many slots. The nodes of `--workers` are identical and idle, and have every label, tool and operating system. `--cluster` plans as if your cluster were idle.',
-    [
-      '- A module without a `duration` is assumed to take the average of the others. With `--cluster`, its time in the last successful run of the same name is used.',
-      '- The plan names any module that fits on no node.',
-      '- Modules with the longest remaining path start first. If a run has the cluster to itself, and its modules have known durations and equal sizes, Skein tries other orders too and keeps the shortest. The leader schedules real runs in the same way.',
-    ].join('\n'),
-    'To see what a crash or a partition would add, use the [simulator](docs/behaviour/simulate.md).',
-    '### JSON output',
-    'With `--json`, `skein pipeline plan` prints these fields:',
-    [
-      '| When | Fields |',
-      '|---|---|',
-      '| Always | `waves`, `criticalPath`, `criticalPathMs`, `workMs` |',
-      '| `--workers` | `schedule`, with `lowerBoundMs`, `makespanMs` (null if a module fits on no worker), `unplaced` and `starts` |',
-      '| `--cluster` | `cluster`, with `nodes`, `earlierRun` (the source of durations and sizes, or null), `makespanMs`, `unplaced`, `assumedTools` (programs that no node has checked for yet) and `modules` |',
-    ].join('\n'),
-    'Each entry of `cluster.modules` has `node`, `startMs`, `inputBytes`, `unknownInputs`, `bytesToMove`, `moveMs`, `predictedMs` and `predicted` (`declared`, `earlier` or `average`). `skipped` marks a module that does not run unless another one fails.',
-  ],
+  reference: 'src/cli/commands/pipeline-plan.md',
   examples: [
     [
       'Estimate the duration on 4 workers with 8 slots each',

@@ -91,10 +91,7 @@ const placement = defineCommand({
     '`least-loaded`, the default, chooses the node with the largest share of free slots. `round-robin` uses the nodes in turn. `packed` fills one node before the next, so that idle nodes can sleep. Requirements, `affinity` and large inputs take precedence, and running modules stay where they are.',
   ],
   arguments: { policy: '`least-loaded`, `round-robin` or `packed`' },
-  reference: [
-    '`round-robin` chooses the node that got a module least recently, whatever its size, and a new leader starts a new round. `packed` prefers a busy node, and then the one that has been online longest. Earlier failures on a node also take precedence over the policy.',
-    'The policy survives restarts and merges. If both sides of a partition changed it, the later change by their clocks applies. `skein pipeline plan` always predicts with `least-loaded`.',
-  ],
+  reference: 'src/cli/commands/queue-placement.md',
   examples: [
     ['Show the policy', 'skein queue placement'],
     ['Use as few nodes as possible', 'skein queue placement packed'],

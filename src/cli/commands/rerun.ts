@@ -19,7 +19,6 @@ import { KEEP_FAILED_HELP, NO_CACHE_HELP, printDetached } from './run.ts';
 import { defineCommand } from '../command.ts';
 import { oneLine } from '../output/format.ts';
 import { isHumanReadable } from '../output/output.ts';
-import { rerunReference } from './reference/reruns.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 
 export const rerun = defineCommand({
@@ -33,7 +32,7 @@ export const rerun = defineCommand({
     'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
     'The exit code is 6 if the run has not finished, or if `--failed` is refused or no module failed.',
   ],
-  reference: rerunReference,
+  reference: 'src/cli/commands/rerun.md',
   examples: [
     ['Retry only the modules that did not succeed', 'skein runs rerun 7f01 --failed'],
     [

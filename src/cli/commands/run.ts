@@ -58,8 +58,6 @@ import { sendWithFallback } from '../../pipeline/compile/partial-runs/fallback.t
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
 import { runsOnEveryNode } from '../../core/cell/spec/lists/foreach-spec.ts';
-import { skipUnplaceableReference } from './reference/skip-unplaceable.ts';
-import { runReference } from './reference/run.ts';
 import { askWaits } from '../client/waits/active-runs.ts';
 import { waitLines } from '../output/work-rows.ts';
 import { unregisteredNote } from '../hints/unregistered.ts';
@@ -76,7 +74,7 @@ const runOptions = {
   ...compileOptions,
   '--skip-unplaceable': {
     help: 'Skip the modules and matrix items that no node of the cluster can run, instead of waiting',
-    reference: skipUnplaceableReference,
+    reference: 'src/cli/commands/run-skip-unplaceable.md',
   },
   '--resume <run>': 'Use the parameters and the successful results of a finished run',
   '--rerun <module>': repeatable(
@@ -120,7 +118,7 @@ export const runCommand = defineCommand({
     '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
   ],
   arguments: { file: `${PIPELINE_ARGUMENT} (default: the current directory)` },
-  reference: runReference,
+  reference: 'src/cli/commands/run.md',
   examples: [
     ['Run a pipeline and stream its output', 'skein run pipeline.yaml --logs'],
     [

@@ -120,13 +120,7 @@ const remove = defineCommand({
   details: [
     'Their summaries are deleted from the history too. Their files can stay on disk for days. To free their results sooner, run `skein blob gc --all-nodes --wait`.',
   ],
-  reference: [
-    [
-      '- The run disappears from the history at once, and a merge deletes any copy that the other side of a partition still has. A run that was [kept](docs/guides/earlier-results.md#keep-a-result) there stays outside the history until it is released.',
-      '- The leader rewrites the file that held the summary within seconds, unless it is cut off from all other members. Each node deletes the old file in a later [collection](docs/cluster/disk-space.md#delete-a-run-now), or on `skein blob gc --all-nodes`.',
-      '- Earlier backups still contain the summary.',
-    ].join('\n'),
-  ],
+  reference: 'src/cli/commands/runs-remove.md',
   examples: [['Delete two runs', 'skein runs rm 7f01 8a2c']],
   options: { '--expired': 'Accept expired runs too, and delete their summaries', ...writeOptions },
   async run({ io, client, write, flags, print }, names) {

@@ -9,7 +9,6 @@ import { isHumanReadable } from '../output/output.ts';
 import { describeStatus, type StatusReport } from '../output/status-text.ts';
 import { defineCommand } from '../command.ts';
 import { readOptions } from '../options.ts';
-import { statusReference } from './reference/status.ts';
 
 export const statusCommand = defineCommand({
   usage: 'status',
@@ -18,7 +17,7 @@ export const statusCommand = defineCommand({
     'Waiting runs are grouped by their reason, with the command to run next. A run is blocked if no node can take one of its ready modules. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
     'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition, a problem of a trigger or unavailable files.',
   ],
-  reference: statusReference,
+  reference: 'src/cli/commands/status.md',
   examples: [
     ['See whether your work is running', 'skein status'],
     ['Check the cluster from a script or a monitoring system', 'skein status --check'],

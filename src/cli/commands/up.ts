@@ -24,7 +24,6 @@ import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
 import { collect } from '../options.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { OptionRow } from '../flags.ts';
-import { upReference } from './reference/platforms.ts';
 
 export const upCommand = defineCommand({
   usage: 'up',
@@ -41,7 +40,7 @@ export const upCommand = defineCommand({
       rows: definitions.filter(({ flag }) => flag === '').map(({ env, meaning }) => [env, meaning]),
     },
   ],
-  reference: upReference,
+  reference: 'src/cli/commands/up.md',
   examples: [
     ['Start a node with 4 slots and a label', 'skein up --name anser --slots 4 --label gpu'],
     [

@@ -4,12 +4,11 @@ import { shortCommit } from '../../core/lib/build-text.ts';
 import { COMMIT, VERSION } from '../../version.ts';
 import { outputOption } from '../options.ts';
 import { defineCommand } from '../command.ts';
-import { versionReference } from './reference/setup.ts';
 
 export const versionCommand = defineCommand({
   usage: 'version',
   summary: 'Print the version, commit and level of Skein',
-  reference: versionReference,
+  reference: 'src/cli/commands/version.md',
   examples: [
     ['Print them with the version of Node.js', 'skein version'],
     ['Print them for a script', 'skein version -o json'],

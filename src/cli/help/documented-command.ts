@@ -1,13 +1,14 @@
 /** A commander command that carries its own documentation, from which `--help` and docs/reference/cli are generated. */
 import { Command } from 'commander';
+import type { ReferenceText } from '../../pipeline/fields/reference-text.ts';
 
 export interface CommandDoc {
   /** One line that begins with a verb and has no full stop. */
   readonly summary: string;
   /** Paragraphs that follow the summary. Code is written in backticks. */
   readonly details?: readonly string[];
-  /** Paragraphs of Markdown that the reference shows, but `--help` does not. */
-  readonly reference?: readonly string[];
+  /** Details that the reference shows, but `--help` does not. */
+  readonly reference?: ReferenceText;
   /** Descriptions of the positional arguments by name. Arguments such as `run` and `node` have a default description. */
   readonly arguments?: Readonly<Record<string, string>>;
   /**

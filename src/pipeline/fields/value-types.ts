@@ -4,13 +4,14 @@
  * field's reader, which gives better messages than a schema can.
  */
 import { REQUIRES_MAX } from '../limits.ts';
+import type { ReferenceText } from './reference-text.ts';
 
 export interface Key {
   readonly type: ValueType;
   /** Complete sentences in Markdown. Editors and the reference page show them. */
   readonly description: string;
-  /** Paragraphs of Markdown that the reference shows, but editors do not. */
-  readonly reference?: readonly string[];
+  /** Details that the reference shows, but editors do not. */
+  readonly reference?: ReferenceText;
   /** What applies when the key is omitted, in Markdown. */
   readonly default?: string;
   readonly required?: true;

@@ -2,10 +2,14 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import type { ReferenceText } from '../../../src/pipeline/fields/reference-text.ts';
 import { GENERATED_NOTICE, repository } from '../support/pages.ts';
 
 const templates = path.join(repository, 'test/docs/templates');
 const isRewriting = process.argv.includes('--rewrite');
+
+/** Code blocks are matched whole, so that a comment in one is not taken for a heading. */
+const CODE_BLOCK_OR_HEADING = /^```.*?^```|^##/gms;
 
 /** Returns a file of test/docs/templates, in which `{{name}}` stands for a generated part. */
 export function fromTemplate(name: string, parts: Readonly<Record<string, string>> = {}): string {
@@ -52,6 +56,11 @@ export function joinBlocks(blocks: readonly string[]): string {
 }
 
 /** Returns the `reference` of a declaration, with its headings directly below a heading of `level`. */
-export function detailsUnder(level: string, reference: readonly string[] = []): string {
-  return joinBlocks(reference.map((block) => block.replace(/^#+ /, `${level}# `)));
+export function detailsUnder(level: string, reference: ReferenceText | undefined): string {
+  if (reference === undefined) return '';
+  if (typeof reference !== 'string') return reference[0];
+  return readFileSync(path.join(repository, reference), 'utf8')
+    .trimEnd()
+    .replaceAll(CODE_BLOCK_OR_HEADING, (match) => (match === '##' ? `${level}#` : match))
+    .replaceAll('](/', '](');
 }

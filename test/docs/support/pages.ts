@@ -39,10 +39,18 @@ const patterns = [
   'test/**/README.md',
 ];
 
-export const pages: readonly Page[] = patterns
+const markdownFiles = patterns
   .flatMap((pattern) => globSync(pattern, { cwd: repository }))
   .map((file) => file.replaceAll('\\', '/'))
-  .toSorted()
+  .toSorted();
+
+/** The Markdown files that are parts of docs/reference. Their text is checked in those pages. */
+export const fragments: readonly string[] = markdownFiles.filter(
+  (file) => file.startsWith('src/') && !/\/[A-Z]+\.md$/.test(file),
+);
+
+export const pages: readonly Page[] = markdownFiles
+  .filter((file) => !fragments.includes(file))
   .map(readPage);
 
 /** The pages of the manual that are not generated. */

@@ -4,7 +4,6 @@ import { auditSentence } from '../../../core/text/audit.ts';
 import { localTime } from '../../output/format.ts';
 import { pointInTime, readOptions, wholeNumber } from '../../options.ts';
 import { defineCommand } from '../../command.ts';
-import { auditReference } from '../reference/access.ts';
 
 export const auditCommand = defineCommand({
   usage: 'audit',
@@ -12,7 +11,7 @@ export const auditCommand = defineCommand({
   details: [
     `The cluster keeps the last ${AUDIT_ENTRIES_MAX} administrative changes, and as many other changes.`,
   ],
-  reference: auditReference,
+  reference: 'src/cli/commands/access/audit.md',
   examples: [
     ['List the latest changes', 'skein audit'],
     ['Find out who cancelled runs today', 'skein audit --action cancel --since 24h'],

@@ -22,8 +22,6 @@ import {
 } from '../../options.ts';
 import { warnIfUndone } from '../../client/writes/undone-write.ts';
 import { scopeDoubts } from './scope-doubts.ts';
-import { slotsReference } from '../reference/slots.ts';
-import { createReference, tokenReference } from '../reference/access.ts';
 
 /** Generates the token here and sends only its digest, so that the request is safe to repeat. */
 const create = defineCommand({
@@ -34,7 +32,7 @@ const create = defineCommand({
     'With `--start` or `--approve`, the token reads what a viewer reads, and can change nothing else.',
   ],
   arguments: { name: 'Who will use the token, as shown in runs and in the audit log' },
-  reference: createReference,
+  reference: 'src/cli/commands/access/token-create.md',
   examples: [
     ['Let a CI server submit runs', 'skein token create ci --role runner'],
     [
@@ -63,7 +61,7 @@ const create = defineCommand({
     },
     '--slots <count>': {
       help: 'Limit its runs to this many slots together',
-      reference: slotsReference,
+      reference: 'src/cli/commands/access/token-slots.md',
       parse: wholeNumber(1, TOKEN_COUNT_MAX),
     },
     ...writeOptions,
@@ -154,10 +152,7 @@ const revoke = defineCommand({
   usage: 'revoke <name>',
   summary: 'Revoke a token, and end its browser sessions and streams',
   arguments: { name: 'The name of a token, as shown by `skein token list`' },
-  reference: [
-    'Every reachable node refuses a revoked token, and closes its browser sessions, streams and downloads within about a second. Runs that it started continue.',
-    'A node that is offline or on the other side of a partition may accept the token until it rejoins, so `token revoke` names those nodes. A merge never restores a revoked token. Restoring an older state, with a backup or `skein log recover`, can; check `skein token list` afterwards.',
-  ],
+  reference: 'src/cli/commands/access/token-revoke.md',
   examples: [['Revoke a token', 'skein token revoke ci']],
   options: {
     '--id <id>': 'Revoke only this token, if a merge left several with the same name',
@@ -182,6 +177,6 @@ export const tokenCommand = defineCommand({
   details: [
     'A token gives a person or a program a role on every node of the cluster. The CLI reads it from `SKEIN_HTTP_TOKEN`, and the web UI asks for it.',
   ],
-  reference: tokenReference,
+  reference: 'src/cli/commands/access/token.md',
   subcommands: [create, list, revoke],
 });

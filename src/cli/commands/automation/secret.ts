@@ -16,7 +16,6 @@ import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, repeatable, writeOptions } from '../../options.ts';
 import { warnIfUndone } from '../../client/writes/undone-write.ts';
-import { limitReference, secretReference } from '../reference/secrets.ts';
 
 /** Values below this size are reported as too short to mask. */
 const SHORT_BYTES = 6;
@@ -70,7 +69,7 @@ const limit = defineCommand({
     "A runner can still read the secret by running a module beside a trigger's modules, because they share a user.",
   ],
   arguments: { name: 'The name of a secret, as shown by `skein secret list`' },
-  reference: limitReference,
+  reference: 'src/cli/commands/automation/secret-limit.md',
   examples: [
     [
       'Limit a secret to two triggers',
@@ -167,7 +166,7 @@ export const secretCommand = defineCommand({
   details: [
     'A secret is a value that is stored encrypted, masked in logs, and given only to the modules that read `${{ secrets.NAME }}`. Anyone who may submit a run can read any secret that is not limited to triggers.',
   ],
-  reference: secretReference,
+  reference: 'src/cli/commands/automation/secret.md',
   subcommands: [set, limit, list, remove],
 });
 

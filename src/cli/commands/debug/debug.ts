@@ -10,11 +10,7 @@ export const debugCommand = defineCommand({
     'It fetches no secrets, and lists what differs from the node. The module runs as you, so debug only runs that you trust.',
   ],
   arguments: { module: 'The name of a module or item; the default is the first that failed' },
-  reference: [
-    '`run` can be repeated, and sees the files and variables that you have changed in the shell. It runs `steps` from the first, and stops at the one that fails. The directory stays until you delete it, and its scripts `run` and `shell` need no cluster. Variables that a shell would execute, such as `PROMPT_COMMAND`, are set only for `run`.',
-    'Of your own environment, the module gets only basic variables such as `PATH`, `HOME`, the locale and proxies, and those with the names of its secrets. Containers, services, packages, dependency caches and checkpoints are not reproduced.',
-    'Functions, modules of HTTP workers and modules that read a share are refused. `skein runs rerun RUN --failed --keep-failed` keeps the working directory on the node instead.',
-  ],
+  reference: 'src/cli/commands/debug/debug.md',
   examples: [
     ['Reproduce the failure of the most recent run', 'skein debug latest'],
     ['Reproduce one item in a directory of your choice', "skein debug 7f01 'test[2]' --dir broken"],

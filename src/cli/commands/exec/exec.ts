@@ -4,7 +4,6 @@ import type { ExitCode } from '../../exit-codes.ts';
 import { defineCommand } from '../../command.ts';
 import { execOptions } from './flags.ts';
 import { usageError } from '../../../errors.ts';
-import { execReference } from '../reference/exec.ts';
 
 export const execCommand = defineCommand({
   usage: 'exec [command...]',
@@ -18,7 +17,7 @@ export const execCommand = defineCommand({
     "An item's files arrive when it finishes, and Ctrl-C keeps them. `--resume` then runs the other items, and those that failed. Redirect it with `>>` to complete the earlier output.",
     "With `--all-nodes`, each line of output begins with its node's name, and each node's files go to `skein-RUN/NODE`.",
   ],
-  reference: execReference,
+  reference: 'src/cli/commands/exec/exec.md',
   arguments: { command: 'The program and its arguments. Options of `exec` go before it' },
   examples: [
     [

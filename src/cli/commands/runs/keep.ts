@@ -5,13 +5,12 @@ import { line } from '../../io.ts';
 import { readOptions, writeOptions } from '../../options.ts';
 import { oneLine } from '../../output/format.ts';
 import { ageCell } from '../../output/table.ts';
-import { keepReference } from '../reference/storage.ts';
 
 export const keep = defineCommand({
   usage: 'keep <run>',
   summary: 'Keep a finished run with its artifacts and logs until it is released',
   details: ['A kept run does not expire and cannot be deleted, and its files are never evicted.'],
-  reference: keepReference,
+  reference: 'src/cli/commands/runs/keep.md',
   examples: [['Keep the run that built a release', 'skein runs keep 7f01 --reason "release 2.4"']],
   options: { '--reason <text>': 'Record why the run is kept', ...writeOptions },
   async run({ io, write, flags, print }, run) {

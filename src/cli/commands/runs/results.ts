@@ -27,19 +27,7 @@ export const results = defineCommand({
     'Each item of a matrix or `foreach` is a row, and its keys and output values are the columns. A run without items has one row for each module.',
     'In CSV, text that a spreadsheet would read as a formula gets a leading apostrophe. JSON has the exact values.',
   ],
-  reference: [
-    'A large run stores its values and short logs in [replicated blobs](docs/reference/cli/blob.md#replication). If no reachable node has one of them:',
-    [
-      '| Reader | Effect |',
-      '|---|---|',
-      '| `runs results`, `runs view`, `runs download`, `module list` | They give the rest, say which values are missing, and exit with 1 |',
-      '| `run`, `runs watch` and `runs wait` with `-o json` or `yaml` | They say which values are missing, and fail |',
-      '| `skein logs` | It prints the other logs, and reports each missing one |',
-      '| The HTTP API and the library | A read that would lack values fails with `BLOB_NOT_FOUND`. With `partial=true`, and in a `final` event or `run.json`, those modules have `valuesUnavailable` instead |',
-      '| The result cache and `--resume` | Modules without their values run again; effectful ones fail |',
-      '| `runs rerun` of only some modules | It is refused if values are missing |',
-    ].join('\n'),
-  ],
+  reference: 'src/cli/commands/runs/results.md',
   examples: [
     ['Show the best result first', 'skein runs results latest --sort accuracy --reverse'],
     ['Save the results of one module', 'skein runs results 7f01 train -o csv > results.csv'],

@@ -14,7 +14,6 @@ import { readOptions, wholeNumber, writeOptions } from '../../options.ts';
 import { localTime, oneLine } from '../../output/format.ts';
 import { usageError } from '../../../errors.ts';
 import { ageText } from '../../../core/text/retention-age.ts';
-import { retentionReference } from '../reference/storage.ts';
 
 const view = defineCommand({
   usage: 'view',
@@ -89,7 +88,7 @@ export const retentionCommand = defineCommand({
   details: [
     "By default, runs are retained for 7 days, and each trigger keeps its last 25 runs. A pipeline's `retention` key overrides these settings.",
   ],
-  reference: retentionReference,
+  reference: 'src/cli/commands/runs/retention.md',
   subcommands: [view, set, reset],
 });
 

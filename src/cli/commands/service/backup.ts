@@ -1,7 +1,6 @@
 /** `skein backup` and `skein restore`. The implementation is imported on demand. */
 import { defineCommand } from '../../command.ts';
 import { backupOptions, restoreOptions } from './flags.ts';
-import { backupReference, restoreReference } from '../reference/backup.ts';
 
 const actions = () => import('./backup-actions.ts');
 
@@ -13,7 +12,7 @@ export const backupCommand = defineCommand({
     'The exit code is 1 if the backup was saved but may be incomplete, because nodes were unreachable.',
   ],
   arguments: { file: 'The file to write, which only you can read' },
-  reference: backupReference,
+  reference: 'src/cli/commands/service/backup.md',
   examples: [['Back up the cluster', 'skein backup cluster.backup']],
   options: backupOptions,
   run: async ({ io, flags }, file) => (await actions()).backup(io, file, flags),
@@ -27,7 +26,7 @@ export const restoreCommand = defineCommand({
     'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup. So are the effectful runs that triggers start for times and files from before the restore.',
   ],
   arguments: { file: 'A file that `skein backup` wrote' },
-  reference: restoreReference,
+  reference: 'src/cli/commands/service/restore.md',
   examples: [
     ['Restore a cluster on a new host', 'skein restore cluster.backup'],
     ['Rehearse a restore', 'skein restore --rehearse --data-dir rehearsal cluster.backup'],

@@ -1,7 +1,6 @@
 /** `skein service`: runs the node under systemd or launchd. The implementation is imported on demand. */
 import { defineCommand } from '../../command.ts';
 import { installOptions, statusOptions, logsOptions, scopeOptions } from './flags.ts';
-import { installReference, serviceReference } from '../reference/service.ts';
 
 const actions = () => import('./service-actions.ts');
 
@@ -13,7 +12,7 @@ const install = defineCommand({
     '`--isolate` sets up a system service whose modules cannot read the cluster key or control the node. A reinstall keeps it.',
     'If a node is already running in a terminal, it is left alone and the service starts at the next boot. With `--replace`, that node is drained and the service takes over.',
   ],
-  reference: installReference,
+  reference: 'src/cli/commands/service/service-install.md',
   examples: [
     ['Install the service for this user', 'skein service install'],
     ['Set up a node that a team shares', 'skein service install --system --isolate'],
@@ -56,6 +55,6 @@ export const serviceCommand = defineCommand({
   usage: 'service',
   summary: 'Run the node as a service that starts at boot',
   details: ['Linux uses systemd. macOS uses a launchd agent, which starts at login.'],
-  reference: serviceReference,
+  reference: 'src/cli/commands/service/service.md',
   subcommands: [install, status, logs, uninstall],
 });

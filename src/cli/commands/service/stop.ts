@@ -12,10 +12,7 @@ export const stopCommand = defineCommand({
     'The node drains: its modules get 30 s to finish and are then requeued. The command waits until the node has stopped, and succeeds if no node is running. It never stops a node on another host.',
     'A node that runs as a service stays stopped until the next boot, or until you run `skein service install` again.',
   ],
-  reference: [
-    'Modules that have not finished are stopped, each with its `grace`. With `--now`, they get at most 5 s to exit.',
-    "A clean shutdown can take 75 s longer than the longest [`grace`](docs/reference/pipeline/failures.md#grace) of the node's modules. `skein service install` allows for that. Elsewhere, set the timeout yourself: `stop_grace_period` in Docker Compose, or `docker stop --time`.",
-  ],
+  reference: 'src/cli/commands/service/stop.md',
   examples: [
     ['Drain and stop the node', 'skein stop'],
     ['Stop one of several nodes immediately', 'skein stop --now --data-dir /var/lib/skein'],

@@ -22,7 +22,6 @@ import { outputOption } from '../../options.ts';
 import { printData } from '../../output/output.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
-import { configReference } from '../reference/setup.ts';
 
 interface Setting {
   readonly key: string;
@@ -147,7 +146,7 @@ export const configCommand = defineCommand({
   details: [
     'The file is `$XDG_CONFIG_HOME/skein/config.yaml`, or the one that `SKEIN_CONFIG` names. A flag overrides an environment variable, which overrides the file.',
   ],
-  reference: configReference,
+  reference: 'src/cli/commands/setup/config.md',
   subcommands: [view, set, unset, schema],
 });
 

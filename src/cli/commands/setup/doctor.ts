@@ -7,7 +7,6 @@ import { oneLine, painter } from '../../output/format.ts';
 import { printData } from '../../output/output.ts';
 import { defineCommand } from '../../command.ts';
 import { outputAs, repeatable } from '../../options.ts';
-import { doctorReference } from '../reference/setup.ts';
 
 const colours = { pass: 'green', warn: 'yellow', fail: 'red', skip: 'dim' } as const;
 const NAME_WIDTH = 13;
@@ -19,7 +18,7 @@ export const doctorCommand = defineCommand({
     'On this host, the command checks versions, configuration, key, ports, firewall, mDNS, tools, disk, limits and isolation. For up to eight known nodes and bootstrap addresses, it checks the connection, key, cluster name, version, round trip, bandwidth and clock skew.',
     'It changes nothing and needs no running node. Each check passes or says what to do. The exit code is 1 if a check fails; warnings do not affect it.',
   ],
-  reference: doctorReference,
+  reference: 'src/cli/commands/setup/doctor.md',
   examples: [
     ['Check this host and the nodes that it knows', 'skein doctor'],
     ['Find out why a node cannot be reached', 'skein doctor --peer 192.168.1.5:9000'],

@@ -25,10 +25,7 @@ export const joinCommand = defineCommand({
   arguments: {
     invitation: 'The invitation. If it is omitted or `-`, it is read from standard input',
   },
-  reference: [
-    'A running node stays where it is if its own flags, environment variables or key file name another cluster, or if it is part of another program. The command then says what to do. Its exit code is 0 whenever the invitation was saved.',
-    'A key that the command replaces is kept in `cluster.key.previous`. On Linux and macOS, it suggests `--roaming` if the host has a battery. Further nodes of the same user on one host need no invitation, and each picks free ports and its own data directory.',
-  ],
+  reference: 'src/cli/commands/setup/join.md',
   examples: [
     ['Join with an invitation', 'skein join skein1_…'],
     ['Paste the invitation at a prompt', 'skein join'],

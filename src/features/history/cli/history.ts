@@ -14,7 +14,6 @@ import { gitLine } from '../../../cli/output/git-line.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
 import { table, type Column } from '../../../cli/output/table.ts';
 import { gitColumns, gitOptions } from '../../../cli/commands/runs/git.ts';
-import { historyReference } from './history-reference.ts';
 import { userParams } from '../../../core/text/generated-runs.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
 
@@ -31,7 +30,7 @@ export const history = defineCommand({
   details: [
     'Only a summary is left of an expired run. The exit code is 1 if a part of the history is on no reachable node.',
   ],
-  reference: historyReference,
+  reference: 'src/features/history/cli/history.md',
   examples: [
     ['List the failures of a trigger', 'skein runs history --trigger nightly --phase failed'],
     ['Find the runs of a commit', 'skein runs history --commit 3f2a9c1'],

@@ -11,7 +11,6 @@ import { readSecretValue } from '../../../cli/commands/automation/read-secret.ts
 import { defineCommand } from '../../../cli/command.ts';
 import { readOptions, writeOptions } from '../../../cli/options.ts';
 import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
-import { addReference, notifyReference } from './notify-reference.ts';
 
 const NAME = 'The name of a receiver, as shown by `skein notify list`';
 
@@ -27,7 +26,7 @@ const add = defineCommand({
     address:
       'Where to send. Omit it to read standard input, which keeps it out of the shell history',
   },
-  reference: addReference,
+  reference: 'src/features/notifications/cli/notify-add.md',
   examples: [
     ['Notify a phone', 'skein notify add phone ntfy+https://ntfy.example.com/alerts'],
     [
@@ -166,7 +165,7 @@ export const notifyCommand = defineCommand({
   details: [
     'A receiver is notified about every pipeline, and about the cluster itself. A pipeline can list receivers of its own under `notify`.',
   ],
-  reference: notifyReference,
+  reference: 'src/features/notifications/cli/notify.md',
   subcommands: [add, list, sendTest, remove],
 });
 

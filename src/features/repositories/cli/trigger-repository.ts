@@ -32,7 +32,6 @@ import {
   outcomeText,
   triggerBefore,
 } from '../../triggers/cli/trigger-changes.ts';
-import { allowSecretReference, forgeReference, repoReference } from './repository-reference.ts';
 
 /** The timeout of a write for which the node may first have to fetch a whole repository. */
 const FETCHING_WRITE_MS = 15 * 60_000;
@@ -42,13 +41,13 @@ type Grants = NonNullable<FollowRequest['grants']>;
 export const repositoryOptions = {
   '--repo <url>': {
     help: 'Follow this git repository, and run the pipeline file of each commit',
-    reference: repoReference,
+    reference: 'src/features/repositories/cli/trigger-repo.md',
   },
   '--file <path>': 'Set the pipeline file in the repository; the default is skein.yaml',
   '--forge <kind>': {
     help: 'Set the kind of server, unless it is github.com, gitlab.com or codeberg.org',
     choices: forgeKinds,
-    reference: forgeReference,
+    reference: 'src/features/repositories/cli/trigger-forge.md',
   },
   '--forge-api <url>': "Set the root of the forge's API, if it does not follow from --repo",
   '--token-secret <name>': 'Use the token in this secret for fetches and statuses',
@@ -69,7 +68,7 @@ export const repositoryOptions = {
   '--allow-secret <name=refs>': {
     help: 'Allow these branches and tags to use a secret, such as KEY=main,tag:v* (repeatable)',
     parse: (text: string, before: Grants = []): Grants => [...before, parseGrant(text)],
-    reference: allowSecretReference,
+    reference: 'src/features/repositories/cli/trigger-allow-secret.md',
   },
   '--approver <name>': repeatable("Allow only this user to approve a fork's commits (repeatable)"),
 } as const;

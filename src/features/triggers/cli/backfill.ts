@@ -16,7 +16,6 @@ import { pointInTime, wholeNumber, writeOptions } from '../../../cli/options.ts'
 import { localTime, oneLine } from '../../../cli/output/format.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
 import { table } from '../../../cli/output/table.ts';
-import { backfillReference } from './trigger-reference.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 
 const POLL_MS = 500;
@@ -56,7 +55,7 @@ export const backfillCommand = defineCommand({
     'Times that have already run are skipped, whatever their result. With `--only-failed`, only those that failed or were cancelled, and have not succeeded since, are run. The cluster starts the runs, oldest first, and continues if this command or the leader stops. The exit code is 1 if a run did not succeed.',
   ],
   arguments: { trigger: 'The name or ID of a trigger' },
-  reference: backfillReference,
+  reference: 'src/features/triggers/cli/backfill.md',
   examples: [
     ['See what would run', 'skein trigger backfill report --from 7d --dry-run'],
     [

@@ -33,7 +33,6 @@ import { followOptions, paramOptions, readOptions, writeOptions } from '../../..
 import { olderNodeWarnings } from '../../../cli/client/submission/older-nodes.ts';
 import { uploading } from '../../../cli/client/submission/remote-blobs.ts';
 import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
-import { addReference, triggerReference } from './trigger-reference.ts';
 import { CopiedFiles, localOrigin, warnOfEdits } from './copied-files.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
@@ -49,7 +48,7 @@ const add = defineCommand({
     'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces all its settings.',
   ],
   arguments: { file: PIPELINE_ARGUMENT },
-  reference: addReference,
+  reference: 'src/features/triggers/cli/trigger-add.md',
   examples: [
     ['Register a pipeline', 'skein trigger add backup.yaml'],
     ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
@@ -296,7 +295,7 @@ export const triggerCommand = defineCommand({
     "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
     SCHEDULE_HELP,
   ],
-  reference: triggerReference,
+  reference: 'src/features/triggers/cli/trigger.md',
   subcommands: [add, remove, list, view, run, backfillCommand, pause, resume, dismiss],
 });
 

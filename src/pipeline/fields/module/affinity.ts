@@ -6,7 +6,6 @@ import { suggest } from '../../text/suggest.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
 import { afterField, needsField } from './needs.ts';
-import { affinityReference } from '../reference/affinity.ts';
 
 const WAIT_MS_DEFAULT = 10_000;
 
@@ -38,7 +37,7 @@ export const affinityField = defineField({
       type: affinityType,
       description:
         'Prefers the node on which a dependency ran. The module runs elsewhere if that node stays busy, is offline or does not meet `requires`.',
-      reference: affinityReference,
+      reference: 'src/pipeline/fields/module/affinity.md',
     },
   },
   dependsOn: [needsField, afterField],

@@ -22,7 +22,6 @@ import { actionField, kindOfAction, type PipelineAction } from './action/action.
 import { defineField } from './field.ts';
 import { homeCache } from './home-caches.ts';
 import { normalizeRelativePath } from './source.ts';
-import { cacheReference } from '../reference/cache.ts';
 
 /** A template and its position in the file. */
 interface Written {
@@ -118,7 +117,7 @@ export const cacheField = defineField({
       ),
       description:
         '`true` reuses the result of an earlier execution with the same code and inputs, and is not allowed with `effectful`. `strict` also withholds the pipeline file, the position of an item and the parameters that the module does not name, so that changing them repeats nothing. A map, or a list of maps, declares dependency caches: directories that are saved for later runs. Not allowed with `call`.',
-      reference: cacheReference,
+      reference: 'src/pipeline/fields/module/cache.md',
       default: '`false`',
     },
   },

@@ -27,16 +27,7 @@ export const checkpointField = defineField({
       type: types.nonEmptyText(PATTERN_LENGTH_MAX + 32),
       description:
         "`DIRECTORY` or `DIRECTORY every DURATION`. The directory is saved periodically, by default every `30s`, and restored for the module's next execution. Not allowed with `call`.",
-      reference: [
-        'For example, `checkpoint: state every 5m`. The interval is at least `1s`. [The guide](docs/guides/retries.md#continue-from-a-checkpoint) has a complete module.',
-        'After a node failure, a retry, `skein runs rerun RUN --failed` or `--resume`, the next execution finds the latest checkpoint in `$SKEIN_CHECKPOINT_DIR`, on whichever node it runs.',
-        [
-          '- A checkpoint is used only with the source and input files that it was made from.',
-          '- A checkpoint counts once a second node has a copy.',
-          '- A copy is discarded if the directory changes while it is being made. Write to a temporary name and rename the file.',
-          '- If no copy can be fetched, the module starts from the beginning.',
-        ].join('\n'),
-      ],
+      reference: 'src/pipeline/fields/module/checkpoint.md',
     },
   },
   dependsOn: [actionField],

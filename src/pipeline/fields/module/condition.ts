@@ -15,7 +15,6 @@ import { quote, type Problems } from '../../text/problems.ts';
 import { checkCondition, type Scope, type WrittenCondition } from '../references.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
-import { ifReference } from '../reference/if.ts';
 
 export interface If {
   /** The expression of `if`, or null if the module runs when all its dependencies have succeeded. */
@@ -33,7 +32,7 @@ export const conditionField = defineField({
       type: types.anyOf(types.nonEmptyText(CONDITION_LENGTH_MAX), types.boolean),
       description:
         'A condition, with or without `${{ }}`. The module is skipped if it is false. `success()` is implied unless the condition calls `success()`, `failure()`, `always()` or `cancelled()`.',
-      reference: ifReference,
+      reference: 'src/pipeline/fields/module/if.md',
       default: '`success()`',
       expressions: true,
     },
@@ -90,33 +89,7 @@ export const continueOnErrorField = defineField({
       type: types.anyOf(types.boolean, types.expression),
       description:
         'Lets the module fail without failing the run. Dependent modules still run, with the outputs that exist. An expression may use `params`, and `item` or `matrix` if the list is known at submission.',
-      reference: [
-        'After a `foreach`, the dependents get the artifacts of the items that succeeded:',
-        [
-          '```yaml',
-          '# album.yaml',
-          'modules:',
-          '  shrink:',
-          '    foreach: [harbour.jpg, broken.jpg, lake.jpg]',
-          '    continue-on-error: true',
-          '    run: test "${{ item }}" != broken.jpg && echo "small ${{ item }}" > small',
-          '    outputs: { small: small }',
-          '  album:',
-          '    needs: shrink',
-          '    inputs: { PICTURES: "${{ needs.shrink.outputs.small }}" }',
-          '    run: |',
-          '      cat "$PICTURES"/*/small',
-          '      echo "missing: ${{ join(needs.shrink.failures, \'; \') }}"',
-          '```',
-        ].join('\n'),
-        [
-          '| Expression | Value in this example |',
-          '|---|---|',
-          '| `needs.shrink.result` | `success`, as in GitHub Actions |',
-          '| `needs.shrink.outcome` | The actual result, `failure` |',
-          '| `needs.shrink.failures` | A list of up to 50 failures, here `broken.jpg: exit code 1` |',
-        ].join('\n'),
-      ],
+      reference: 'src/pipeline/fields/module/continue-on-error.md',
       default: '`false`',
       expressions: true,
     },

@@ -10,7 +10,6 @@ import * as types from '../value-types.ts';
 import { defineField, type EnvFiles } from './field.ts';
 import { filesField, isOmitted } from './files.ts';
 import { envType, readEnv } from './read-env.ts';
-import { envReference } from '../reference/env.ts';
 
 const ENV_FILES_MAX = 16;
 
@@ -35,7 +34,7 @@ export const envField = defineField({
       type: envType,
       description:
         'Environment variables for this module. They override those of the pipeline. Names cannot start with `SKEIN_`.',
-      reference: envReference,
+      reference: 'src/pipeline/fields/module/env.md',
       expressions: true,
     },
     'env-file': {

@@ -36,8 +36,6 @@ import {
 } from '../share-literal.ts';
 import type { TableSpec } from '../../params/table-spec.ts';
 import { FILE_PAIRS_HINT } from '../unsupported-keys.ts';
-import { inputsReference } from '../reference/inputs.ts';
-import { outputsReference } from '../reference/outputs.ts';
 
 /**
  * An artifact of a dependency, or a file parameter. The environment variable `variable` holds the
@@ -108,7 +106,7 @@ export const filesField = defineField({
       ),
       description:
         'The files to fetch before the module starts. Each key names an environment variable that receives their path. Each value is `${{ needs.MODULE.outputs.NAME }}`, a list of those, `${{ params.NAME }}`, or `share:NAME/PATH`. Not allowed with `call`.',
-      reference: inputsReference,
+      reference: 'src/pipeline/fields/module/inputs.md',
       expressions: true,
     },
     outputs: {
@@ -117,7 +115,7 @@ export const filesField = defineField({
       }),
       description:
         'The artifacts to keep, as a map from name to a path or pattern inside the working directory. An expression may use `params`, `matrix`, `item` and `git`; its value is never a pattern. Unlike in GitHub Actions, these are files; write values to `$SKEIN_OUTPUT`. Not allowed with `call`.',
-      reference: outputsReference,
+      reference: 'src/pipeline/fields/module/outputs.md',
       expressions: true,
     },
   },

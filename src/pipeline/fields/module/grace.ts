@@ -14,27 +14,7 @@ export const graceField = defineField({
       type: types.duration,
       description:
         'The time between SIGTERM and SIGKILL when the module is cancelled, times out or is requeued. At most `10m`. Not allowed with `call`.',
-      reference: [
-        "All of the module's processes receive the signals, and a function's `signal` is aborted.",
-        [
-          '```yaml',
-          '# record.yaml',
-          'modules:',
-          '  record:',
-          '    run: |',
-          '      trap \'echo "closing the file"; exit 0\' TERM',
-          '      sleep 3600 & wait',
-          '    timeout: 10m',
-          '    grace: 2m',
-          '```',
-        ].join('\n'),
-        [
-          '- The module keeps its slots and its `mutex` until it exits. `skein module explain RUN MODULE` shows the time left.',
-          '- A long `grace` needs a longer [stop timeout for the node](docs/reference/cli/stop.md).',
-          "- After a timeout or a shutdown, the [checkpoint](docs/reference/pipeline/files.md#checkpoint) is saved once more if the module exits with code 0, or its function returns, within `grace`. A stopping node waits up to 5 s for another node to copy it. After a cancellation or an unclean exit, the module's log warns of unsaved changes.",
-          '- An `effectful` module is killed immediately when its node loses contact, because another node may take it over.',
-        ].join('\n'),
-      ],
+      reference: 'src/pipeline/fields/module/grace.md',
       default: '`5s`',
     },
   },

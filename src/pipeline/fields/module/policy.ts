@@ -70,19 +70,7 @@ export const policyField = defineField({
       type: types.oneOrList(limitType, { maxItems: LIMITS_PER_MODULE_MAX }),
       description:
         'Limits how many modules with the same key run at once, across all runs in the cluster.',
-      reference: [
-        [
-          '```yaml',
-          '# limits.yaml',
-          'modules:',
-          '  scan: { run: scan, limit: { key: licences, max: 20 } }',
-          '  copy: { run: copy, needs: [scan], mutex: nas }',
-          '  print: { run: print, needs: [scan], mutex: [nas, printer], limit: { key: licences, max: 20 } }',
-          '```',
-        ].join('\n'),
-        'A module acquires all of its mutexes and limits at once, so they cannot deadlock.',
-        "`skein pipeline plan` lists a pipeline's mutexes and limits, and `skein queue` shows which modules hold them.",
-      ],
+      reference: 'src/pipeline/fields/module/limit.md',
     },
   },
   read(fields, problems): Policy {
@@ -106,17 +94,7 @@ export const hedgeField = defineField({
       type: types.anyOf(types.boolean, hedgeType),
       description:
         'Starts a second execution on an idle node when the first takes much longer than predicted. The first result wins. Not allowed with `effectful`, `mutex` or `limit`.',
-      reference: [
-        [
-          '```yaml',
-          '# hedge.yaml',
-          'modules:',
-          '  render: { run: render, duration: 2m, hedge: true }',
-          '  encode: { run: encode, hedge: { factor: 3 } }',
-          '```',
-        ].join('\n'),
-        'The prediction is `duration`, or else the measured time. The execution that loses is cancelled, and a failure listed in `retry.never` stops both. A module is hedged at most once, and never in its first second.',
-      ],
+      reference: 'src/pipeline/fields/module/hedge.md',
       default: '`false`',
     },
   },

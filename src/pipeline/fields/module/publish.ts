@@ -12,7 +12,6 @@ import * as types from '../value-types.ts';
 import { describe } from '../../text/map-reader.ts';
 import { didYouMean, quote, type Span } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
-import { publishReference } from '../reference/publish.ts';
 
 export interface Publish {
   /** The destination of each published output. It may contain expressions. */
@@ -55,23 +54,14 @@ export const publishField = defineField({
       ),
       description:
         'The directory on a share that receives all `outputs`, as `share:NAME/PATH`, or a map from output names to such directories. An expression may use `params` and `git`.',
-      reference: publishReference,
+      reference: 'src/pipeline/fields/module/publish.md',
       expressions: true,
     },
     leftovers: {
       type: types.choice(leftoverActions),
       description:
         'What `publish` does with the files of an earlier result that the new one lacks. `remove` deletes only unchanged files that the same module and item published.',
-      reference: [
-        'If a module published five frames and now has three, two old frames remain. By default, the run warns, and the log of the publishing module lists them. Write `leftovers: keep` if results are meant to accumulate. `remove` deletes them after the new files are written, with the directories that this empties.',
-        'A file is removed only if all of these hold:',
-        [
-          '- The same pipeline, module, output and item wrote it. They are recognised by their names. The files of a failed or absent item stay, and are named if their directory is published again.',
-          '- Its content is unchanged.',
-          '- No other module or item, and no later run, has also published it.',
-        ].join('\n'),
-        "Two files or rows can have the same name in different runs, and a parameter can select an output's path. In these cases, the two results must also have a file path in common, or be the same directory of an output such as `out/${{ item.sample }}`.",
-      ],
+      reference: 'src/pipeline/fields/module/leftovers.md',
       default: '`warn`',
     },
   },

@@ -3,7 +3,6 @@ import type { Requires } from '../../../core/cell/spec/types.ts';
 import { defineField } from './field.ts';
 import { itemsField } from './items/items.ts';
 import { checkRequires, DEFAULT_REQUIRES, requiresType } from './requirements.ts';
-import { requiresReference } from '../reference/requires.ts';
 
 export const requiresField = defineField({
   keys: {
@@ -11,7 +10,7 @@ export const requiresField = defineField({
       type: requiresType,
       description:
         'The resources and properties that a node must have to run the module. Expressions are allowed only with `foreach` or `strategy`, and may use `params`, `item` and `matrix`.',
-      reference: requiresReference,
+      reference: 'src/pipeline/fields/module/requires.md',
       default: 'one CPU slot on any node',
     },
   },

@@ -21,16 +21,7 @@ export const secretsField = defineField({
       type: types.strings,
       description:
         "Secrets to pass as environment variables of the same names. If one does not exist, the node's own variable is used. If there is neither, the module fails.",
-      reference: [
-        [
-          '```yaml',
-          'modules:',
-          '  publish: { secrets: [NPM_TOKEN], run: npm publish }',
-          '```',
-        ].join('\n'),
-        "A node's own variable is masked too. If it is unset or empty, the module fails with `SECRET_UNAVAILABLE` before it starts. A secret that an expression of the module reads must always exist in the cluster.",
-        'To keep a value away from most nodes, set it only in the environment of the nodes that need it, and select those with a [label](docs/guides/machines-and-gpus.md). Every module that runs on such a node can read it, and it is masked only for those that list it in `secrets`.',
-      ],
+      reference: 'src/pipeline/fields/module/secrets.md',
     },
   },
   dependsOn: [envField],

@@ -25,25 +25,7 @@ export const todoField = defineField({
       type: todoType,
       description:
         'What must be edited before the module may run. Until the key is removed, the module and all modules behind it fail instead of running. `pipeline import` writes it.',
-      reference: [
-        [
-          '```yaml',
-          '# unfinished.yaml',
-          'modules:',
-          '  sign:',
-          "    todo: 'line 12: the action `acme/sign` is not supported: write its command as a step'",
-          '    run: echo packaging',
-          '  publish:',
-          '    needs: sign',
-          '    run: echo publishing',
-          '```',
-        ].join('\n'),
-        'A module with `todo` fails with that text instead of running, even with `continue-on-error`. Nothing behind it runs either: a module with `if: always()` or `after` fails too, and names the cause. Edit the module, then delete its `todo`.',
-        [
-          '- A module whose `if` is false is skipped as usual, so an unfinished release job does not stop a test run. An `if` that could not be translated is left as a comment, and is never assumed true or false.',
-          '- A `todo` at the top of the file applies to all modules.',
-        ].join('\n'),
-      ],
+      reference: 'src/pipeline/fields/module/todo.md',
     },
   },
   read(fields, _problems, { pipeline }): Todo {

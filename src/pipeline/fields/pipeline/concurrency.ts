@@ -17,7 +17,6 @@ import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
 import { pipelineNameField } from './name.ts';
 import { paramsField } from './params.ts';
-import { concurrencyReference } from '../reference/concurrency.ts';
 
 const FORM = 'NAME or { group: NAME, cancel-in-progress: true }';
 
@@ -72,7 +71,7 @@ export const concurrencyField = definePipelineField({
       type: types.anyOf(groupType, concurrencyType),
       description:
         'Allows one run at a time in the named group, across all pipelines in the cluster. A string is the name of the group.',
-      reference: concurrencyReference,
+      reference: 'src/pipeline/fields/pipeline/concurrency.md',
       expressions: true,
     },
   },

@@ -14,14 +14,7 @@ export const deadlineField = definePipelineField({
       type: types.duration,
       description:
         'Fails a run that has not finished this long after its submission. Unlike a `timeout`, it includes all waiting.',
-      reference: [
-        'With `deadline: 2h`, the run fails with `RUN_DEADLINE` after two hours, including any time in the queue, retries, approvals and outages. The failure is [notified](docs/guides/notifications.md) like any other.',
-        [
-          '- Running modules are stopped. Modules with `if: failure()` or `always()` still run, unless the run had never started. They get a new deadline of the same length, and at least a minute.',
-          '- A paused run does not fail until it is resumed.',
-          '- A rerun gets a new deadline.',
-        ].join('\n'),
-      ],
+      reference: 'src/pipeline/fields/pipeline/deadline.md',
       default: 'no limit',
     },
   },

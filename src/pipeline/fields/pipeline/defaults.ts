@@ -39,21 +39,7 @@ export const defaultsField = definePipelineField({
     defaults: {
       type: defaultsType,
       description: 'Settings that apply to every module that does not set its own.',
-      reference: [
-        [
-          '```yaml',
-          '# defaults.yaml',
-          'defaults:',
-          '  run: { shell: sh }',
-          '  home: temporary',
-          '  packages: [ruff]',
-          'modules:',
-          '  lint: { run: ruff --version }',
-          '  list: { run: ls ~, home: node, packages: [] }',
-          '```',
-        ].join('\n'),
-        "A module's own `packages` replace the default list, and `[]` turns it off.",
-      ],
+      reference: 'src/pipeline/fields/pipeline/defaults.md',
     },
   },
   draft: (fields, problems, { file }): Defaults => checkDefaults(fields, file.envFiles, problems),

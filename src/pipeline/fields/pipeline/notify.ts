@@ -57,18 +57,7 @@ export const notifyField = definePipelineField({
     notify: {
       type: types.oneOrList(receiverType, { maxItems: RECEIVERS_PER_RUN_MAX }),
       description: 'Sends notifications about the runs of this pipeline.',
-      reference: [
-        [
-          '```yaml',
-          'notify:',
-          '  - url: ${{ secrets.CHAT_HOOK }}',
-          '    on: [failure, recovery]',
-          '```',
-        ].join('\n'),
-        '[`skein notify`](docs/reference/cli/notify.md) describes the addresses and events. The `notify` of a reusable pipeline does not apply to the pipeline that includes it.',
-        'Every viewer can read a pipeline, so an address with a literal password, or a literal chat hook, is refused. A literal Teams address causes a warning. Use `${{ secrets.NAME }}` for the whole address or a part of it. The secret is inserted as it is, so a password must already be percent-encoded. A missing secret is refused at submission.',
-        'Anyone who may submit runs can make the leader send requests to any host that it can reach.',
-      ],
+      reference: 'src/pipeline/fields/pipeline/notify.md',
     },
   },
   read(fields, problems): PipelineNotify {

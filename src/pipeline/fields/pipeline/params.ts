@@ -19,7 +19,6 @@ import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
 import { checkComputedDefault, type OtherParams } from './param-default.ts';
 import { checkTable, tableKeys } from '../table.ts';
-import { paramsReference } from '../reference/params.ts';
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const typeAliases: Readonly<Record<string, string>> = {
@@ -93,7 +92,7 @@ export const paramsField = definePipelineField({
       type: types.mapOf(types.matching(namePattern), paramType),
       description:
         'The parameters of a run, by name. Set them with `-p NAME=VALUE` and read them as `${{ params.NAME }}`.',
-      reference: paramsReference,
+      reference: 'src/pipeline/fields/pipeline/params.md',
     },
   },
   read: (fields, problems): { readonly params: ParamSpecs } => ({

@@ -8,7 +8,6 @@ import { suggest } from '../../text/suggest.ts';
 import { parallel, priorities, priorityType } from '../module/policy.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
-import { priorityReference } from '../reference/priority.ts';
 
 const barrierWords = ['none', 'wave'] as const;
 
@@ -17,7 +16,7 @@ export const runPolicyField = definePipelineField({
     priority: {
       type: priorityType,
       description: 'The priority of the run, from 1 to 10. Higher priorities start first.',
-      reference: priorityReference,
+      reference: 'src/pipeline/fields/pipeline/priority.md',
       default: `\`${ordinaryRun.priority}\``,
     },
     'max-parallel': {
@@ -32,20 +31,7 @@ export const runPolicyField = definePipelineField({
       type: types.choice(barrierWords),
       description:
         'With `wave`, a module also waits until all modules of earlier waves have finished. `skein pipeline plan` shows the waves.',
-      reference: [
-        'Here `clean-a` waits for `load-b` too, although it does not need it:',
-        [
-          '```yaml',
-          '# waves.yaml',
-          'barrier: wave',
-          'modules:',
-          '  load-a: { run: load a }',
-          '  load-b: { run: load b }',
-          '  clean-a: { run: clean a, needs: [load-a] }',
-          '  clean-b: { run: clean b, needs: [load-b] }',
-          '```',
-        ].join('\n'),
-      ],
+      reference: 'src/pipeline/fields/pipeline/barrier.md',
       default: '`none`',
     },
   },

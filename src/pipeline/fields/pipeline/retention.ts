@@ -44,17 +44,7 @@ export const retentionField = definePipelineField({
     retention: {
       type: types.anyOf(types.duration, retentionType),
       description: 'How long finished runs are retained. A duration is the `age`.',
-      reference: [
-        [
-          '```yaml',
-          'name: invoices',
-          'retention: { age: 90d, keep-last: 100 }',
-          'modules:',
-          '  send: { run: echo sent }',
-          '```',
-        ].join('\n'),
-        'These keys override single settings of the cluster. [`skein retention`](docs/reference/cli/retention.md) explains how they work together.',
-      ],
+      reference: 'src/pipeline/fields/pipeline/retention.md',
     },
   },
   read(fields, problems): PipelineRetention {

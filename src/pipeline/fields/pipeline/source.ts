@@ -8,7 +8,6 @@ import { pathFault } from '../module/source.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField, type CommonSource } from './field.ts';
 import { readRemote, remoteKeys, type RemoteSource } from './remote-source.ts';
-import { sourceReference } from '../reference/source.ts';
 
 const FORM = '. (the directory of the pipeline file), a path or a pattern in it, or a list of them';
 
@@ -52,7 +51,7 @@ export const pipelineSourceField = definePipelineField({
       type: types.anyOf(pathsType, optionsType),
       description:
         "The files that are copied into each module's working directory, as paths and patterns relative to the pipeline file. `.` selects its whole directory, and `!PATTERN` excludes files.",
-      reference: sourceReference,
+      reference: 'src/pipeline/fields/pipeline/source.md',
     },
   },
   read(fields, problems, { file: { directory, common } }): SourcePatterns {

@@ -35,9 +35,6 @@ import { compileSteps, renamedSteps, stepsToJson } from './steps-action.ts';
 import { dropsOutputs, readSteps, stepsKeys, type StepsDraft } from './steps.ts';
 import { checkWorkerInput, readWorker, type WorkerAction } from './worker.ts';
 import { actionHint } from '../../unsupported-keys.ts';
-import { runReference } from '../../reference/run.ts';
-import { usesReference } from '../../reference/uses.ts';
-import { servicesReference } from '../../reference/services.ts';
 
 interface UsesAction {
   readonly type: 'uses';
@@ -71,17 +68,17 @@ export const actionField = defineField({
       type: types.nonEmptyText(COMMAND_BYTES_MAX),
       description:
         'The shell command to run. Each expression is passed as an environment variable, so its value is never run as code. A module has exactly one of `run`, `steps`, `uses`, `call` and `worker`.',
-      reference: runReference,
+      reference: 'src/pipeline/fields/module/action/run.md',
       expressions: true,
     },
     ...stepsKeys,
     ...runSettingKeys,
-    services: { ...servicesKey, reference: servicesReference },
+    services: { ...servicesKey, reference: 'src/pipeline/fields/module/action/services.md' },
     uses: {
       type: types.matching(/^(\.\.?\/|fn:)/),
       description:
         'A TypeScript or Python function (`./file.ts#function`, `./file.py#function`), a reusable pipeline (`./other.yaml`) or a registered function (`fn:NAME`). Paths are relative to the pipeline file.',
-      reference: usesReference,
+      reference: 'src/pipeline/fields/module/action/uses.md',
     },
   },
   draft: (fields, problems, { keySpan, pipeline }): ActionDraft =>
@@ -182,11 +179,7 @@ export const callField = defineField({
       type: types.nonEmptyText(NAME_LENGTH_MAX),
       description:
         "The name of a function that an embedding program has registered with `createNode({ modules })`. It runs in the node's own process.",
-      reference: [
-        "`call: greet` runs on any node that has registered `greet`, as in [this program](docs/guides/other-languages.md#embed-a-node-in-your-program). The function gets [the same context](docs/reference/pipeline/commands.md#typescript-functions) as with `uses`, but runs in the program's own directory and environment. It has no artifacts, and its log holds 2 KB. While it computes synchronously, its node cannot respond to other nodes.",
-        'To submit a pipeline with files or large bundles from such a program, store them on its node with `compileRun(pipeline, params, { place: node.blobs })`.',
-        'Large transfers make V8 collect garbage often. To avoid that as `skein up` does, start the program with `node --external-memory-accounted-in-global-limit`, and keep an unused `ArrayBuffer` of 640 MiB, which takes no physical memory. `src/io/gc-tuning.ts` has the details.',
-      ],
+      reference: 'src/pipeline/fields/module/action/call.md',
     },
   },
 });

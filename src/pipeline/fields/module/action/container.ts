@@ -9,7 +9,6 @@ import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
 import type { Span } from '../../../text/problems.ts';
 import { defineField } from '../field.ts';
 import { checkContainer, containerToJson, containerType, readContainer } from './read-container.ts';
-import { containerReference } from '../../reference/container.ts';
 
 export interface Containment {
   /** The container of the command or the steps. It is absent if they run directly on the node. */
@@ -26,7 +25,7 @@ export const containerField = defineField({
       type: containerType,
       description:
         'The image in which `run` or all `steps` run, with Docker or podman: `IMAGE` or `{ image, options, volumes }`.',
-      reference: containerReference,
+      reference: 'src/pipeline/fields/module/action/container.md',
       expressions: true,
     },
   },

@@ -2,7 +2,6 @@
 import type { Fields } from '../../../text/map-reader.ts';
 import * as types from '../../value-types.ts';
 import { defineField } from '../field.ts';
-import { homeReference } from '../../reference/home.ts';
 
 const homes = ['node', 'temporary'] as const;
 
@@ -19,7 +18,7 @@ export const homeKey: types.Key = {
 };
 
 export const homeField = defineField({
-  keys: { home: { ...homeKey, reference: homeReference } },
+  keys: { home: { ...homeKey, reference: 'src/pipeline/fields/module/action/home.md' } },
   read(fields, problems, { pipeline }): Home {
     const home = readHome(fields);
     if ((fields.get('run') ?? fields.get('steps')) !== undefined)

@@ -14,7 +14,6 @@ import * as types from '../../value-types.ts';
 import { defineField } from '../field.ts';
 import { actionField, isPythonPath, type PipelineAction } from './action.ts';
 import { readPackages } from './read-packages.ts';
-import { packagesReference } from '../../reference/packages.ts';
 
 export interface Packaging {
   /** The module's own packages, or those of the pipeline's `defaults`. */
@@ -45,7 +44,9 @@ export const packagesKey: types.Key = {
 };
 
 export const packagesField = defineField({
-  keys: { packages: { ...packagesKey, reference: packagesReference } },
+  keys: {
+    packages: { ...packagesKey, reference: 'src/pipeline/fields/module/action/packages.md' },
+  },
   dependsOn: [actionField],
   draft: (fields, _problems, { keySpan }): PackagesDraft => ({
     packagesSpan: fields.get('packages')?.span ?? keySpan,

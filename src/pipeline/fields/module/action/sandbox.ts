@@ -1,7 +1,6 @@
 /** Reads `sandbox`, which keeps a module's shells from changing the node's files. */
 import * as types from '../../value-types.ts';
 import { defineField } from '../field.ts';
-import { sandboxReference } from '../../reference/sandbox.ts';
 
 export interface Sandboxing {
   /** Whether the command, the steps and the services run in a sandbox. */
@@ -14,7 +13,7 @@ export const sandboxField = defineField({
       type: types.boolean,
       description:
         'Runs `run` or `steps` with a throwaway home directory and a read-only system. It needs a Linux node with bubblewrap.',
-      reference: sandboxReference,
+      reference: 'src/pipeline/fields/module/action/sandbox.md',
       default: '`false`',
     },
   },

@@ -9,7 +9,6 @@ import * as types from '../../value-types.ts';
 import type { RunAction } from './run-action.ts';
 import { interpreterOf } from './shebang.ts';
 import { shellLineOf } from './shell-line.ts';
-import { shellReference } from '../../reference/shell.ts';
 
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
 
@@ -31,7 +30,7 @@ export const runSettingKeys: Keys<'shell' | 'working-directory'> = {
     type: types.nonEmptyText(),
     description:
       'The program that runs the command: `bash`, `sh`, `python`, `pwsh`, or a command line with `{0}` in place of the script file.',
-    reference: shellReference,
+    reference: 'src/pipeline/fields/module/action/shell.md',
     default: '`bash`',
   },
   'working-directory': {

@@ -15,7 +15,6 @@ import { readCommand } from './read-command.ts';
 import type { PipelineStep } from './run-action.ts';
 import { checkRunSettings, runSettingKeys, shellFor, type RunSettings } from './shell.ts';
 import { actionHint } from '../../unsupported-keys.ts';
-import { stepsReference } from '../../reference/steps.ts';
 
 const ID_PATTERN = /^[A-Za-z_][\w-]*$/;
 const OUTPUT_NAME_PATTERN = /^[A-Za-z_][\w.-]*$/;
@@ -87,7 +86,7 @@ export const stepsKeys: Keys<'steps' | 'output-values'> = {
     type: types.list(stepType, { minItems: 1, maxItems: STEPS_PER_MODULE_MAX }),
     description:
       'Commands that run one after another, each as its own process, in the same working directory.',
-    reference: stepsReference,
+    reference: 'src/pipeline/fields/module/action/steps.md',
   },
   'output-values': {
     type: types.anyOf(
@@ -99,10 +98,7 @@ export const stepsKeys: Keys<'steps' | 'output-values'> = {
     ),
     description:
       'The output values of a module with `steps`, such as `version: ${{ steps.build.outputs.version }}`. With `false`, it has none.',
-    reference: [
-      "It corresponds to a job's `outputs` in GitHub Actions, and [`steps`](docs/reference/pipeline/commands.md#steps) has an example. Without it, the last step that sets a name wins. A module's values have lower [size limits](docs/reference/limits.md#module-logs-and-outputs) than those of its steps, so use it to leave out large ones.",
-      'Output values are also computed if a step fails, so that a [clean-up module](docs/reference/pipeline/control-flow.md#cleanup-modules) can read them.',
-    ],
+    reference: 'src/pipeline/fields/module/action/output-values.md',
     default: 'the outputs of all steps',
     expressions: true,
   },

@@ -16,7 +16,6 @@ import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate } from '../../references.ts';
 import * as types from '../../value-types.ts';
 import { defineField, dependencyKeys, type CompileContext } from '../field.ts';
-import { waitReference } from '../../reference/wait.ts';
 
 export interface Waiting {
   /** What the module waits for. The message may contain expressions over parameters. */
@@ -66,7 +65,7 @@ export const waitField = defineField({
       type: types.anyOf(types.choice(['approval']), waitType),
       description:
         'Waits for an approval, an event or a duration instead of running anything. The module holds no slot, and has no timeout by default.',
-      reference: waitReference,
+      reference: 'src/pipeline/fields/module/action/wait.md',
     },
   },
   draft(fields): WaitDraft {

@@ -12,7 +12,6 @@ import { quote, type Problems } from '../../../text/problems.ts';
 import { checkTemplate, type CheckContext } from '../../references.ts';
 import * as types from '../../value-types.ts';
 import { defineField, dependencyKeys, itemKeys } from '../field.ts';
-import { workerReference } from '../../reference/worker.ts';
 
 export interface WorkerAction {
   readonly type: 'worker';
@@ -29,7 +28,7 @@ export const workerField = defineField({
       type: types.matching(WORKER_NAME),
       description:
         'A type of work that HTTP workers take, in place of `run`. The worker receives `with`, and no node runs the module.',
-      reference: workerReference,
+      reference: 'src/pipeline/fields/module/action/worker.md',
     },
   },
 });

@@ -4,7 +4,6 @@ import type { InputNode } from '../../../text/input.ts';
 import type { Fields } from '../../../text/map-reader.ts';
 import type { Problems } from '../../../text/problems.ts';
 import * as types from '../../value-types.ts';
-import { offlineReference } from '../../reference/offline.ts';
 
 /** The value of `foreach` that stands for the cluster's nodes. */
 export const EVERY_NODE = 'nodes';
@@ -14,7 +13,7 @@ export const offlineKey: types.Keys<'offline'> = {
     type: types.choice(offlinePolicies),
     description:
       'With `foreach: nodes`, whether the item of a node that is offline, asleep, drained or without slots fails, is skipped, or waits for the node.',
-    reference: offlineReference,
+    reference: 'src/pipeline/fields/module/items/offline.md',
     default: '`fail`',
   },
 };

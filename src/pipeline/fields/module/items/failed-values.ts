@@ -16,26 +16,7 @@ export const failedValuesField = defineField({
       type: types.choice(choices),
       description:
         'Whether the module gets the output values that a dependency, or an item of one, had set before it failed or was cancelled.',
-      reference: [
-        'With `omit`, the values are those of the successes, in the same order as their artifacts.',
-        [
-          '```yaml',
-          '# checked.yaml',
-          'modules:',
-          '  check:',
-          '    foreach: [harbour, broken, lake]',
-          '    continue-on-error: true',
-          '    run: |',
-          '      echo "name=${{ item }}" >> "$SKEIN_OUTPUT"',
-          '      test "${{ item }}" != broken',
-          '  publish:',
-          '    needs: check',
-          '    failed-values: omit',
-          '    run: echo "${{ join(needs.check.outputs.name, \' and \') }}"',
-          '```',
-        ].join('\n'),
-        "This prints `harbour and lake`. With `omit`, `${{ needs.NAME.outputs.x || 'fallback' }}` gives the fallback if the module `NAME` failed. If the choice makes a difference and the module has not made it, the run warns, and so does the module's note.",
-      ],
+      reference: 'src/pipeline/fields/module/items/failed-values.md',
       default:
         '`omit` for a dependency whose items or artifacts the module processes, unless it is a cleanup module; otherwise `include`',
     },

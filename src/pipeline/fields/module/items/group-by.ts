@@ -5,7 +5,6 @@ import { GROUP_COLUMNS_MAX } from '../../../limits.ts';
 import type { Fields } from '../../../text/map-reader.ts';
 import type { Problems } from '../../../text/problems.ts';
 import * as types from '../../value-types.ts';
-import { groupByReference } from '../../reference/group-by.ts';
 
 const KEY = 'group-by';
 
@@ -17,7 +16,7 @@ export const groupByKey: types.Keys<typeof KEY> = {
     }),
     description:
       'With `foreach` over a table parameter, runs the module once for each group of rows that are equal in these columns. Every other column of `item` is then a list.',
-    reference: groupByReference,
+    reference: 'src/pipeline/fields/module/items/group-by.md',
   },
 };
 

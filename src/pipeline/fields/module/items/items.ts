@@ -36,8 +36,6 @@ import { rowsName } from '../../../../core/lib/value-types.ts';
 import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { checkShareLiteral, literalToJson, shareLiteralType } from '../../share-literal.ts';
 import { groupByKey, readGroupBy } from './group-by.ts';
-import { foreachReference } from '../../reference/foreach.ts';
-import { strategyReference } from '../../reference/strategy.ts';
 
 export interface Items {
   /** The list of items, or null if the module runs once. */
@@ -64,7 +62,7 @@ export const itemsField = defineField({
       ),
       description:
         'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files, a table or a list), from `share:NAME/PATH`, or from an expression over `params`. `nodes` runs it once on every node that meets `requires`.',
-      reference: foreachReference,
+      reference: 'src/pipeline/fields/module/items/foreach.md',
       expressions: true,
     },
     ...groupByKey,
@@ -72,7 +70,7 @@ export const itemsField = defineField({
       type: strategyType,
       description:
         'Runs the module once for each combination of a matrix, whose values are available as `${{ matrix.NAME }}`. It cannot be combined with `foreach`.',
-      reference: strategyReference,
+      reference: 'src/pipeline/fields/module/items/strategy.md',
     },
     ...itemKeys,
     ...offlineKey,

@@ -5,7 +5,6 @@ import type { Problems } from '../../../text/problems.ts';
 import * as types from '../../value-types.ts';
 import { defineTriggerKind } from './kind.ts';
 import { names, readList, refForm, type Form } from './webhook.ts';
-import { pushReference } from '../../reference/on/push.ts';
 
 export type CommitFilter = Readonly<
   Partial<Record<'branches' | 'tags' | 'paths', readonly string[]>>
@@ -76,7 +75,7 @@ export const commitsKind = defineTriggerKind<CommitEvents>({
     push: {
       type: types.anyOf(pushType, types.nothing),
       description: 'Runs for pushes to a repository that `skein trigger add --repo` follows.',
-      reference: pushReference,
+      reference: 'src/pipeline/fields/pipeline/on/push.md',
     },
     'pull-request': {
       type: types.anyOf(pullRequestType, types.nothing),

@@ -14,10 +14,7 @@ export const expectKind = defineTriggerKind<ExpectSettings>({
       type: types.duration,
       description:
         'The longest time without a successful run, such as `26h`. After it, the trigger is [reported as overdue](docs/reference/cli/status.md#trigger-problems). The minimum is `1m`.',
-      reference: [
-        '`expect` notices a trigger that has stopped working for any reason, including a sender that has stopped sending and runs that keep being cancelled.',
-        'Allow for the interval plus the duration of a run. The period starts at the end of the last successful run, or when `expect` was added, or when the trigger was last resumed or dismissed. It works with every kind of trigger. A [followed repository](docs/reference/cli/trigger.md#skein-trigger-add) takes it as `--expect 26h`, so that no commit can turn it off, and counts a success of any branch, tag or pull request.',
-      ],
+      reference: 'src/pipeline/fields/pipeline/on/expect.md',
     },
   },
   read(on): ExpectSettings {

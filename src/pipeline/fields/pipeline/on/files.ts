@@ -20,7 +20,6 @@ import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkLabels } from '../../module/requirements.ts';
 import * as types from '../../value-types.ts';
 import { defineTriggerKind } from './kind.ts';
-import { watchedFilesReference } from '../../reference/on/watched-files.ts';
 
 const SETTLED_MS = 10_000;
 const POLL_MS = 5000;
@@ -75,7 +74,7 @@ export const filesKind = defineTriggerKind({
     files: {
       type: filesType,
       description: 'Starts a run for each new, complete file in a watched directory.',
-      reference: watchedFilesReference,
+      reference: 'src/pipeline/fields/pipeline/on/files.md',
     },
   },
   read(on, problems, { params }): OnFiles {

@@ -19,15 +19,7 @@ export const jobsKind = defineTriggerKind<JobsTrigger>({
       }),
       description:
         'The scenarios and job types of the [compatible APIs](docs/reference/api/job-queue.md) that run this pipeline instead of going to HTTP workers.',
-      reference: [
-        'With `jobs: [720p, 1080p]`, nodes run the registered pipeline for those jobs, and no agent is needed.',
-        [
-          "- The job's `parameters` or `config` replace the registered parameters. One that the pipeline does not declare is refused.",
-          '- Only `on.jobs` maps a pipeline, and the name of a trigger does not. A job gets 409 if its trigger is paused, or is not the only one that lists it. `POST /jobs` also gets 409 if the trigger has 100 unfinished runs.',
-          "- An execution is not a run of the trigger, so that limit neither counts nor refuses it. Only the [cluster's limits](docs/reference/limits.md) apply.",
-          '- In an execution, the pipeline is [included](docs/reference/pipeline/commands.md#reusable-pipelines) as `JOB/MODULE`. It keeps its own `requires` and `priority`, and its `notify` does not apply. It is refused if it uses a remote `source`, `concurrency`, `overlap`, `barrier` or a top-level `max-parallel`. To read the `git` context, all pipelines of an execution must come from one commit.',
-        ].join('\n'),
-      ],
+      reference: 'src/pipeline/fields/pipeline/on/jobs.md',
     },
   },
   read(on, problems): JobsTrigger {

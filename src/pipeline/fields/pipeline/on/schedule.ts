@@ -14,7 +14,6 @@ import { didYouMean, type Problems } from '../../../text/problems.ts';
 import { suggest } from '../../../text/suggest.ts';
 import * as types from '../../value-types.ts';
 import { defineTriggerKind } from './kind.ts';
-import { scheduleReference } from '../../reference/on/schedule.ts';
 
 const overlaps = ['skip', 'queue', 'replace', 'allow'] as const;
 
@@ -50,17 +49,14 @@ export const scheduleKind = defineTriggerKind({
         maxItems: SCHEDULES_PER_TRIGGER_MAX,
       }),
       description: 'The times at which a run starts. A string is a cron expression in UTC.',
-      reference: scheduleReference,
+      reference: 'src/pipeline/fields/pipeline/on/schedule.md',
     },
     overlap: {
       type: types.choice(overlaps),
       description:
         'What happens if the trigger fires while one of its runs has not finished: start no run, wait for that run, cancel it, or run beside it.',
       default: '`skip` for a scheduled time, otherwise `allow`',
-      reference: [
-        'A value that you set also applies to webhooks, files and `skein trigger run`. With `replace`, the new run starts when the cancelled ones have ended.',
-        'A rerun or a resumed run counts as a run of its trigger, and waits for the others unless they may overlap. Receivers are [notified](docs/reference/cli/notify.md#runs-that-did-not-happen) of a schedule that keeps skipping or replacing its runs, and of missed times.',
-      ],
+      reference: 'src/pipeline/fields/pipeline/on/overlap.md',
     },
     'catch-up': {
       type: types.duration,

@@ -18,7 +18,6 @@ import * as types from '../../value-types.ts';
 import { readSecretName } from '../remote-source.ts';
 import { defineTriggerKind, type TriggerReading } from './kind.ts';
 import { knownEvents } from './webhook-events.ts';
-import { webhookReference } from '../../reference/on/webhook.ts';
 
 export interface WebhookTrigger {
   readonly webhook?: WebhookSettings;
@@ -91,7 +90,7 @@ export const webhookKind = defineTriggerKind<WebhookTrigger>({
     webhook: {
       type: webhookType,
       description: 'Starts a run for each signed request to `/hooks/NAME` on any node.',
-      reference: webhookReference,
+      reference: 'src/pipeline/fields/pipeline/on/webhook.md',
     },
   },
   read(on, problems, pipeline): WebhookTrigger {
