@@ -7,6 +7,7 @@ export const RELEASES = [
   { commit: '97e97275', level: 4 },
   { commit: 'e8a103da', level: 5 },
   { commit: '9dafa073', level: 6 },
+  { commit: 'be7634bb', level: 7 },
 ] as const;
 
 export const LAST_RELEASE: { readonly commit: string; readonly level: number } = RELEASES.at(-1)!;

@@ -2,7 +2,7 @@
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { INPUT_FILES, PARAMS, RECEIVER_URL } from './surroundings.ts';
+import { INPUT_FILES, PAGE_FILES, PARAMS, RECEIVER_URL } from './surroundings.ts';
 
 /** A pipeline with everything that is needed to run it. */
 export interface Sample {
@@ -28,6 +28,7 @@ const OBSTACLES: readonly (readonly [RegExp, string])[] = [
   [/^\s+worker:/m, 'needs an HTTP worker'],
   [/^\s+packages:/m, 'needs a package registry'],
   [/^source: \{ git:/m, 'needs a remote repository'],
+  [/share:nas\//, 'needs the share nas'],
   [/createNode\(/, 'is a program'],
 ];
 
@@ -83,11 +84,16 @@ function manualOf(tree: string): Sample[] {
     .filter(({ text }) => /^modules:|definePipeline\(/m.test(text))
     .map(({ page, line, file, text }) => {
       const entry = file ?? 'pipeline.yaml';
-      const files = { ...INPUT_FILES };
-      for (const other of blocks)
+      const files = { ...INPUT_FILES, ...PAGE_FILES[page] };
+      // Of two files with the same name, that of the pipeline's own page is the right one.
+      for (const other of [...blocks, ...blocks.filter((one) => one.page === page)])
         if (other.file !== undefined && text.includes(other.file)) files[other.file] = other.text;
       files[entry] = adapted(text);
-      const name = file === undefined ? `${page}:${line}` : `${page} ${file}`;
+      // A guide may show several versions of one file.
+      const isRepeated = blocks.some(
+        (one) => one.page === page && one.file === file && one.line < line,
+      );
+      const name = file === undefined || isRepeated ? `${page}:${line}` : `${page} ${file}`;
       return { name, entry, files, params: PARAMS[entry] ?? [] };
     })
     .map(withoutUnknownParams);

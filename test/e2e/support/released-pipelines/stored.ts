@@ -15,7 +15,8 @@ import { runInSandbox, sandboxProblem } from './sandbox.ts';
 export type StoredResult = Omit<Result, 'errors'>;
 
 /** The pipelines with which the manual shows an error. All others must succeed on their release. */
-const FAULTY = / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$/;
+const FAULTY =
+  / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$|guides\/(?:debug\.md sort|notifications\.md backup|retries\.md:32)/;
 
 const unpacked = new Map<string, ReturnType<typeof releasedSource>>();
 

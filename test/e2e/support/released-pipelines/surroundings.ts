@@ -20,6 +20,16 @@ export const INPUT_FILES: Readonly<Record<string, string>> = {
   'web/package.json': '{}\n',
 };
 
+/** The files that a page creates with shell commands, or that its pipelines use indirectly. */
+export const PAGE_FILES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'docs/guides/caching.md': { 'deps.lock': 'left-pad 1.3\n' },
+  'docs/guides/files-and-values.md': { 'count.sh': 'tr " " "\\n" < "$1" | sort -u\n' },
+  'docs/guides/python.md': {
+    'primes.py':
+      'def count_primes(limit):\n    return sum(all(n % d for d in range(2, n)) for n in range(2, limit))\n',
+  },
+};
+
 /** The directory of the share `lab`. */
 export const SHARE = '/tmp/lab';
 
@@ -41,12 +51,16 @@ export const PARAMS: Readonly<Record<string, readonly string[]>> = {
   'examples/video-tree': ['videos=/tmp/videos'],
   'archive.yaml': ['files=data'],
   'count.yaml': ['text=text.txt'],
+  'depths.yaml': [`samples=${SHARE}/sheet.csv`],
+  'files.yaml': ['texts=data'],
   'functions.yaml': ['text=text.txt'],
   'greet.yaml': ['who=Ada', 'event=text.txt'],
+  'join-lanes.yaml': [`lanes=${SHARE}/sheet.csv`],
   'release-branch.yaml': ['main=main'],
   'report.yaml': ['text=text.txt'],
   'sample-lines.yaml': [`samples=${SHARE}/sheet.csv`],
   'sample-stages.yaml': [`samples=${SHARE}/sheet.csv`],
+  'samples.yaml': [`sheet=${SHARE}/sheet.csv`],
   'transcode.yaml': ['src=/tmp/videos/day/clip.mov'],
   'tree.yaml': ['videos=/tmp/videos'],
   'word-count.yaml': ['text=text.txt'],
