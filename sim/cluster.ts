@@ -51,6 +51,9 @@ import type { SyncedLog } from './synced-log.ts';
 import { Trace } from './kernel/trace.ts';
 import { simulatedNextTime } from './ports/schedule.ts';
 import { simShares } from './ports/shares.ts';
+import { ReachabilityChecker } from './checkers/reachability.ts';
+import { SimAddressStore } from './ports/address-store.ts';
+import { supports } from '../src/core/cell/spec/level.ts';
 import { RestartChecker } from './checkers/effects/restarts.ts';
 
 export interface ClusterInit {
@@ -161,6 +164,8 @@ export class Cluster {
     for (const node of this.nodes) {
       node.blobs.onRemoving = (cid) => this.checkers.removing(node, cid);
       node.blobs.sparedMs = init.storage?.blobRecentMs ?? Infinity;
+      // Without multicast, the first node has invited the others.
+      if (!init.network.mdns && node.index > 0) node.bootstrap = [this.nodes[0]!];
     }
     this.checkers = new Checkers(
       (...violation) => this.report(...violation),
@@ -178,6 +183,7 @@ export class Cluster {
     const restarts = new RestartChecker(this);
     this.checkers.watch(restarts);
     this.ledger.watchers.push(restarts);
+    this.checkers.watch(new ReachabilityChecker(this));
     this.receivers.onArrival = (arrival) => this.checkers.notifications.arrived(arrival);
     this.network.onSend = (from, to, channel, bytes) => {
       this.checkers.levels.sent(this.#byId.get(from)!, this.#byId.get(to)!, channel, bytes);
@@ -261,6 +267,7 @@ export class Cluster {
       node.wireVersion,
     );
     transport.clusterKey = node.clusterKey;
+    for (const { id } of node.bootstrap) transport.bootstrap(this.network.host(id));
     const blobs = new SimBlobStore(node.blobs, process);
     const executor = new SimExecutor(
       this.kernel,
@@ -287,6 +294,7 @@ export class Cluster {
         random,
         disk: mutants === undefined ? disk : new ForgetfulDisk(disk, process, mutants),
         transport,
+        addressStore: supports(node.level, 'addressBook') ? node.addressStore : undefined,
         executor,
         evaluateCondition,
         imageNames: literalImageNames,
@@ -501,6 +509,7 @@ export class Cluster {
    * Replaces the disk of a stopped node with a copy of another node's disk, or with an empty disk.
    */
   replaceDisk(node: SimNode, source?: SimNode): void {
+    node.addressStore = new SimAddressStore();
     this.line(
       node.name,
       source === undefined ? 'its disk is wiped' : `gets a copy of the disk of ${source.name}`,

@@ -6,6 +6,7 @@ import type { CellId, MemberId, NodeId } from '../src/core/lib/ids.ts';
 import type { Timing } from '../src/runtime/init.ts';
 import type { NodeRuntime } from '../src/runtime/node-runtime.ts';
 import type { Replica } from '../src/runtime/member/replica.ts';
+import { SimAddressStore } from './ports/address-store.ts';
 import { BlobDisk } from './ports/blob-store.ts';
 import type { NodeView } from './checkers/checker.ts';
 import type { DiskFault, DiskOperation, SimDisk } from './ports/disk.ts';
@@ -41,6 +42,9 @@ export class SimNode implements NodeView {
   readonly #synced: SyncedLog;
   readonly clock = new MachineClock();
   disk: SimDisk;
+  addressStore = new SimAddressStore();
+  /** The nodes in `--bootstrap`. Read at boot. */
+  bootstrap: readonly SimNode[] = [];
   readonly blobs = new BlobDisk();
   readonly images = new ImageDisk();
   readonly packages = new PackageHost();

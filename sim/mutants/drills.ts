@@ -16,6 +16,8 @@ import { policyDrills } from './drills-policies.ts';
 import { repositoryDrills } from './drills-repositories.ts';
 import { workDrills } from './drills-work.ts';
 import { waitDrills } from './drills-waits.ts';
+import { inviterStaysOff } from '../scenarios/membership/inviter-stays-off.ts';
+import { longPartitionWithoutMulticast } from '../scenarios/membership/long-partition-without-multicast.ts';
 import { fenceTimeoutApart } from '../scenarios/stalls/fence-timeout-apart.ts';
 import { fenceTimeout } from '../scenarios/stalls/fence-timeout.ts';
 import { loneStalls } from '../scenarios/stalls/lone-stalls.ts';
@@ -45,6 +47,8 @@ export const drills = {
   minorityPolls,
   fenceTimeout,
   fenceTimeoutApart,
+  inviterStaysOff,
+  longPartitionWithoutMulticast,
 } satisfies Readonly<Record<string, Drill | Scenario>>;
 
 export type DrillName = keyof typeof drills;

@@ -118,6 +118,13 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'ack-before-commit', invariants: ['S8'], drill: 'submitTwice', seed: '1' },
   { mutant: 'damage-forgotten', invariants: ['S37'], drill: 'damagedBesideEmpty', seed: '1' },
   { mutant: 'reads-go-back', invariants: ['S23'], drill: 'leftOutReader', seed: '1' },
+  { mutant: 'address-book-ignored', invariants: ['L50'], drill: 'inviterStaysOff', seed: '1' },
+  {
+    mutant: 'silent-peers-not-dialled',
+    invariants: ['L50'],
+    drill: 'longPartitionWithoutMulticast',
+    seed: '1',
+  },
   { mutant: 'known-cell-forgotten', invariants: ['L5'], drill: 'backFirst', seed: '1' },
   { mutant: 'known-cell-late', invariants: ['L5'], drill: 'workerLosesPower', seed: '1' },
   { mutant: 'diverged-files-expire', invariants: ['S24'], drill: 'retentionApart', seed: '1' },

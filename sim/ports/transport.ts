@@ -35,6 +35,7 @@ export class SimTransport implements Transport, Endpoint {
   /** The values of `#ends` in the same order, so that gossip can pick peers by index. */
   readonly ends: ConnectionEnd[] = [];
   readonly #known = new Map<NodeId, KnownPeer>();
+  readonly #bootstrap = new Set<NodeId>();
   #events: TransportEvents | undefined;
 
   constructor(
@@ -112,7 +113,14 @@ export class SimTransport implements Transport, Endpoint {
     if (this.listening) this.#dialSoon(peer, 0);
   }
 
+  /** Dials a host for as long as this process runs, like `--bootstrap`. */
+  bootstrap({ id, addresses }: Host): void {
+    this.#bootstrap.add(id);
+    this.learn(id, addresses);
+  }
+
   forget(peer: NodeId): void {
+    if (this.#bootstrap.has(peer)) return;
     this.#known.get(peer)?.retry?.cancel();
     this.#known.delete(peer);
   }

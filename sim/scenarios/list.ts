@@ -154,6 +154,8 @@ import { transferRacesHeartbeat } from './consensus/transfer-races-heartbeat.ts'
 import { twoConfigChanges } from './membership/two-config-changes.ts';
 import { vanishingMembers } from './membership/vanishing-members.ts';
 import { voterBehind } from './consensus/voter-behind.ts';
+import { inviterStaysOff } from './membership/inviter-stays-off.ts';
+import { longPartitionWithoutMulticast } from './membership/long-partition-without-multicast.ts';
 import { wholeLan } from './membership/whole-lan.ts';
 import { wipedVoter } from './storage/wiped-voter.ts';
 import { workerFailure } from './scheduling/worker-failure.ts';
@@ -349,6 +351,8 @@ export const scenarios: readonly Scenario[] = [
   slowLink,
   transferRacesHeartbeat,
   wholeLan,
+  inviterStaysOff,
+  longPartitionWithoutMulticast,
   workerPollClosed,
   workerFailover,
   workerLateResult,

@@ -17,6 +17,7 @@ import type { Mutants } from '../core/lib/mutants.ts';
 import type { PlannableSession } from '../core/plan/planner.ts';
 import type { RaftMutant } from '../core/raft/mutants.ts';
 import type { Entry } from '../core/raft/types.ts';
+import type { AddressStore } from '../ports/address-store.ts';
 import type { BlobStore } from '../ports/blobs.ts';
 import type { EvaluateCacheKeys } from '../ports/cache-keys.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -52,6 +53,8 @@ export interface NodePorts {
   readonly random: Random;
   readonly disk: Disk;
   readonly transport: Transport;
+  /** Without it, the node keeps no address book. */
+  readonly addressStore?: AddressStore | undefined;
   readonly executor: Executor;
   readonly blobs: BlobStore;
   readonly sealer: Sealer;

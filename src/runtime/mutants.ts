@@ -66,6 +66,8 @@ export type RuntimeMutant =
   | 'move-not-taken-back'
   | 'closed-unsent'
   | 'no-back-pressure'
+  | 'address-book-ignored'
+  | 'silent-peers-not-dialled'
   | 'known-cell-forgotten'
   | 'known-cell-late'
   | 'new-key-trusted'

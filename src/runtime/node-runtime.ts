@@ -66,6 +66,7 @@ import { LeaderReport } from './client/leader-report.ts';
 import { stepsPerTurn } from './turns.ts';
 import { RunFollowers } from './client/events/run-followers.ts';
 import { WatchClient, WatchServer } from './client/events/watch.ts';
+import { AddressBook } from './cluster/address-book.ts';
 import { UsageHistory } from './cluster/usage-history.ts';
 import { reportedConditions } from './cluster/reported-conditions.ts';
 import { ToolSearches } from './worker/tool-searches.ts';
@@ -105,6 +106,7 @@ export class NodeRuntime {
   readonly worker: Worker;
   readonly beacons: Beacons;
   readonly #mesh: Mesh;
+  readonly #addressBook: AddressBook | undefined;
   readonly feed: EventFeed;
   readonly watches: WatchClient;
   readonly followers: RunFollowers;
@@ -174,6 +176,7 @@ export class NodeRuntime {
     this.cutOff = this.#newCutOff();
     this.beacons = this.#newBeacons();
     this.context.mesh = this.#mesh = new Mesh(this);
+    this.#addressBook = init.ports.addressStore && new AddressBook(this, init.ports.addressStore);
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
     this.uploads = new RunUploads(this.context, this.blobs, (request, done) =>
       this.request(request, done),
@@ -295,6 +298,7 @@ export class NodeRuntime {
       }),
       beaconReceived: (beacon) => {
         this.#mesh.sighted(beacon);
+        this.#addressBook?.beaconReceived(beacon);
         this.history.note(beacon.node, this.context.now(), beacon);
         // A node from outside this cell needs beacons to find it.
         if (beacon.cell?.id !== finder.cell) this.#idle.wake();
@@ -512,6 +516,7 @@ export class NodeRuntime {
       gossip: (from, bytes) => this.beacons.receive(from, bytes, 'gossip'),
       found: (peer) => this.#mesh.found(peer),
     });
+    this.#addressBook?.start();
     this.#finder.start();
     this.host.start();
     this.#suspend.start();
@@ -857,6 +862,7 @@ export class NodeRuntime {
     this.#finder.tick();
     this.beacons.forgetOld();
     this.#mesh.tick();
+    this.#addressBook?.tick();
     this.host.tick();
     // A replaced voter would otherwise request pre-votes forever. The hold expires by itself.
     if (this.isReplaced) this.replica?.stepDown('replaced');

@@ -6,6 +6,7 @@ import { launchersAllowed } from '../executor/capabilities/slots.ts';
 import { executorFileStore } from '../executor/node/executor-file-store.ts';
 import { createExecutor, type ProcessExecutor } from '../executor/node/executor.ts';
 import { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
+import { AddressFile } from '../io/data-dir/address-file.ts';
 import { DirectoryDisk } from '../io/disk/disk.ts';
 import { CLUSTER_KEY_BYTES, formatKey, pskOf } from '../io/key/cluster-key.ts';
 import type { Libp2pTransport } from '../io/libp2p/transport.ts';
@@ -26,14 +27,17 @@ export interface Ports {
   readonly blobStore: DirectoryBlobStore;
   readonly executor: ProcessExecutor;
   readonly disk: DirectoryDisk;
+  /** It is undefined in a rehearsal and on a private node, which must dial nobody. */
+  readonly addressStore: AddressFile | undefined;
 }
 
 /** @param onClone Called with the address of another node that has this node's ID. */
 export async function openPorts(
   {
     options,
-    extras: { observer, modules: registered = {}, earlySearch, createTransport },
+    extras: { observer, modules: registered = {}, earlySearch, createTransport, isPrivate },
     key,
+    keyring,
     dataDir,
     identity: { privateKey, nodeId },
     name,
@@ -101,7 +105,11 @@ export async function openPorts(
   opened.push(() => new Promise<void>((resolve) => executor.stop(resolve)));
   await executor.warmUp();
   const disk = new DirectoryDisk(openLogDirectory(dataDir.path));
-  return { transport, blobStore, executor, disk };
+  const isAlone = isRehearsal || isPrivate === true;
+  const addressStore = isAlone
+    ? undefined
+    : new AddressFile(keyring, options.clusterName, observer);
+  return { transport, blobStore, executor, disk, addressStore };
 }
 
 /**

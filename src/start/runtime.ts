@@ -45,7 +45,7 @@ export function createRuntime(
     workDir,
     shares,
   }: Basis,
-  { transport, blobStore, executor, disk }: Ports,
+  { transport, blobStore, executor, disk, addressStore }: Ports,
   { compileTrigger, repositories }: LatePorts,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
@@ -72,6 +72,7 @@ export function createRuntime(
       random: realRandom(),
       disk,
       transport,
+      addressStore,
       executor,
       blobs: blobStore,
       imageEngine: images.port,

@@ -3,6 +3,7 @@ import type { ProcessExecutor } from '../executor/node/executor.ts';
 import type { HttpListener } from '../http/server/listen.ts';
 import type { NodeRuntime } from '../runtime/node-runtime.ts';
 import type { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
+import type { AddressFile } from '../io/data-dir/address-file.ts';
 import type { DataDir } from '../io/data-dir/data-dir.ts';
 import type { DirectoryDisk } from '../io/disk/disk.ts';
 import type { KeyRotator } from '../io/key/rotation.ts';
@@ -18,6 +19,7 @@ export interface Parts {
   readonly executor: ProcessExecutor;
   readonly blobStore: DirectoryBlobStore;
   readonly disk: DirectoryDisk;
+  readonly addressStore: AddressFile | undefined;
   readonly http: HttpListener | undefined;
   readonly triggers: Triggers;
   readonly submissions: SubmissionThreads;
@@ -71,6 +73,7 @@ export function closeAll(parts: Parts): Promise<void> {
       // The next node in this directory must not read a log that is still being written.
       await parts.disk.idle();
       parts.disk.close();
+      await parts.addressStore?.idle();
       parts.dataDir.release();
       await tracesSent;
     })();

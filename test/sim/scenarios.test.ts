@@ -100,6 +100,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'triggers-in-trouble',
   'vanishing-members',
   'whole-lan',
+  'inviter-stays-off',
+  'long-partition-without-multicast',
   'wiped-voter',
   'work-goes-along',
   'worker-failover',

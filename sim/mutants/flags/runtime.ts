@@ -346,6 +346,16 @@ export const runtimeMutants = [
     breaks: 'All messages of a large payload are queued at once, and overflow the channel.',
   },
   {
+    name: 'address-book-ignored',
+    rule: 'discovery: address book',
+    breaks: 'A restarted node does not dial the peers that it has saved.',
+  },
+  {
+    name: 'silent-peers-not-dialled',
+    rule: 'discovery: address book',
+    breaks: 'A node stops dialling a peer when its beacon expires.',
+  },
+  {
     name: 'known-cell-forgotten',
     rule: 'merges: known cell',
     breaks: 'A node without a log forgets its cell at every restart.',

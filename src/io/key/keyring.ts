@@ -127,6 +127,14 @@ export class Keyring {
     return this.#state.earlier.map(({ key }) => key);
   }
 
+  /** The current key and those that led to it by rotation. Others may be of another cluster. Secret. */
+  get keysOfCluster(): string[] {
+    const lastReplaced = this.#state.earlier.findLastIndex(
+      ({ rotation }) => rotation === undefined,
+    );
+    return [...this.earlierKeys.slice(lastReplaced + 1), this.key];
+  }
+
   wasRotatedOut(key: string): boolean {
     return this.#state.earlier.some((old) => old.key === key && old.rotation !== undefined);
   }

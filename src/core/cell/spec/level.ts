@@ -128,6 +128,7 @@
  *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
  *    - The command `runProgress`. Repositories have `passFiltered`, and `build` has `isPassed`.
  * 8: Version 0.5.0.
+ *    - The address book, in `peers.json`.
  */
 export const LEVEL = 8;
 
@@ -332,6 +333,9 @@ export const featureLevels = {
   reproductions: 7,
   /** The message `askDisk`. */
   diskReports: 7,
+
+  /** A node saves the addresses of its peers. */
+  addressBook: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

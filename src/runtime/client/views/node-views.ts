@@ -2,9 +2,8 @@
  * Builds the list of nodes from beacons and from the cell's record of the nodes that have joined.
  * This node is always included.
  */
-import { isUnlisted, joinedNode, type JoinedNode } from '../../../core/cell/rules/joined-nodes.ts';
+import { joinedNode, type JoinedNode } from '../../../core/cell/rules/joined-nodes.ts';
 import { sessionOf } from '../../../core/cell/state/accessors.ts';
-import { OFFLINE_NODES_SENT_MAX } from '../../../protocol/limits.ts';
 import type { Build } from '../../../core/lib/build-text.ts';
 import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
 import type { NodeCondition } from '../../../core/lib/node-condition.ts';
@@ -12,10 +11,10 @@ import { nodeOfMember } from '../../../core/lib/ids.ts';
 import type { NodeState, NodeView, VoteRole } from '../../api.ts';
 import type { Beacon, ReportedCondition } from '../../../protocol/messages.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
+import { isForgotten } from '../../cluster/forgotten-nodes.ts';
 import { reportedConditions } from '../../cluster/reported-conditions.ts';
 import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
 import { startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
-import { WAIT_PER_LEASE } from '../../fencing/fence-wait.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, beacons } = runtime;
@@ -94,24 +93,6 @@ function isAsleep(runtime: NodeRuntime, node: NodeId, last: readonly ReportedCon
   if (shown !== undefined) return sleeperOf(shown.state, node)?.phase === 'asleep';
   const reported = leaderReport.offline(cell)?.find(({ nodeId }) => nodeId === node);
   return reported ? reported.asleep === true : last.some(({ code }) => code === 'going-to-sleep');
-}
-
-/** Whether an unreachable node has been removed from the cluster, or never joined it. */
-function isForgotten(
-  runtime: NodeRuntime,
-  node: NodeId,
-  lastSeenMs: number,
-  stopping: boolean,
-): boolean {
-  const { shown, context, leaderReport, cell } = runtime;
-  if (shown !== undefined) return isUnlisted(shown.state, node);
-  const offline = leaderReport.offline(cell);
-  if (offline === undefined || offline.length === OFFLINE_NODES_SENT_MAX) return false;
-  // The leader lists a silent node as offline only once its session has expired.
-  const silentAtReportMs = lastSeenMs - leaderReport.silentMs(context.now());
-  const sessionMs = Math.max(context.timing.sessionTtlMs, WAIT_PER_LEASE * leaderReport.fenceMs);
-  const isExpired = silentAtReportMs > (stopping ? 0 : 2 * sessionMs);
-  return isExpired && !offline.some(({ nodeId }) => nodeId === node);
 }
 
 /** Returns the offline nodes that have joined, but of which this node has no beacon. */
