@@ -2,9 +2,14 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { commands, type CommandRow } from '../../../src/core/cell/spec/commands.ts';
+import {
+  commands,
+  type CommandParts,
+  type CommandRow,
+} from '../../../src/core/cell/spec/commands.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { isSkeinError } from '../../../src/errors.ts';
+import { flag } from '../../../src/records/shape.ts';
 import { answerQuery } from '../../../src/runtime/client/queries.ts';
 import { TestCell } from '../../core/cell/support/cells.ts';
 
@@ -20,6 +25,15 @@ function filesWith(glob: string, pattern: RegExp): string[] {
 test('log commands are declared in order of the level that introduced them', () => {
   const levels = [...rows.map(({ since }) => since), LEVEL];
   assert.deepEqual(levels, levels.toSorted(ascending));
+});
+
+test('a command is recognised by a write ID or request key exactly if it has that field', () => {
+  const parts = new Proxy({}, { get: () => flag }) as CommandParts;
+  for (const [type, { recognisedBy, fields }] of Object.entries<CommandRow>(commands)) {
+    const declared = typeof fields === 'function' ? fields(parts) : fields;
+    assert.equal(recognisedBy === 'writeId', 'write' in declared, type);
+    assert.equal(recognisedBy === 'requestKey', 'requestKey' in declared, type);
+  }
 });
 
 test('the numeric IDs of client request types are consecutive and unique', () => {

@@ -229,6 +229,25 @@ export interface CommandParts {
   readonly spec: CustomCodecShape<RunSpec>;
 }
 
+/** How the reducer recognises a second copy of a command, so that it repeats no effect. */
+type Recognition =
+  /** The field `write` is known, so the copy gets the stored reply. */
+  | 'writeId'
+  /** The field `requestKey` is known, so the copy gets the first run. */
+  | 'requestKey'
+  /** The fence identifies one execution, for which the change is already recorded. */
+  | 'fence'
+  /** The state has the ID of what the command reports, such as an occasion or an audit entry. */
+  | 'ownId'
+  /** The session, run, module or notification that it names is no longer in the required state. */
+  | 'target'
+  /** The command does only what is due according to the state, so a copy can only do the next step. */
+  | 'dueWork'
+  /** The command sets a value or takes a union, which gives the same result again. */
+  | 'content'
+  /** The command is a part of another one, which is recognised once it is complete. */
+  | 'wholeCommand';
+
 export interface CommandRow {
   /** The level that introduced the command. */
   readonly since: number;
@@ -236,6 +255,8 @@ export interface CommandRow {
   readonly whenMoving: 'apply' | 'refuse';
   /** What it does once the cell has closed. `refuseRow` refuses if the cell has tables. */
   readonly whenClosed: 'apply' | 'refuse' | 'refuseRow';
+  /** Every command may be sent twice. */
+  readonly recognisedBy: Recognition;
   readonly fields: Fields | ((parts: CommandParts) => Fields);
   /** Lets any node request the command from the leader (`protocol/client-request.ts`). */
   readonly request?: {
@@ -263,12 +284,14 @@ export const commands = {
   genesis: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'content',
     fields: { cellId: cell, clusterName: name, createdAt: time, founder: node },
   },
   /** Registers a node as a worker, and closes its previous session. */
   sessionOpen: {
     since: 0,
     ...unlessClosed,
+    recognisedBy: 'writeId',
     fields: ({ capabilities, running }: CommandParts) => ({
       now,
       node,
@@ -288,12 +311,14 @@ export const commands = {
   sessionExpire: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'target',
     fields: { now, session, reason: choice('silent', 'socket', 'left', 'superseded') },
   },
   /** Creates a run, unless one with this request key exists. */
   submit: {
     since: 0,
     ...newWork,
+    recognisedBy: 'requestKey',
     fields: ({ spec }: CommandParts) => ({
       now,
       requestKey: name,
@@ -312,6 +337,7 @@ export const commands = {
   submitPart: {
     since: 0,
     ...newWork,
+    recognisedBy: 'requestKey',
     fields: ({ bytes }: CommandParts) => ({
       now,
       requestKey: name,
@@ -327,6 +353,7 @@ export const commands = {
   cancel: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, run, reason, write, audit },
     request: { position: 1 },
   },
@@ -334,6 +361,7 @@ export const commands = {
   claimBatch: {
     since: 0,
     ...newWork,
+    recognisedBy: 'target',
     fields: ({ claims }: CommandParts) => ({
       now,
       claims,
@@ -346,6 +374,7 @@ export const commands = {
   release: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'fence',
     fields: ({ running }: CommandParts) => ({ now, reason: releaseReason, claims: running }),
   },
   /**
@@ -354,12 +383,14 @@ export const commands = {
   results: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'fence',
     fields: ({ results }: CommandParts) => ({ now, jitter: time, items: results, lookups }),
   },
   /** Drains a node (`on`), so that it gets no new work, or undrains it. */
   nodeDrain: {
     since: 0,
     ...rowWrite,
+    recognisedBy: 'writeId',
     fields: { now, node, on: flag, write, audit },
     request: { position: 2, name: 'drain' },
   },
@@ -367,6 +398,7 @@ export const commands = {
   retire: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'target',
     fields: {
       now,
       runs: values(run, ITEMS_PER_ENTRY_MAX),
@@ -386,6 +418,7 @@ export const commands = {
   close: {
     since: 0,
     ...unlessClosed,
+    recognisedBy: 'content',
     fields: {
       now,
       senior: cell,
@@ -405,6 +438,7 @@ export const commands = {
   runPause: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, run, on: flag, reason, write, audit },
     request: { position: 3, name: 'pauseRun' },
   },
@@ -412,6 +446,7 @@ export const commands = {
   queuePause: {
     since: 0,
     ...rowWrite,
+    recognisedBy: 'writeId',
     fields: { now, on: flag, reason, write, audit },
     request: { position: 4, name: 'pauseQueue' },
   },
@@ -419,9 +454,19 @@ export const commands = {
    * Starts a second execution of each claimed module on another node (`hedges.ts`). The reply has
    * one fence per claim, or 0 for a refused claim.
    */
-  hedgeBatch: { since: 0, ...newWork, fields: ({ claims }: CommandParts) => ({ now, claims }) },
+  hedgeBatch: {
+    since: 0,
+    ...newWork,
+    recognisedBy: 'target',
+    fields: ({ claims }: CommandParts) => ({ now, claims }),
+  },
   /** Completes ready modules from the result cache, using the platform of the given session. */
-  reuse: { since: 0, ...newWork, fields: ({ claims }: CommandParts) => ({ now, claims, lookups }) },
+  reuse: {
+    since: 0,
+    ...newWork,
+    recognisedBy: 'target',
+    fields: ({ claims }: CommandParts) => ({ now, claims, lookups }),
+  },
   /**
    * Reruns a finished run as a new run. If `failedOnly` is set or `modules` is not empty, the
    * results of succeeded modules are reused. The modules at the positions in `modules` run again
@@ -430,6 +475,7 @@ export const commands = {
   rerun: {
     since: 0,
     ...newWork,
+    recognisedBy: 'requestKey',
     fields: {
       now,
       requestKey: name,
@@ -446,11 +492,17 @@ export const commands = {
     request: { position: 5 },
   },
   /** Records copies of files that were created or lost after their result was recorded. */
-  holders: { since: 0, ...anyTime, fields: { now, items: list(holderItem, ITEMS_PER_ENTRY_MAX) } },
+  holders: {
+    since: 0,
+    ...anyTime,
+    recognisedBy: 'content',
+    fields: { now, items: list(holderItem, ITEMS_PER_ENTRY_MAX) },
+  },
   /** Runs modules again, in a new generation, because their files are lost and still needed. */
   invalidate: {
     since: 0,
     ...unlessMoving,
+    recognisedBy: 'target',
     fields: ({ lost }: CommandParts) => ({ now, items: lost }),
   },
   /**
@@ -460,6 +512,7 @@ export const commands = {
   checkpoint: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'fence',
     fields: ({ claim, files }: CommandParts) => ({ now, claim, inputsHash: name, files }),
   },
   /**
@@ -470,6 +523,7 @@ export const commands = {
   committing: {
     since: 0,
     ...anyTime,
+    recognisedBy: 'fence',
     fields: {
       now,
       session,
@@ -480,11 +534,12 @@ export const commands = {
    * Raises the cell's level once every member supports it. The log may then use the features of
    * that `LEVEL`.
    */
-  level: { since: 1, ...anyTime, fields: { now, level: count } },
+  level: { since: 1, ...anyTime, recognisedBy: 'content', fields: { now, level: count } },
   /** Removes a finished run early, at a user's request. */
   remove: {
     since: 1,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, run, write, audit },
     request: { position: 6, name: 'removeRun' },
   },
@@ -492,6 +547,7 @@ export const commands = {
   decide: {
     since: 2,
     ...anyTime,
+    recognisedBy: 'target',
     fields: ({ bytes }: CommandParts) => ({
       now,
       items: list(decision(bytes), ITEMS_PER_ENTRY_MAX),
@@ -504,6 +560,7 @@ export const commands = {
   rival: {
     since: 3,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, cell, to: choice('over', 'gone'), write },
     // Reports that `cell` has closed, and that the recipient's cell has imported all of its state.
     request: { position: 8, name: 'closed', fields: { cell, write }, isInternal: true },
@@ -515,6 +572,7 @@ export const commands = {
   vouch: {
     since: 3,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, node, by: reason, write, audit },
     request: { position: 9 },
   },
@@ -522,7 +580,13 @@ export const commands = {
    * Resumes the runs that were left to a diverged cell, after an operator has declared that cell
    * permanently lost.
    */
-  insist: { since: 3, ...anyTime, fields: { now, write, audit }, request: { position: 10 } },
+  insist: {
+    since: 3,
+    ...anyTime,
+    recognisedBy: 'writeId',
+    fields: { now, write, audit },
+    request: { position: 10 },
+  },
   /**
    * Starts a merge into the cell `senior`; no new work starts until this cell closes. An empty
    * `senior` aborts the merge.
@@ -530,6 +594,7 @@ export const commands = {
   move: {
     since: 3,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, senior: text<CellId | ''>(WIRE_NAME_LENGTH_MAX), write },
   },
   /**
@@ -539,6 +604,7 @@ export const commands = {
   adopt: {
     since: 3,
     ...unlessMoving,
+    recognisedBy: 'content',
     fields: ({ bytes }: CommandParts) => ({
       now,
       cell,
@@ -557,6 +623,7 @@ export const commands = {
   put: {
     since: 5,
     ...rowWrite,
+    recognisedBy: 'writeId',
     fields: {
       now,
       table: name,
@@ -574,6 +641,7 @@ export const commands = {
   delete: {
     since: 5,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, table: name, key: name, row: name, write, audit },
     request: { position: 12 },
   },
@@ -581,6 +649,7 @@ export const commands = {
   audit: {
     since: 5,
     ...unlessClosed,
+    recognisedBy: 'ownId',
     fields: { now, changes: list(change, AUDIT_BATCH_MAX) },
     request: { position: 13, isInternal: true },
   },
@@ -588,6 +657,7 @@ export const commands = {
   notified: {
     since: 5,
     ...anyTime,
+    recognisedBy: 'target',
     fields: { now, key: name, result: choice('delivered', 'retrying', 'failed'), error: reason },
   },
   /**
@@ -597,6 +667,7 @@ export const commands = {
   alert: {
     since: 5,
     ...anyTime,
+    recognisedBy: 'ownId',
     fields: {
       now,
       event: choice('offline', 'disk-full', 'unplaceable'),
@@ -611,6 +682,7 @@ export const commands = {
   trigger: {
     since: 5,
     ...unlessClosed,
+    recognisedBy: 'writeId',
     fields: { now, wall, ...triggerWriteFields, write, audit, expectedVersion, isAdmin },
     request: { position: 14 },
   },
@@ -618,6 +690,7 @@ export const commands = {
   fire: {
     since: 5,
     ...newWork,
+    recognisedBy: 'ownId',
     fields: {
       now,
       wall,
@@ -639,6 +712,7 @@ export const commands = {
   forgetFiles: {
     since: 5,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, ...forgetFilesFields, write },
     request: { position: 16, isInternal: true },
   },
@@ -646,38 +720,53 @@ export const commands = {
   watcher: {
     since: 5,
     ...anyTime,
+    recognisedBy: 'writeId',
     fields: { now, ...watcherFields, write },
     request: { position: 17, isInternal: true },
   },
   /** Opens the waits of these runs that are due, and ends those whose time has come. */
-  waits: { since: 5, ...unlessMoving, fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX) } },
+  waits: {
+    since: 5,
+    ...unlessMoving,
+    recognisedBy: 'dueWork',
+    fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX) },
+  },
   /** Approves or rejects a module, or sends an event to a run. */
   answer: {
     since: 5,
     ...unlessMoving,
+    recognisedBy: 'writeId',
     fields: { now, run, ...answerFields, write, audit },
     request: { position: 18 },
   },
   /** Binds image names to images for the rest of a run. The first pin of a name wins. */
-  pin: { since: 5, ...anyTime, fields: { now, run, images: imagePins } },
+  pin: { since: 5, ...anyTime, recognisedBy: 'content', fields: { now, run, images: imagePins } },
   /** Assigns a module to an HTTP worker, for its poll with this key. */
   workerClaim: {
     since: 5,
     ...newWork,
+    recognisedBy: 'target',
     fields: { now, run, module: count, worker: name, key: name, lookups },
   },
   /** Gives an HTTP worker back a claim that it is still running. */
-  workerReturn: { since: 5, ...anyTime, fields: ({ claim }: CommandParts) => ({ now, claim }) },
+  workerReturn: {
+    since: 5,
+    ...anyTime,
+    recognisedBy: 'fence',
+    fields: ({ claim }: CommandParts) => ({ now, claim }),
+  },
   /** Appends `bytes` bytes, which end with `tail`, to the log of an HTTP worker's execution. */
   workerLog: {
     since: 5,
     ...unlessMoving,
+    recognisedBy: 'ownId',
     fields: ({ claim }: CommandParts) => ({ now, claim, report: name, bytes: count, tail: reason }),
   },
   /** Replaces the values or short logs of these modules with references to a replicated pack. */
   pack: {
     since: 6,
     ...anyTime,
+    recognisedBy: 'content',
     fields: {
       now,
       run,
@@ -693,20 +782,23 @@ export const commands = {
   unpack: {
     since: 6,
     ...anyTime,
+    recognisedBy: 'content',
     fields: ({ packText }: CommandParts) => ({ now, run, cid, content: packText }),
   },
   /** Removes the results whose values are in an unreadable pack from the result cache. */
-  packLost: { since: 6, ...anyTime, fields: { now, run, cid } },
+  packLost: { since: 6, ...anyTime, recognisedBy: 'content', fields: { now, run, cid } },
   /** Carries one part of a large command (`isDivisible`). The last part applies the command. */
   commandPart: {
     since: 6,
     ...anyTime,
+    recognisedBy: 'wholeCommand',
     fields: ({ bytes }: CommandParts) => ({ now, key: name, part: count, parts: count, bytes }),
   },
   /** Records how many files have arrived for the run that has, or will have, the request key `key`. */
   upload: {
     since: 6,
     ...newWork,
+    recognisedBy: 'ownId',
     fields: { now, key: name, ...uploadFields },
     request: { position: 19 },
   },
@@ -714,6 +806,7 @@ export const commands = {
   uploadFailed: {
     since: 6,
     ...unlessMoving,
+    recognisedBy: 'target',
     fields: {
       now,
       run,
@@ -723,13 +816,19 @@ export const commands = {
     },
   },
   /** Records that a node has started these claims from its queue. */
-  start: { since: 6, ...anyTime, fields: { now, starts: queuedStarts } },
+  start: { since: 6, ...anyTime, recognisedBy: 'fence', fields: { now, starts: queuedStarts } },
   /** Records that the leader has found a problem with a trigger, or that the problem has ended. */
-  triggerAlert: { since: 6, ...newWork, fields: { now, wall, ...triggerAlertFields } },
+  triggerAlert: {
+    since: 6,
+    ...newWork,
+    recognisedBy: 'content',
+    fields: { now, wall, ...triggerAlertFields },
+  },
   /** Dismisses the problems of a trigger, or records the verdict on a delivery's signature. */
   triggerMark: {
     since: 6,
     ...unlessClosed,
+    recognisedBy: 'writeId',
     fields: { now, wall, ...triggerMarkFields, write, audit },
     request: { position: 20 },
   },
@@ -737,6 +836,7 @@ export const commands = {
   archive: {
     since: 6,
     ...newWork,
+    recognisedBy: 'writeId',
     fields: {
       now,
       added: list(struct({ cid, ...historySegment.fields }), HISTORY_SEGMENTS_MAX),
@@ -753,6 +853,7 @@ export const commands = {
   forgetSummary: {
     since: 6,
     ...unlessClosed,
+    recognisedBy: 'writeId',
     fields: {
       now,
       keys: values(text(HISTORY_KEY_LENGTH), ITEMS_PER_ENTRY_MAX),
@@ -763,11 +864,17 @@ export const commands = {
     request: { position: 21 },
   },
   /** Fails a run whose `deadline` has passed. With `endsCleanUp`, its clean-up is stopped too. */
-  expire: { since: 6, ...unlessMoving, fields: { now, run, endsCleanUp: flag } },
+  expire: {
+    since: 6,
+    ...unlessMoving,
+    recognisedBy: 'target',
+    fields: { now, run, endsCleanUp: flag },
+  },
   /** Adds a backfill of a trigger. */
   backfill: {
     since: 6,
     ...unlessClosed,
+    recognisedBy: 'writeId',
     fields: { now, ...backfillFields, write, audit },
     request: { position: 22 },
   },
@@ -775,6 +882,7 @@ export const commands = {
   backfillCancel: {
     since: 6,
     ...unlessClosed,
+    recognisedBy: 'writeId',
     fields: { now, row: name, write, audit },
     request: { position: 23 },
   },
@@ -782,12 +890,14 @@ export const commands = {
   backfillStep: {
     since: 6,
     ...newWork,
+    recognisedBy: 'dueWork',
     fields: { now, id: name, legacyKeys, compiled: added(6, compiledRun) },
   },
   /** Keeps a finished run and its files, or releases it. */
   keep: {
     since: 6,
     ...newWork,
+    recognisedBy: 'writeId',
     fields: { now, run, on: flag, reason, write, audit },
     request: { position: 24 },
   },
@@ -795,10 +905,11 @@ export const commands = {
   nodesUnavailable: {
     since: 6,
     ...unlessMoving,
+    recognisedBy: 'target',
     fields: { now, run, modules: values(count, ITEMS_PER_ENTRY_MAX) },
   },
   /** Moves the summaries of the bursts that are over to the outbox. */
-  closeBursts: { since: 6, ...unlessClosed, fields: { now } },
+  closeBursts: { since: 6, ...unlessClosed, recognisedBy: 'dueWork', fields: { now } },
   /**
    * Limits a secret to these triggers, or removes its limit if there are none. Unless `value` is '',
    * it also sets the secret, as `put` does.
@@ -806,6 +917,7 @@ export const commands = {
   limitSecret: {
     since: 6,
     ...unlessClosed,
+    recognisedBy: 'writeId',
     fields: {
       now,
       key: name,
@@ -821,6 +933,7 @@ export const commands = {
   revisions: {
     since: 6,
     ...unlessClosed,
+    recognisedBy: 'ownId',
     fields: { now, wall, ...revisionsFields },
     request: { position: 26 },
   },
@@ -828,6 +941,7 @@ export const commands = {
   build: {
     since: 6,
     ...newWork,
+    recognisedBy: 'ownId',
     fields: {
       now,
       wall,
@@ -841,7 +955,12 @@ export const commands = {
     request: { position: 27 },
   },
   /** Makes the commit status of an unfinished run say what it waits for, or why it will fail. */
-  runProgress: { since: 7, ...newWork, fields: { now, run, hasFailed: flag, reason } },
+  runProgress: {
+    since: 7,
+    ...newWork,
+    recognisedBy: 'content',
+    fields: { now, run, hasFailed: flag, reason },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

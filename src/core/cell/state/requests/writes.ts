@@ -1,7 +1,7 @@
 /**
  * Makes resent commands harmless. A command with a write id is applied once; a second copy changes
- * nothing and gets the reply of the first. All other commands are identified by a request key or a
- * fence, or set a value that is the same the second time. See src/core/cell/README.md.
+ * nothing and gets the reply of the first. The field `recognisedBy` in `spec/commands.ts` says how a
+ * copy of any other command is recognised.
  *
  * The stored replies include error messages, which are therefore part of snapshots and of the state
  * hash. They are only returned and never interpreted.
