@@ -766,8 +766,8 @@ function endRun(
 }
 
 /**
- * Drops the `RunConditions` of a finished run, and recomputes the derived fields as restoring a snapshot
- * would.
+ * Drops the `RunConditions` of a finished run, and recomputes the derived fields as restoring a
+ * snapshot would.
  */
 function forgetFlow(run: RunRecord): void {
   (run as { flow: RunConditions | null }).flow = null;

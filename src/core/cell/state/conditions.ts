@@ -3,8 +3,8 @@
  * explanations all use these rules.
  *
  * In most runs, a module waits for all its dependencies to succeed, and is skipped as soon as that
- * is impossible. A run that uses `if` or `continue-on-error` has a `RunConditions` instead. In such a run, a
- * module waits until all its dependencies have ended, and then its condition is checked. The
+ * is impossible. A run that uses `if` or `continue-on-error` has `RunConditions` instead. In such a
+ * run, a module waits until all its dependencies have ended, and then its condition is checked. The
  * dependencies have one of four statuses, as in GitHub Actions, and a condition lists the statuses
  * under which the module runs. A condition that also reads results or outputs has the flag `open`.
  * The leader evaluates such a condition once, for all four statuses, and the log records the
@@ -34,7 +34,7 @@ export const CANCELLED = 8;
 
 /**
  * Whether any module uses a condition, `continue-on-error`, `after` or `together`, or may skip the
- * items of some nodes. Such a run needs a `RunConditions`.
+ * items of some nodes. Such a run needs `RunConditions`.
  */
 export function hasConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
@@ -63,9 +63,9 @@ export function newRunConditions(modules: readonly ModuleSpec[]): RunConditions 
 }
 
 /**
- * Returns a finished run in a form from which its `foreach` lists can be read again. Without a
- * `RunConditions`, the items that failed or were skipped would count as entries.
- * @param spec The run's full spec.
+ * Returns a finished run in a form from which its `foreach` lists can be read again. Without
+ * `RunConditions`, the items that failed or were skipped would count as entries. @param spec The
+ * run's full spec.
  */
 export function withLists(run: RunRecord, spec: RunSpec): RunRecord {
   return { ...run, spec, flow: run.flow ?? newRunConditions(spec.modules) };

@@ -63,7 +63,7 @@ export class LibraryMdns {
     return this.#isWorking;
   }
 
-  /** Opens the socket and sends a query. Errors are ignored, because `MdnsDiscovery` meets them too. */
+  /** Opens the socket and sends a query. `MdnsDiscovery` meets the same errors and reports them. */
   start(): void {
     Promise.resolve(this.#service.start()).catch(() => undefined);
     this.#service.mdns?.on('error', () => undefined);

@@ -4,7 +4,7 @@
  */
 
 export interface CleanUpFacts {
-  /** Whether the run has a `RunConditions`. Only such a run can have clean-up modules. */
+  /** Whether the run has `RunConditions`. Only such a run can have clean-up modules. */
   readonly hasConditions: boolean;
   /** Whether the caller allows a clean-up. For a cancel, the run must also have had its turn. */
   readonly isAllowed: boolean;
