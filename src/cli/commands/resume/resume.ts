@@ -29,6 +29,7 @@ import {
   type ComparedRun,
   type EarlierRun,
   type Overrides,
+  type Verdict,
 } from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import { cancelledEffectsWarning } from './cancelled-effects.ts';
 import { checkEffects, checkpointLines, reportLines } from './report.ts';
