@@ -64,8 +64,8 @@ export function newRunConditions(modules: readonly ModuleSpec[]): RunConditions 
 
 /**
  * Returns a finished run in a form from which its `foreach` lists can be read again. Without
- * `RunConditions`, the items that failed or were skipped would count as entries. @param spec The
- * run's full spec.
+ * `RunConditions`, the items that failed or were skipped would count as entries.
+ * @param spec The run's full spec.
  */
 export function withLists(run: RunRecord, spec: RunSpec): RunRecord {
   return { ...run, spec, flow: run.flow ?? newRunConditions(spec.modules) };
