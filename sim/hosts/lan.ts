@@ -35,6 +35,7 @@ const NETWORK = '10.77.0';
 const RULES = `table bridge skein {
   set cut { type ifname . ifname; }
   chain forward { type filter hook forward priority 0; iifname . oifname @cut drop; }
+  chain mdns { type filter hook forward priority 1; }
 }`;
 
 let made = 0;
@@ -205,6 +206,25 @@ export class Lan {
     this.#ip(this.#switch, [`link set ${this.#port(host)} down`]);
   }
 
+  plug(host: LanHost): void {
+    this.#ip(this.#switch, [`link set ${this.#port(host)} up`]);
+  }
+
+  /** Sets whether the switch passes mDNS. Clouds, VPNs and many wireless networks do not. */
+  setMulticast(isPassed: boolean): void {
+    const command = isPassed
+      ? 'flush chain bridge skein mdns'
+      : 'add rule bridge skein mdns udp dport 5353 drop';
+    run('ip', ['netns', 'exec', this.#switch, 'nft', command]);
+  }
+
+  /** Limits the speed of the host's cable in each direction. */
+  setSpeed(host: LanHost, mbitPerSecond: number): void {
+    const shaping = `root tbf rate ${mbitPerSecond}mbit burst 128k latency 100ms`.split(' ');
+    run('tc', ['-n', host.namespace, 'qdisc', 'replace', 'dev', 'eth0', ...shaping]);
+    run('tc', ['-n', this.#switch, 'qdisc', 'replace', 'dev', this.#port(host), ...shaping]);
+  }
+
   /**
    * Gives the host a new address, as after a new DHCP lease. The old address becomes unused.
    * @returns The updated host.
@@ -285,7 +305,7 @@ export class Lan {
     this.#cuts.clear();
     this.#apply();
     for (const host of this.hosts) {
-      this.#ip(this.#switch, [`link set ${this.#port(host)} up`]);
+      this.plug(host);
       run('ip', ['netns', 'exec', host.namespace, 'nft', 'flush', 'ruleset']);
     }
   }

@@ -14,6 +14,7 @@ export const PREFIXES = {
     'sim/scenarios.test.ts',
     'sim/seeds.test.ts',
     // What a new user does first.
+    'hosts/home/readme.',
     'e2e/cli/first-steps.',
     'e2e/cli/exec.',
     'e2e/cluster/network.',

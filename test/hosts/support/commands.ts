@@ -6,7 +6,7 @@ import type { TestNode } from '../../e2e/support/test-node.ts';
 import type { World } from './world.ts';
 
 /** Drops inbound connections on a host, except those that `accepted` matches. */
-export function firewall({ lan }: World, index: number, accepted = 'iif lo'): void {
+export function firewall({ lan }: Pick<World, 'lan'>, index: number, accepted = 'iif lo'): void {
   const rules = `table inet host { chain input { type filter hook input priority 0; policy drop;
     iif lo accept; ${accepted} accept; ct state established,related accept; }; }`;
   run('ip', ['netns', 'exec', lan.host(index).namespace, 'nft', '-f', '-'], rules);

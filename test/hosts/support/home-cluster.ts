@@ -1,0 +1,130 @@
+/**
+ * A cluster as people have it at home. Each host has an ordinary user, its own home and temporary
+ * directories, and a Docker bridge with the same address as all others. The switch passes no mDNS,
+ * and the nodes have default options and join by invitation.
+ *
+ * ```ts
+ * homeTest('runs a command over a slow link', async (home) => {
+ *   await home.form();
+ *   home.lan.setSpeed(home.mini.link, 20);
+ *   await home.desk.run('skein exec --all-nodes -- hostname');
+ * });
+ * ```
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { lanProblem, makeLan, type Lan } from '../../../sim/hosts/lan.ts';
+import { until } from '../../e2e/support/until.ts';
+import { TEST_MS_MAX } from '../../support/time-limits.ts';
+import { HomeHost } from './home-host.ts';
+
+export const DOCKER_ADDRESS = '172.17.0.1';
+const PROGRAM = resolve(import.meta.dirname, '../../../dist/node.js');
+const USERS = { desk: 'ada', tower: 'ben', mini: 'cleo' } as const;
+/** No account of the real machine is likely to have this ID or the next ones. */
+const FIRST_UID = 42_001;
+const LOG_LINES_SHOWN = 40;
+
+type HostName = keyof typeof USERS;
+
+interface HomeOptions {
+  /** The `dist/node.js` of each host that has another version of Skein. */
+  readonly programs?: Partial<Record<HostName, string>>;
+  readonly skip?: string | false | undefined;
+}
+
+const problem = process.getuid?.() === 0 ? lanProblem() : 'switching users needs root';
+
+/** Declares a test that gets three hosts with Skein installed, but no node running. */
+export function homeTest(
+  title: string,
+  body: (home: HomeCluster, t: TestContext) => Promise<void>,
+  { programs = {}, skip = false }: HomeOptions = {},
+): void {
+  test(title, { skip: problem === false ? skip : problem, timeout: TEST_MS_MAX }, async (t) => {
+    const lan = makeLan(3);
+    const root = mkdtempSync(join(tmpdir(), 'skein-home-'));
+    t.after(() => {
+      lan.end();
+      rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+    });
+    lan.setMulticast(false);
+    const create = (name: HostName, index: number): Promise<HomeHost> => {
+      const link = lan.host(index);
+      lan.addInterface(link, 'docker0', `${DOCKER_ADDRESS}/16`);
+      const account = { user: USERS[name], uid: FIRST_UID + index };
+      const program = programs[name] ?? PROGRAM;
+      return HomeHost.create({ name, link, program, disk: join(root, name), ...account });
+    };
+    const hosts = await Promise.all([create('desk', 0), create('tower', 1), create('mini', 2)]);
+    try {
+      await body(new HomeCluster(lan, hosts), t);
+    } catch (error) {
+      for (const { name, log } of hosts)
+        process.stderr.write(`${name}:\n${log.split('\n').slice(-LOG_LINES_SHOWN).join('\n')}\n`);
+      throw error;
+    }
+  });
+}
+
+class HomeCluster {
+  readonly lan: Lan;
+  readonly hosts: readonly HomeHost[];
+  readonly desk: HomeHost;
+  readonly tower: HomeHost;
+  readonly mini: HomeHost;
+
+  constructor(lan: Lan, hosts: readonly [HomeHost, HomeHost, HomeHost]) {
+    this.lan = lan;
+    this.hosts = hosts;
+    [this.desk, this.tower, this.mini] = hosts;
+  }
+
+  /**
+   * Starts a node on desk, which invites the guests.
+   * @returns The line that `skein invite` printed while desk was alone.
+   */
+  async form(guests: readonly HomeHost[] = [this.tower, this.mini]): Promise<string> {
+    await this.desk.start();
+    const invitation = await this.desk.run('skein invite');
+    await Promise.all(guests.map((guest) => guest.run(invitation)));
+    await Promise.all(guests.map((guest) => guest.start()));
+    await this.ready([this.desk, ...guests]);
+    return invitation;
+  }
+
+  /** Waits until these nodes see each other and follow one of them. Three must all be voters. */
+  async ready(hosts: readonly HomeHost[] = this.hosts): Promise<void> {
+    await until(`${hosts.map(({ name }) => name).join(', ')} are in one cluster`, async () => {
+      const statuses = await Promise.all(hosts.map(({ api }) => api.call('GET /api/v1/status')));
+      const lists = await Promise.all(hosts.map(({ api }) => api.call('GET /api/v1/nodes')));
+      const ids = statuses.map(({ node }) => node.nodeId);
+      const hasLeader = ids.some((id) =>
+        statuses.every(({ quorum, leaderId }) => quorum && leaderId === id),
+      );
+      const hasVoters = hosts.length < 3 || statuses.every(({ voters }) => voters.length === 3);
+      const areOnline = lists.every(({ nodes }) =>
+        ids.every((id) =>
+          nodes.some(
+            ({ nodeId, state, onlineSince }) =>
+              nodeId === id && state === 'alive' && onlineSince !== undefined,
+          ),
+        ),
+      );
+      return hasLeader && hasVoters && areOnline;
+    });
+  }
+
+  /** Turns hosts off. Their cables go first, so that no node sees a connection close. */
+  async powerOff(hosts: readonly HomeHost[] = this.hosts): Promise<void> {
+    for (const { link } of hosts) this.lan.unplug(link);
+    await Promise.all(hosts.map((host) => host.kill()));
+  }
+
+  async powerOn(hosts: readonly HomeHost[]): Promise<void> {
+    for (const { link } of hosts) this.lan.plug(link);
+    await Promise.all(hosts.map((host) => host.start()));
+  }
+}
