@@ -36,7 +36,7 @@ import { dialOrder, joinAddresses } from './paths/ranking.ts';
 import { StreamSockets } from './blob-stream/sockets.ts';
 import { Bootstrap } from './discovery/bootstrap.ts';
 import { listInterfaces, type NetworkInterface } from './discovery/interfaces.ts';
-import { isLaterBoot, type CloneCheckInit } from './discovery/clone-check.ts';
+import type { CloneCheckInit } from './discovery/clone-check.ts';
 import { CloneProbe } from './discovery/clone-probe.ts';
 import { serveClock } from './clock-protocol.ts';
 import { Connector, type DialResult } from './connect.ts';
@@ -185,14 +185,24 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
 }
 
 /** If two processes share a key, the later one stops and the earlier one logs a warning. */
-function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): CloneCheckInit {
+function cloneCheck({
+  bootId,
+  clock,
+  observer,
+  onClone,
+  level = LEVEL,
+}: Libp2pTransportInit): CloneCheckInit {
   const boot = { bootId, startedAt: Math.max(0, Math.round(clock.wall())) };
+  const startMs = clock.now();
   const notes = new TransportLog(observer, clock);
   return {
-    boot,
-    found: (other, multiaddr) => {
+    boot: () =>
+      supports(level, 'cloneUptime')
+        ? { ...boot, uptimeMs: Math.round(clock.now() - startMs) }
+        : boot,
+    found: (multiaddr, mustStop) => {
       const address = hostPort(multiaddr)?.host ?? multiaddr;
-      if (isLaterBoot(boot, other)) return onClone?.(address);
+      if (mustStop) return onClone?.(address);
       notes.warn(
         'node-cloned',
         address,

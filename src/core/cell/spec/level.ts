@@ -336,6 +336,8 @@ export const featureLevels = {
 
   /** A node saves the addresses of its peers. */
   addressBook: 8,
+  /** Two processes with one node key compare their uptimes instead of their start times. */
+  cloneUptime: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

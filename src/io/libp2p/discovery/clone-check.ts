@@ -3,6 +3,13 @@
  * a clone as "self" right after the handshake, just like a connection to this very process. The two
  * ends therefore first compare their boot IDs over the encrypted connection. Comparing addresses
  * would not work, because a node may reach itself through a proxy or a forwarded port.
+ *
+ * Each end sends the line `BOOT_ID STARTED_AT UPTIME_MS`. The process that has run longer stays.
+ * Uptimes are read at slightly different moments, so two connections could disagree about a close
+ * call. Therefore only the end with the lower boot ID decides. It sends the boot ID that must stop as
+ * a second line, and never changes its verdict.
+ *
+ * Before level 8 the line had no uptime. If either line lacks it, both ends compare the start times.
  */
 import type {
   ConnectionEncrypter,
@@ -10,22 +17,26 @@ import type {
   PeerId,
   SecuredConnection,
 } from '@libp2p/interface';
-import { CLONE_CHECK_MS, HELLO_BYTES_MAX } from '../limits.ts';
+import { CLONE_CHECK_MS, CLONE_PROBES_MAX, HELLO_BYTES_MAX } from '../limits.ts';
 
 /** Identifies one process. */
-export interface Boot {
+interface Boot {
   readonly bootId: string;
   /** When the process started, in ms since 1970. */
   readonly startedAt: number;
+  /** How long the process has run, by its monotonic clock. */
+  readonly uptimeMs?: number;
 }
 
 export interface CloneCheckInit {
-  readonly boot: Boot;
+  /** Describes this process at the moment of the call. */
+  readonly boot: () => Boot;
   /**
    * Called when another process with this node's key is found.
    * @param address The multiaddr of that process.
+   * @param mustStop Whether this process is the one to stop.
    */
-  readonly found: (other: Boot, address: string) => void;
+  readonly found: (address: string, mustStop: boolean) => void;
 }
 
 /**
@@ -33,29 +44,25 @@ export interface CloneCheckInit {
  */
 export const CLONE_ERROR = 'NODE_CLONED';
 
-/**
- * Returns whether `own` started later than `other`, and so must stop. Both processes compare the
- * same values, so exactly one of them stops.
- */
-export function isLaterBoot(own: Boot, other: Boot): boolean {
-  return own.startedAt === other.startedAt
-    ? own.bootId > other.bootId
-    : own.startedAt > other.startedAt;
-}
+/** The boot ID that must stop, by the boot ID of the clone, oldest first. */
+type Verdicts = Map<string, string>;
 
 export function withCloneCheck<Encrypter extends ConnectionEncrypter>(
   encrypter: Encrypter,
   self: PeerId,
   { boot, found }: CloneCheckInit,
 ): Encrypter {
+  const verdicts: Verdicts = new Map();
   for (const method of ['secureInbound', 'secureOutbound'] as const) {
     const secure = encrypter[method].bind(encrypter);
     encrypter[method] = async (stream, options): Promise<SecuredConnection> => {
       const secured = await secure(stream, options);
       if (!secured.remotePeer.equals(self)) return secured;
-      const other = await exchange(secured.connection, boot);
-      if (other === undefined || other.bootId === boot.bootId) return secured;
-      found(other, 'remoteAddr' in stream ? String(stream.remoteAddr) : 'an unknown address');
+      const own = boot();
+      const stopping = await negotiate(secured.connection, own, verdicts);
+      if (stopping === undefined) return secured;
+      const address = 'remoteAddr' in stream ? String(stream.remoteAddr) : 'an unknown address';
+      found(address, stopping === own.bootId);
       throw new Error(CLONE_ERROR);
     };
   }
@@ -63,26 +70,69 @@ export function withCloneCheck<Encrypter extends ConnectionEncrypter>(
 }
 
 /**
- * Exchanges boot IDs. Returns undefined if the other end does not respond, as with versions that
- * lack this check.
+ * Returns the boot ID that must stop. The result is undefined if the other end is this very process,
+ * or does not respond, as with versions that lack this check.
  */
-async function exchange(stream: MessageStream, own: Boot): Promise<Boot | undefined> {
+async function negotiate(
+  stream: MessageStream,
+  own: Boot,
+  verdicts: Verdicts,
+): Promise<string | undefined> {
   const timer = setTimeout(
     () => stream.abort(new Error('timed out waiting for the boot ID')),
     CLONE_CHECK_MS,
   );
+  const lines = readLines(stream);
   try {
-    stream.send(Buffer.from(`${own.bootId} ${own.startedAt}\n`));
-    let text = '';
-    for await (const chunk of stream) {
-      text += Buffer.from(chunk.subarray()).toString();
-      if (text.includes('\n') || text.length > HELLO_BYTES_MAX) break;
-    }
-    const [, bootId, startedAt] = /^(\S+) (\d+)[ \n]/.exec(text) ?? [];
-    return bootId === undefined ? undefined : { bootId, startedAt: Number(startedAt) };
+    stream.send(Buffer.from(`${formatBoot(own)}\n`));
+    const other = parseBoot((await lines.next()).value ?? '');
+    if (other === undefined || other.bootId === own.bootId) return undefined;
+    if (own.uptimeMs === undefined || other.uptimeMs === undefined)
+      return laterByWallClock(own, other).bootId;
+    if (own.bootId > other.bootId) return (await lines.next()).value;
+
+    const younger = own.uptimeMs < other.uptimeMs ? own : other;
+    const verdict = verdicts.get(other.bootId) ?? younger.bootId;
+    verdicts.set(other.bootId, verdict);
+    if (verdicts.size > CLONE_PROBES_MAX) verdicts.delete(verdicts.keys().next().value!);
+    stream.send(Buffer.from(`${verdict}\n`));
+    // The other end closes first, because a reset from this end could discard the verdict.
+    await lines.next().catch(() => undefined);
+    return verdict;
   } catch {
     return undefined;
   } finally {
     clearTimeout(timer);
+    await lines.return(undefined);
+  }
+}
+
+function laterByWallClock(a: Boot, b: Boot): Boot {
+  if (a.startedAt === b.startedAt) return a.bootId > b.bootId ? a : b;
+  return a.startedAt > b.startedAt ? a : b;
+}
+
+function formatBoot({ bootId, startedAt, uptimeMs }: Boot): string {
+  return uptimeMs === undefined ? `${bootId} ${startedAt}` : `${bootId} ${startedAt} ${uptimeMs}`;
+}
+
+/** Ignores further fields, which a later version may add. */
+function parseBoot(line: string): Boot | undefined {
+  const [, bootId, startedAt, uptimeMs] = /^(\S+) (\d+)(?: (\d+))?(?: |$)/.exec(line) ?? [];
+  if (bootId === undefined) return undefined;
+  return {
+    bootId,
+    startedAt: Number(startedAt),
+    ...(uptimeMs !== undefined && { uptimeMs: Number(uptimeMs) }),
+  };
+}
+
+async function* readLines(stream: MessageStream): AsyncGenerator<string, undefined> {
+  let rest = '';
+  for await (const chunk of stream) {
+    const lines = (rest + Buffer.from(chunk.subarray()).toString()).split('\n');
+    rest = lines.pop()!;
+    yield* lines;
+    if (rest.length > HELLO_BYTES_MAX) return;
   }
 }

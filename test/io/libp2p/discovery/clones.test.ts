@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { generateKeyPair } from '@libp2p/crypto/keys';
+import { realClock } from '../../../../src/io/clock.ts';
 import type { Libp2pTransportInit } from '../../../../src/io/libp2p/transport.ts';
 import type { Note } from '../../../../src/ports/observer.ts';
 import { inOwnNetwork, noOwnNetwork } from '../network-namespace.ts';
@@ -13,19 +14,29 @@ import { makeTransport, silence, stopAll, until } from '../support.ts';
 
 const privateKey = await generateKeyPair('Ed25519');
 
-async function clone(t: TestContext, given: Partial<Libp2pTransportInit> = {}) {
+const HOUR_MS = 3_600_000;
+
+async function clone(t: TestContext, given: Partial<Libp2pTransportInit> = {}, wallAheadMs = 0) {
+  let agedMs = 0;
+  const age = (ms: number): void => void (agedMs += ms);
+  const clock = {
+    ...realClock(),
+    now: () => performance.now() + agedMs,
+    wall: () => Date.now() + wallAheadMs,
+  };
   const notes: Note[] = [];
   const stops: string[] = [];
   const onClone = (address: string): void => void stops.push(address);
-  const transport = await makeTransport({ privateKey, onClone, ...given }, notes);
+  const transport = await makeTransport({ privateKey, onClone, clock, ...given }, notes);
   t.after(() => stopAll([transport]));
   const has = (event: string): boolean => notes.some((note) => note.event === event);
-  return { transport, notes, stops, has };
+  return { transport, notes, stops, has, age };
 }
 
 for (const way of ['address', 'address with node ID', 'report to the earlier one'] as const) {
   test(`when two nodes share an identity, the one started later shuts down (discovery: ${way})`, async (t) => {
     const first = await clone(t);
+    first.age(HOUR_MS);
     const bootstrap = {
       address: [`127.0.0.1:${first.transport.port}`],
       'address with node ID': first.transport.addresses(),
@@ -40,6 +51,35 @@ for (const way of ['address', 'address with node ID', 'report to the earlier one
     assert.equal(first.has('key-mismatch') || second.has('key-mismatch'), false);
   });
 }
+
+for (const [title, ofOriginal, ofCopy, survivor] of [
+  ['the original stays if it decides', { bootId: 'a' }, { bootId: 'b' }, 'original'],
+  ['the original stays if the copy decides', { bootId: 'b' }, { bootId: 'a' }, 'original'],
+  ['only one stops if the original is at level 7', { level: 7 }, {}, 'copy'],
+  ['only one stops if the copy is at level 7', {}, { level: 7 }, 'copy'],
+] as const)
+  test(`when a copy starts with an old clock, ${title}`, async (t) => {
+    const original = await clone(t, ofOriginal);
+    original.age(HOUR_MS);
+    const bootstrap = original.transport.addresses();
+    const copy = await clone(t, { ...ofCopy, bootstrap }, -500 * HOUR_MS);
+    for (const { transport } of [original, copy]) transport.start(silence);
+    const [staying, stopping] = survivor === 'original' ? [original, copy] : [copy, original];
+    await until(() => stopping.stops.length > 0 && staying.has('node-cloned'), 'both notice it');
+    assert.deepEqual(staying.stops, []);
+  });
+
+test('a second connection between two clones cannot reverse the verdict', async (t) => {
+  const [first, second] = [await clone(t), await clone(t)];
+  for (const { transport } of [first, second]) transport.start(silence);
+  first.age(HOUR_MS);
+  first.transport.learn(first.transport.self, second.transport.addresses());
+  await until(() => second.stops.length === 1, 'the first verdict');
+  second.age(2 * HOUR_MS);
+  second.transport.learn(second.transport.self, first.transport.addresses());
+  await until(() => first.stops.length + second.stops.length > 1, 'the second verdict');
+  assert.deepEqual(first.stops, []);
+});
 
 test('a node that reaches itself through a forwarded port is not treated as a clone', async (t) => {
   let port = 0;
@@ -73,10 +113,13 @@ test(
     const privateKey = await generateKeyPair('Ed25519');
     const stopped = [];
     const clones = [];
+    const { realClock } = await import('${import.meta.resolve('../../../../src/io/clock.ts')}');
+    // An hour passes after each start.
+    const clock = { ...realClock(), now: () => performance.now() + clones.length * ${HOUR_MS} };
     for (const host of ['10.9.0.1', '10.9.0.2']) {
       const listen = { hosts: [host], port: 0, fixed: true };
       const onClone = () => stopped.push(host);
-      clones.push(await makeTransport({ privateKey, listen, mdns: true, onClone }));
+      clones.push(await makeTransport({ privateKey, listen, mdns: true, onClone, clock }));
     }
     for (const clone of clones) clone.setSeeking(true);
     for (const clone of clones) clone.start(silence);
