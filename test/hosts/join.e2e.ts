@@ -114,7 +114,8 @@ test(
       async () => {
         a.firewall('tcp dport 9000 drop');
         const [joined, there, here] = await Promise.all([
-          b.skein(...joinArgs),
+          // With mDNS, the inviter would connect to this host instead.
+          b.start(joinArgs, { SKEIN_NO_MDNS: '1' }).done,
           b.doctor(peer),
           a.doctor(),
         ]);

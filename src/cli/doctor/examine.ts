@@ -8,6 +8,7 @@ import type { NodeJson, StatusJson } from '../../http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { hostPort, isProxied } from '../../io/libp2p/addresses.ts';
 import { dialOrder, joinAddresses } from '../../io/libp2p/paths/ranking.ts';
+import { shortlist } from '../../io/libp2p/paths/shortlist.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
 import { defaultOptions, resolveOptions, type NodeOptions } from '../../options.ts';
 import { loadConfig } from '../../options/config-file.ts';
@@ -29,7 +30,7 @@ import {
 import { isolationChecks } from './isolation-checks.ts';
 import { checkKey } from './key-check.ts';
 import { neighbourChecks } from './neighbour-checks.ts';
-import { peerChecks } from './peer-checks.ts';
+import { peerChecks, type Peer } from './peer-checks.ts';
 import { programChecks } from './program-checks.ts';
 import { shareChecks } from '../../features/shares/cli/share-checks.ts';
 
@@ -45,8 +46,8 @@ interface LocalNode {
   readonly nodes: readonly NodeJson[];
   /** The node's own multiaddrs. */
   readonly addresses: readonly string[];
-  /** The multiaddrs of each other node of its cluster, best first. */
-  readonly others: readonly (readonly string[])[];
+  /** The other nodes of its cluster. */
+  readonly others: readonly Peer[];
   /** The cluster key, or '' if the node's version is too old to report it. Secret. */
   readonly key: string;
   readonly probeFailures: Readonly<Record<string, string>> | undefined;
@@ -65,7 +66,10 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
   const [keyCheck, key] = checkKey(io, options, dataDir, node?.key ?? '');
   const clusterName = node?.status.clusterName ?? options.clusterName;
   const peers =
-    init.peers.length > 0 ? init.peers.map((address) => [address]) : knownPeers(options, node);
+    init.peers.length > 0
+      ? init.peers.map((address) => ({ addresses: [address] }))
+      : knownPeers(options, node);
+  const ownIds = node === undefined ? [] : [node.status.node.nodeId];
   const path = io.env['PATH'] ?? '';
   const scanning = options.mdns ? scanMdns(clusterName) : undefined;
   const host = await Promise.all([
@@ -88,13 +92,20 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
           reported: node?.status.neighbours ?? [],
           bootstrap: node?.others.length === 0 ? (node.status.bootstrap ?? []) : [],
           discovered: outsideCluster(await scanning, node),
-          checked: peers.flat(),
+          checked: peers.flatMap(({ addresses }) => addresses),
+          ownIds,
           psk,
         });
   const links =
     peers.length === 0 && neighbours.length === 0
       ? [skip('dial', 'no other node is known; name one with --peer ADDR')]
-      : await peerChecks({ peers, psk, clusterName, heartbeatMs: options.timing.heartbeatMs });
+      : await peerChecks({
+          peers,
+          ownIds,
+          psk,
+          clusterName,
+          heartbeatMs: options.timing.heartbeatMs,
+        });
   return [
     versionsCheck(node?.status.node),
     config,
@@ -115,7 +126,9 @@ function outsideCluster(scan: MdnsScan | undefined, node: LocalNode | undefined)
   const members = new Set<string>(node?.nodes.map(({ nodeId }) => nodeId));
   return [...(scan?.nodes ?? [])]
     .filter(([nodeId]) => !members.has(nodeId))
-    .map(([, addresses]) => dialOrder(addresses, node?.addresses ?? []));
+    .map(([nodeId, addresses]) =>
+      dialOrder(addresses, node?.addresses ?? []).map((address) => `${address}/p2p/${nodeId}`),
+    );
 }
 
 function readOptions({ env }: CliIo): [Check, NodeOptions] {
@@ -155,7 +168,10 @@ async function findNode(io: CliIo, named: string | undefined): Promise<[Check, L
         [];
       const others = nodes
         .filter(({ self }) => !self)
-        .map((other) => dialOrder(other.addresses, addresses).slice(0, ADDRESSES_PER_PEER_MAX));
+        .map((other) => ({
+          nodeId: other.nodeId,
+          addresses: shortlist(dialOrder(other.addresses, addresses), ADDRESSES_PER_PEER_MAX),
+        }));
       const probeFailures = nodes.find(({ self }) => self)?.capabilities.probeFailures;
       const key = shown?.key ?? '';
       const node = { dataDir, status, nodes, addresses, others, probeFailures, key };
@@ -171,12 +187,13 @@ async function findNode(io: CliIo, named: string | undefined): Promise<[Check, L
 }
 
 /** Returns the other nodes of the cluster, and the bootstrap addresses that are not among them. */
-function knownPeers(
-  { bootstrap }: NodeOptions,
-  node: LocalNode | undefined,
-): (readonly string[])[] {
-  const others = node?.others.filter((addresses) => addresses.length > 0) ?? [];
-  const covered = new Set(joinAddresses([...others.flat(), ...(node?.addresses ?? [])]));
+function knownPeers({ bootstrap }: NodeOptions, node: LocalNode | undefined): Peer[] {
+  const others = node?.others.filter(({ addresses }) => addresses.length > 0) ?? [];
+  const listed = node?.nodes.flatMap(({ addresses }) => addresses) ?? [];
+  const covered = new Set(joinAddresses([...listed, ...(node?.addresses ?? [])]));
   const extra = bootstrap.filter((address) => !covered.has(joinAddresses([address])[0] ?? ''));
-  return [...extra.map((address) => [address]), ...others].slice(0, PEERS_MAX);
+  return [
+    ...extra.map((address) => ({ addresses: [address], isBootstrap: true })),
+    ...others,
+  ].slice(0, PEERS_MAX);
 }

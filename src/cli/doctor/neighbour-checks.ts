@@ -14,11 +14,13 @@ interface NeighbourChecksInit {
   readonly reported: readonly Neighbour[];
   /** The bootstrap multiaddrs of a running node that is alone. */
   readonly bootstrap: readonly string[];
-  /** The multiaddrs of each node that mDNS found outside the cluster, best first. */
+  /** The multiaddrs of each node that mDNS found outside the cluster, with its ID, best first. */
   readonly discovered: readonly (readonly string[])[];
   /** The multiaddrs that other checks cover. */
   readonly checked: readonly string[];
   readonly psk: Uint8Array;
+  /** The ID of the running node, if there is one. */
+  readonly ownIds: readonly string[];
 }
 
 export async function neighbourChecks(init: NeighbourChecksInit): Promise<Check[]> {
@@ -31,7 +33,7 @@ export async function neighbourChecks(init: NeighbourChecksInit): Promise<Check[
     if (best === undefined || probes.length === NEIGHBOURS_MAX) return;
     if (joinAddresses(addresses).some((address) => covered.has(address))) return;
     covered.add(shownAddress(best));
-    probes.push(probe(best, source, init.psk));
+    probes.push(probe(best, source, init));
   };
   for (const address of init.bootstrap) probeOnce([address], 'bootstrap');
   for (const addresses of init.discovered) probeOnce(addresses, 'discovered');
@@ -41,10 +43,12 @@ export async function neighbourChecks(init: NeighbourChecksInit): Promise<Check[
 async function probe(
   address: string,
   source: Neighbour['source'],
-  psk: Uint8Array,
+  { psk, ownIds }: NeighbourChecksInit,
 ): Promise<Check[]> {
-  const result = await probePeer(address, psk);
+  const result = await probePeer(address, psk, { ownIds });
   if ('hello' in result) return [];
+  // All hosts may share one list of bootstrap addresses.
+  if (source === 'bootstrap' && result.failure === 'self') return [];
   const peer = shownAddress(address);
   if (result.failure === 'key') return [otherKeyCheck({ address: peer, source })];
   const { detail, advice } = explainFailure(result.failure, address, result.reason);

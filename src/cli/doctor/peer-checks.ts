@@ -8,9 +8,19 @@ import { VERSION } from '../../version.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
 import { explainFailure, shownAddress } from './probe-failure.ts';
 
+export interface Peer {
+  /** The peer's multiaddrs, best first. One working address is enough. */
+  readonly addresses: readonly string[];
+  /** The peer's ID, if it is known. */
+  readonly nodeId?: string;
+  /** Whether this is a bootstrap address. All hosts may share one list, which then names each. */
+  readonly isBootstrap?: boolean;
+}
+
 export interface PeerChecksInit {
-  /** The multiaddrs of each peer, best first. One working address is enough. */
-  readonly peers: readonly (readonly string[])[];
+  readonly peers: readonly Peer[];
+  /** The ID of the node that is running on this host, if there is one. */
+  readonly ownIds: readonly string[];
   /** The `psk` of the cluster key. */
   readonly psk: Uint8Array;
   readonly clusterName: string;
@@ -21,33 +31,50 @@ const SKEW_MS_MAX = 2000;
 const BYTES_PER_SECOND_MIN = 1_000_000;
 
 export async function peerChecks(init: PeerChecksInit): Promise<Check[]> {
-  const probes = await Promise.all(init.peers.map((addresses) => probeAny(addresses, init.psk)));
+  const probes = await Promise.all(
+    init.peers.map(async (peer) => ({ ...peer, ...(await probeAny(peer, init)) })),
+  );
   const checks: Check[] = [];
   const measured = new Set<string>();
-  for (const { address, result } of probes) {
+  for (const { address, result, isBootstrap = false } of probes) {
+    const peer = shownAddress(address);
+    if (isBootstrap && 'failure' in result && result.failure === 'self') {
+      checks.push({ ...skip('dial', "this bootstrap address is the node's own"), peer });
+      continue;
+    }
     if ('hello' in result) {
       if (measured.has(result.hello.nodeId)) continue;
       measured.add(result.hello.nodeId);
     }
     // Links are measured one at a time, so that they do not compete for bandwidth.
-    const last = 'hello' in result ? await probePeer(address, init.psk, true) : result;
-    const peer = shownAddress(address);
+    const last =
+      'hello' in result
+        ? await probePeer(address, init.psk, { expected: result.peer, measure: true })
+        : result;
     checks.push(...checksOf(address, last, init).map((check) => ({ ...check, peer })));
   }
   return checks;
 }
 
-/** Returns the first address that works, or else the first address and its failure. */
+/**
+ * Returns the first address at which the peer responds, or else the first failure. An address that
+ * leads to another node says nothing about the peer, so it is reported only if all of them do.
+ */
 async function probeAny(
-  addresses: readonly string[],
-  psk: Uint8Array,
+  { addresses, nodeId }: Peer,
+  { psk, ownIds }: PeerChecksInit,
 ): Promise<{ readonly address: string; readonly result: ProbeResult }> {
   const probes = addresses.map(async (address) => ({
     address,
-    result: await probePeer(address, psk),
+    result: await probePeer(address, psk, { expected: nodeId, ownIds }),
   }));
   for (const probe of probes) if ('hello' in (await probe).result) return probe;
-  return probes[0]!;
+  const failed = await Promise.all(probes);
+  return failed.find(({ result }) => !isWrongNode(result)) ?? failed[0]!;
+}
+
+function isWrongNode(result: ProbeResult): boolean {
+  return 'failure' in result && (result.failure === 'self' || result.failure === 'other-node');
 }
 
 function checksOf(address: string, result: ProbeResult, init: PeerChecksInit): Check[] {
@@ -84,7 +111,7 @@ function helloChecks({ version, clusterName }: Hello, init: PeerChecksInit): Che
 function linkChecks(measures: LinkMeasures, { heartbeatMs }: PeerChecksInit): Check[] {
   return [
     roundTripCheck(measures.roundTripMs, heartbeatMs),
-    bandwidthCheck(measures.bytesPerSecond),
+    bandwidthCheck(measures),
     clockCheck(measures.skewMs),
   ];
 }
@@ -108,7 +135,13 @@ function roundTripCheck(ms: number | undefined, heartbeatMs: number): Check {
   );
 }
 
-function bandwidthCheck(bytesPerSecond: number | undefined): Check {
+function bandwidthCheck({ bytesPerSecond, roundTripMs }: LinkMeasures): Check {
+  if (bytesPerSecond === undefined && roundTripMs !== undefined)
+    return warn(
+      'bandwidth',
+      'small messages arrive, but large ones did not',
+      'The link is very slow, or it drops large packets, as a VPN with too high an MTU does. If `ping -s 1472` gets no reply from that host, lower the MTU of the interface on both hosts.',
+    );
   if (bytesPerSecond === undefined) return unmeasured('bandwidth');
   const detail = `at least ${shortSize(Math.round(bytesPerSecond))}/s in each direction`;
   if (bytesPerSecond >= BYTES_PER_SECOND_MIN) return pass('bandwidth', detail);

@@ -92,6 +92,14 @@ export function explainFailure(
       'wrong key: a node responded, but the handshake failed because it has a different cluster key',
       `Run \`skein invite\` on ${host}, and run the line that it prints on this host.`,
     ],
+    'other-node': [
+      'wrong address: a different node responded',
+      `Check that the expected node is running, and whether its address has changed; ${compare}.`,
+    ],
+    self: [
+      "the address leads back to this host's own node",
+      `Use an address that only the other host has; ${compare}.`,
+    ],
     version: [
       'the key is correct, but the node uses another protocol version',
       `Install the same version on both hosts. This is Skein ${VERSION}.`,

@@ -140,6 +140,8 @@ export class Joiner implements Observer {
         path: configPath(io.env, configFlag(flags)),
         keyFile: options.keyFile,
         dataDir: options.dataDir,
+        ownIds: [node.nodeId],
+        mdns: options.mdns,
       });
       if (request.inviters.includes(node.nodeId))
         throw usageError("This is the node's own invitation", OWN_INVITATION_ADVICE);

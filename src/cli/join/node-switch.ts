@@ -78,7 +78,8 @@ export function refuseToLeaveOthers({ inviters }: JoinRequest, { api }: RunningN
   );
 }
 
-function fingerprintIn(keyFile: string): string {
+/** Returns the fingerprint of the key in a file, or '' if the file does not exist. */
+export function fingerprintIn(keyFile: string): string {
   return existsSync(keyFile) ? fingerprintOf(loadClusterKey({ keyFile }).text) : '';
 }
 

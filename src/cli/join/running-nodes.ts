@@ -15,13 +15,18 @@ import { socketClient, unlessUnreachable, waitUntilStarted } from './starting-no
 const JOIN_MS = 60_000;
 const POLL_MS = 250;
 
+export async function runningNodeIds(io: CliIo, dataDirs: readonly string[]): Promise<string[]> {
+  const nodes = await Promise.all(dataDirs.map((dataDir) => waitUntilStarted(io, [dataDir])));
+  return nodes.flatMap((node) => node?.nodeId ?? []);
+}
+
 /** @returns Whether a node is running in the data directory. */
 export async function joinRunningNode(
   io: CliIo,
   dataDir: string,
   request: JoinRequest,
 ): Promise<boolean> {
-  const name = await waitUntilStarted(io, [dataDir]);
+  const name = (await waitUntilStarted(io, [dataDir]))?.name;
   if (name === undefined) {
     if (!(await isRunning(dataDir, io.env))) return false;
     line(io.stderr, `warning: the node in ${dataDir} does not respond; restart it to make it join`);
@@ -33,10 +38,13 @@ export async function joinRunningNode(
   const current = await runningNodeKey(io, { dataDir });
   const hasKey = current !== undefined && fingerprintOf(current.key) === request.fingerprint;
   const list = await unlessUnreachable(client.call('GET /api/v1/nodes'));
-  const inviter = list?.nodes.find(({ nodeId }) => request.inviters.includes(nodeId));
-  if (hasKey && inviter !== undefined && inviter.state !== 'dead') {
+  const inviters = (list?.nodes ?? []).filter(
+    ({ nodeId, state }) => request.inviters.includes(nodeId) && state !== 'dead',
+  );
+  if (hasKey && inviters.length > 0) {
     line(io.stdout, `${node} is already in ${cluster}.`);
-    if (inviter.self) line(io.stdout, `The invitation is its own. ${OWN_INVITATION_ADVICE}`);
+    if (inviters.some(({ self }) => self))
+      line(io.stdout, `The invitation is its own. ${OWN_INVITATION_ADVICE}`);
     return true;
   }
   try {

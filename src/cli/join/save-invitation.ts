@@ -1,14 +1,14 @@
 /** Checks an invitation against its cluster, and saves it in the key file and the configuration file. */
-import { SkeinError } from '../../errors.ts';
-import { fingerprintOf, loadClusterKey } from '../../io/key/cluster-key.ts';
+import { tryOr } from '../../errors.ts';
+import { defaultKeyFile, fingerprintOf } from '../../io/key/cluster-key.ts';
 import type { JoinRequest } from '../../io/key/join-request.ts';
 import { saveClusterKey, type SavedKey } from '../../io/key/save-key.ts';
 import { resolveOptions } from '../../options.ts';
 import { editedConfig, writeConfig } from '../../options/config-edit.ts';
 import { parseConfig, readConfigText } from '../../options/config-file.ts';
-import { parseAddress } from '../../options/values.ts';
 import type { Invitation } from '../commands/setup/invitation.ts';
 import { line, type CliIo } from '../io.ts';
+import { fingerprintIn } from './node-switch.ts';
 
 interface Destination {
   /** The configuration file. */
@@ -17,6 +17,10 @@ interface Destination {
   readonly keyFile: string;
   /** The data directory that may switch to the key, or '' for all. */
   readonly dataDir: string;
+  /** The IDs of the running nodes that are to join. */
+  readonly ownIds: readonly string[];
+  /** Whether to search the LAN if no address of the invitation works. */
+  readonly mdns: boolean;
   readonly marksRoaming?: boolean;
 }
 
@@ -27,13 +31,22 @@ interface Destination {
 export async function saveInvitation(
   io: CliIo,
   invitation: Invitation,
-  { path, keyFile, dataDir, marksRoaming = false }: Destination,
+  { path, keyFile, dataDir, ownIds, mdns, marksRoaming = false }: Destination,
 ): Promise<JoinRequest> {
   const { key, clusterName, profile } = invitation;
-  const { addresses, inviters } = await reachable(invitation);
+  const { findMembers } = await import('./find-members.ts');
+  const members = await findMembers(invitation, { ownIds, mdns });
+  const addresses = members.map(({ text }) => text);
+  const inviters = members.map(({ peer }) => peer);
+  const fingerprint = fingerprintOf(key);
   const before = readConfigText(path) ?? '';
+  // A member that reached only itself must not forget the way to the others.
+  const keepsBootstrap =
+    inviters.every((peer) => ownIds.includes(peer)) &&
+    tryOr(() => fingerprintIn(keyFile || defaultKeyFile(io.env)), '') === fingerprint &&
+    resolveOptions({}, {}, parseConfig(before, path, io.env)).bootstrap.length > 0;
   const text = editedConfig(path, {
-    bootstrap: addresses,
+    ...(!keepsBootstrap && { bootstrap: addresses }),
     'cluster-name': clusterName,
     profile: profile === 'default' ? undefined : profile,
     ...(marksRoaming && { roaming: 'true' }),
@@ -55,49 +68,11 @@ export async function saveInvitation(
       io.stdout,
       `The previous key is in ${saved.previousPath}. Runs stored on this host are kept, and are merged into the cluster.`,
     );
-  return { fingerprint: fingerprintOf(key), clusterName, profile, addresses, inviters };
-}
-
-/**
- * Returns the nodes of the cluster that completed a handshake, and their addresses.
- * @throws SkeinError if there is none, with the reason for each address.
- */
-async function reachable({
-  key,
-  clusterName,
-  addresses,
-}: Invitation): Promise<Pick<JoinRequest, 'addresses' | 'inviters'>> {
-  const targets = addresses.map((text) => ({ text, address: parseAddress(text, '--bootstrap') }));
-  const { probePeer } = await import('../../io/diagnosis/peer-probe.ts');
-  const { explainFailure } = await import('../doctor/probe-failure.ts');
-  const { psk } = loadClusterKey({ key });
-  const probes = await Promise.all(
-    targets.map(async (target) => ({ ...target, result: await probePeer(target.address, psk) })),
-  );
-  const reached = probes.flatMap(({ text, result }) =>
-    'hello' in result && result.hello.clusterName === clusterName ? { text, ...result } : [],
-  );
-  if (reached.length > 0)
-    return {
-      addresses: reached.map(({ text }) => text),
-      inviters: reached.map(({ peer }) => peer),
-    };
-  const failures = probes.map(({ text, address, result }) =>
-    'failure' in result
-      ? { text, cause: result.failure, ...explainFailure(result.failure, address, result.reason) }
-      : {
-          text,
-          cause: 'name',
-          detail: `the node belongs to the cluster "${result.hello.clusterName}"`,
-          advice: 'Run `skein invite` again.',
-        },
-  );
-  // A node that responded says more about the problem than an address that did not.
-  const main =
-    failures.find(({ cause }) => ['key', 'version', 'name'].includes(cause)) ?? failures[0];
-  throw new SkeinError(
-    main?.cause === 'key' ? 'KEY_MISMATCH' : 'API_UNREACHABLE',
-    `Cannot join the cluster "${clusterName}", so nothing was saved${failures.map(({ text, detail }) => `\n  ${text}: ${detail}`).join('')}`,
-    { hint: main?.advice ?? '' },
-  );
+  for (const member of members)
+    if (member.isFirewalled === true)
+      line(
+        io.stderr,
+        `warning: the node at ${member.text} can connect to this host, but its own port is blocked. To open it, follow the advice of \`skein doctor\` on that host`,
+      );
+  return { fingerprint, clusterName, profile, addresses, inviters };
 }

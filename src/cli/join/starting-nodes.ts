@@ -30,17 +30,17 @@ export async function isAnyRunning(io: CliIo, dataDirs: readonly string[]): Prom
   return running.includes(true);
 }
 
-/** Returns the name of the first node that responds, or undefined if none runs or responds in time. */
+/** Returns the first node that responds, or undefined if none runs or responds in time. */
 export async function waitUntilStarted(
   io: CliIo,
   dataDirs: readonly string[],
-): Promise<string | undefined> {
+): Promise<{ readonly name: string; readonly nodeId: string } | undefined> {
   const client = socketClient(io, dataDirs);
   const deadline = performance.now() + START_MS;
   for (let tries = 1; performance.now() < deadline; tries++) {
     if (!(await isAnyRunning(io, dataDirs))) break;
     const status = await unlessUnreachable(client.call('GET /api/v1/status'));
-    if (status !== undefined) return status.node.name;
+    if (status !== undefined) return status.node;
     if (tries === 1) line(io.stderr, 'Waiting for the node, which is still starting.');
     await delay(POLL_MS);
   }

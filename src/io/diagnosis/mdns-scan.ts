@@ -1,5 +1,6 @@
 /** Sends one mDNS query for a cluster name and collects the responses. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { mergedAddresses } from '../libp2p/addresses.ts';
 import { listInterfaces } from '../libp2p/discovery/interfaces.ts';
 import { decodeMdnsPacket } from '../libp2p/discovery/mdns-packets.ts';
 import { encodeMdnsQuery, serviceTag } from '../libp2p/discovery/mdns-query.ts';
@@ -21,8 +22,9 @@ export async function scanMdns(clusterName: string): Promise<MdnsScan> {
     received: (bytes, host) => {
       const packet = decodeMdnsPacket(bytes, tag, host.split('%')[1] ?? '');
       hasReceived ||= packet !== undefined;
+      // A node responds once for each interface and IP version, with different addresses.
       if (packet?.type === 'answer' && nodes.size < KNOWN_PEERS_MAX)
-        nodes.set(packet.peer, packet.addresses);
+        nodes.set(packet.peer, mergedAddresses(nodes.get(packet.peer) ?? [], packet.addresses));
     },
   });
   try {

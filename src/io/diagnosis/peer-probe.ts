@@ -3,30 +3,22 @@
  * hello message but never sends its own, so the node does not count it as a peer. The node drops
  * such a connection after HELLO_TIMEOUT_MS, which bounds the time for measurements.
  */
-import type { Connection, Libp2p } from '@libp2p/interface';
-import { noise } from '@libp2p/noise';
-import { yamux } from '@libp2p/yamux';
+import type { Connection } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
-import { createLibp2p } from 'libp2p';
 import {
   addressAt,
   bareAddress,
   inZones,
+  peerOf,
   socketAddress,
   webSocketUrl,
 } from '../libp2p/addresses.ts';
-import { decodeHello, type Hello } from '../libp2p/channels/hello.ts';
-import { readChannel } from '../libp2p/channels/in-channel.ts';
-import { channels, protocolOf } from '../libp2p/channels/link.ts';
+import type { Hello } from '../libp2p/channels/hello.ts';
 import { listInterfaces } from '../libp2p/discovery/interfaces.ts';
 import { DIAL_TIMEOUT_MS, HELLO_TIMEOUT_MS, ZONES_TRIED_MAX } from '../libp2p/limits.ts';
-import { linkLocalTcp } from '../libp2p/link-local-tcp.ts';
-import { libp2pLogger } from '../libp2p/logger.ts';
-import { noiseCipher } from '../libp2p/noise-cipher.ts';
-import { privateNetwork } from '../libp2p/protector.ts';
-import { webSocketDialer } from '../libp2p/websocket/dial.ts';
 import { knock, type KnockFailure } from './knock.ts';
 import { measureLink, type LinkMeasures } from './measure-link.ts';
+import { receiveHello, startProbeNode } from './probe-node.ts';
 import { ProxyError } from '../../proxy/proxy-error.ts';
 
 export type ProbeFailure =
@@ -35,6 +27,10 @@ export type ProbeFailure =
   | 'proxy'
   /** A node responded, but the handshake failed. */
   | 'key'
+  /** The node that responded is not the expected one. */
+  | 'other-node'
+  /** The address leads back to a node on whose behalf the probe is made. */
+  | 'self'
   /** The handshake succeeded, but the node sent no hello message that this version can read. */
   | 'version';
 
@@ -42,24 +38,38 @@ export type ProbeResult =
   | { readonly failure: ProbeFailure; readonly reason?: string }
   | { readonly peer: string; readonly hello: Hello; readonly measures: LinkMeasures };
 
+export interface ProbeOptions {
+  /** The ID of the node to find. The default is the ID in the address, if it has one. */
+  readonly expected?: string | undefined;
+  /** The IDs of this host's nodes. If no node is expected, any node but these is accepted. */
+  readonly ownIds?: readonly string[];
+  /** Whether to measure the link too, which takes about a second. */
+  readonly measure?: boolean;
+}
+
 /** One failed handshake does not prove a wrong key, because a busy node may time out. */
 const HANDSHAKE_TRIES = 2;
 
 /**
  * @param address A multiaddr.
  * @param psk The `psk` of the cluster key.
- * @param measure Whether to measure the link too, which takes about a second.
  */
 export async function probePeer(
   address: string,
   psk: Uint8Array,
-  measure = false,
+  { expected = peerOf(address), ownIds = [], measure = false }: ProbeOptions = {},
 ): Promise<ProbeResult> {
   const found = await reach(address);
   if (typeof found !== 'string') return found;
   for (let tries = 1; ; tries++) {
     const result = await handshake(found, psk, measure);
-    if ('hello' in result || tries === HANDSHAKE_TRIES) return result;
+    if ('failure' in result) {
+      if (tries < HANDSHAKE_TRIES) continue;
+      return result;
+    }
+    if (result.peer === expected) return result;
+    if (ownIds.includes(result.peer)) return { failure: 'self' };
+    return expected === '' ? result : { failure: 'other-node' };
   }
 }
 
@@ -81,15 +91,7 @@ async function reach(address: string): Promise<string | ProbeResult> {
 }
 
 async function handshake(address: string, psk: Uint8Array, measure: boolean): Promise<ProbeResult> {
-  const node = await createLibp2p({
-    logger: libp2pLogger(undefined),
-    transports: [linkLocalTcp({}), webSocketDialer],
-    connectionProtector: privateNetwork(psk),
-    connectionEncrypters: [noise({ crypto: noiseCipher })],
-    streamMuxers: [yamux()],
-    connectionGater: { denyDialMultiaddr: () => false },
-    connectionMonitor: { enabled: false },
-  });
+  const node = await startProbeNode(psk);
   const greeting = Promise.withResolvers<Hello | undefined>();
   const timer = setTimeout(() => greeting.resolve(undefined), DIAL_TIMEOUT_MS + HELLO_TIMEOUT_MS);
   let connection: Connection | undefined;
@@ -109,19 +111,4 @@ async function handshake(address: string, psk: Uint8Array, measure: boolean): Pr
     connection?.abort(new Error('the probe has finished'));
     await node.stop();
   }
-}
-
-/** Accepts all channels, because a node takes a refused channel for an incompatible version. */
-async function receiveHello(node: Libp2p, received: (hello: Hello) => void): Promise<void> {
-  for (const channel of channels)
-    await node.handle(protocolOf(channel), (stream) =>
-      readChannel(channel, stream, {
-        hello: (bytes) => {
-          received(decodeHello(bytes));
-          return false;
-        },
-        message: () => undefined,
-        broken: () => undefined,
-      }),
-    );
 }

@@ -12,7 +12,7 @@ export interface Invitation {
   readonly clusterName: string;
   /** The timing profile, which must be the same on all nodes. */
   readonly profile: string;
-  /** The `host:port` addresses of a node, best first. */
+  /** The `host:port` addresses of some members, beginning with the inviter's best. */
   readonly addresses: readonly string[];
 }
 

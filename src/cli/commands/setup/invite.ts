@@ -2,18 +2,22 @@
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '../../../errors.ts';
+import type { NodeJson } from '../../../http/views/cluster.ts';
 import type { KeyJson } from '../../../http/views/key.ts';
 import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
 import { programName } from '../../../io/program-name.ts';
 import { runningNodeKey } from '../../client/connection/node-key.ts';
 import { line, type CliIo } from '../../io.ts';
-import { isAnyRunning, waitUntilStarted } from '../../join/starting-nodes.ts';
+import {
+  isAnyRunning,
+  socketClient,
+  unlessUnreachable,
+  waitUntilStarted,
+} from '../../join/starting-nodes.ts';
 import { isLoopbackAddress } from '../../output/banner.ts';
 import { encodeInvitation } from './invitation.ts';
 import { defineCommand } from '../../command.ts';
 
-/** A host may have a dozen addresses, and the best come first. */
-const ADDRESSES_MAX = 4;
 /** A node that has just been launched cannot be found until it has loaded its code. */
 const LAUNCH_MS = 3000;
 const POLL_MS = 100;
@@ -22,7 +26,7 @@ export const inviteCommand = defineCommand({
   usage: 'invite',
   summary: 'Print the command that adds another host to the cluster',
   details: [
-    'Run this on a host with a running node. It prints one line, `skein join …`, with the cluster key, name and addresses. The line can be used on any number of hosts, until the key is rotated.',
+    'Run this on a host with a running node. It prints one line, `skein join …`, with the key and name of the cluster, and the best addresses of this node and of up to three others. The line can be used on any number of hosts, until the key is rotated.',
     'Anyone who has the line can join the cluster and run commands on its nodes, so keep it secret.',
   ],
   examples: [
@@ -31,12 +35,15 @@ export const inviteCommand = defineCommand({
   ],
   options: { '--data-dir <dir>': 'Use the local node that has this data directory' },
   async run({ io, flags }) {
-    const node = await keyOfStartedNode(io, flags.dataDir ?? io.env['SKEIN_DATA_DIR'] ?? '');
-    const remote = node.addresses.filter((address) => !isLoopbackAddress(address));
-    const addresses = (remote.length > 0 ? remote : node.addresses).slice(0, ADDRESSES_MAX);
+    const { node, members } = await startedNode(
+      io,
+      flags.dataDir ?? io.env['SKEIN_DATA_DIR'] ?? '',
+    );
+    const { invitationAddresses } = await import('../../join/invitation-addresses.ts');
+    const addresses = invitationAddresses(node.addresses, members);
     const { key, clusterName, profile = 'default' } = node;
     line(io.stdout, `skein join ${encodeInvitation({ key, clusterName, profile, addresses })}`);
-    if (remote.length === 0)
+    if (node.addresses.every(isLoopbackAddress))
       line(
         io.stderr,
         'warning: the node has only a loopback address, which other hosts cannot reach',
@@ -58,7 +65,10 @@ export const inviteCommand = defineCommand({
 });
 
 /** @param dataDir The node's data directory, or '' for any node of this user. */
-async function keyOfStartedNode(io: CliIo, dataDir: string): Promise<KeyJson> {
+async function startedNode(
+  io: CliIo,
+  dataDir: string,
+): Promise<{ readonly node: KeyJson; readonly members: readonly NodeJson[] }> {
   const dataDirs = (): string[] =>
     dataDir === '' ? knownDataDirs(io.env) : [resolve(io.cwd, dataDir)];
   const deadline = performance.now() + LAUNCH_MS;
@@ -69,8 +79,14 @@ async function keyOfStartedNode(io: CliIo, dataDir: string): Promise<KeyJson> {
     throw new SkeinError('API_UNREACHABLE', 'A node is running, but does not respond yet', {
       hint: 'Run `skein invite` again when its log says that it has started.',
     });
-  const key = await runningNodeKey(io, dataDir === '' ? {} : { dataDir });
-  if (key !== undefined) return key;
+  // Both answers must come from one node, because the nodes of a host may be in different clusters.
+  for (const directory of dataDirs()) {
+    if (!(await isAnyRunning(io, [directory]))) continue;
+    const node = await runningNodeKey(io, { dataDir: directory });
+    if (node === undefined) continue;
+    const list = await unlessUnreachable(socketClient(io, [directory]).call('GET /api/v1/nodes'));
+    return { node, members: list?.nodes ?? [] };
+  }
   throw new SkeinError('API_UNREACHABLE', 'No running node on this host provided its key', {
     hint: hasStarted
       ? 'The node runs an older version. Restart it, and run `skein invite` again.'

@@ -5,7 +5,7 @@ import { programName } from '../../../io/program-name.ts';
 import { resolveOptions } from '../../../options.ts';
 import { configPath, parseConfig, readConfigText } from '../../../options/config-file.ts';
 import { lenientText } from '../../../pipeline/text/decode-text.ts';
-import { joinRunningNode } from '../../join/running-nodes.ts';
+import { joinRunningNode, runningNodeIds } from '../../join/running-nodes.ts';
 import { saveInvitation } from '../../join/save-invitation.ts';
 import { line, type CliIo } from '../../io.ts';
 import { decodeInvitation, INVITATION_LENGTH_MAX } from './invitation.ts';
@@ -18,7 +18,7 @@ export const joinCommand = defineCommand({
   usage: 'join [invitation...]',
   summary: 'Join a cluster with the line that `skein invite` printed',
   details: [
-    'The command performs a handshake with the cluster, saves the key in the key file, and saves the addresses, cluster name and timing profile in the configuration file. From then on, `skein` starts a node of that cluster. If no node responds, nothing is changed.',
+    'The command performs a handshake with the cluster, saves the key in the key file, and saves the addresses, cluster name and timing profile in the configuration file. From then on, `skein` starts a node of that cluster. If none of the addresses works, it searches the LAN for a member. If no member responds, nothing is changed.',
     "An invitation contains the cluster key. As an argument, it is visible in the process list while the command runs, and stays in the shell's history. To avoid both, pass it on standard input.",
     'A node of yours that is already running on this host, in a terminal or as a service, drains and restarts in the new cluster. It keeps its runs. The command waits until it has joined. A node that shares a cluster with other nodes moves only at its next start, because it takes their runs and secrets along.',
   ],
@@ -41,14 +41,21 @@ export const joinCommand = defineCommand({
     const invitation = decodeInvitation(given === '' || given === '-' ? await readLine(io) : given);
     const path = configPath(io.env);
     const file = parseConfig(readConfigText(path) ?? '', path, io.env);
-    const { keyFile, dataDir, roaming } = resolveOptions({}, io.env, file);
+    const { keyFile, dataDir, roaming, mdns } = resolveOptions({}, io.env, file);
+    const dataDirs = (): string[] => (dataDir === '' ? knownDataDirs(io.env) : [dataDir]);
     const request = await saveInvitation(
       io,
       { ...invitation, addresses: flags.bootstrap ?? invitation.addresses },
-      { path, keyFile, dataDir, marksRoaming: flags.roaming === true },
+      {
+        path,
+        keyFile,
+        dataDir,
+        ownIds: await runningNodeIds(io, dataDirs()),
+        mdns: mdns && flags.bootstrap === undefined,
+        marksRoaming: flags.roaming === true,
+      },
     );
-    const dataDirs = dataDir === '' ? knownDataDirs(io.env) : [dataDir];
-    const running = await Promise.all(dataDirs.map((each) => joinRunningNode(io, each, request)));
+    const running = await Promise.all(dataDirs().map((each) => joinRunningNode(io, each, request)));
     if (!running.includes(true))
       line(
         io.stdout,

@@ -96,6 +96,7 @@ test('`doctor` warns once about each neighbour, and does not fail', async (t) =>
     bootstrap: [],
     discovered: [other.addresses(), other.addresses()],
     checked: [],
+    ownIds: [],
     psk: pskOf(2),
   });
   assert.deepEqual(
