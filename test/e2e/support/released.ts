@@ -1,5 +1,5 @@
-/** Builds released versions of Skein from this clone's history, using the packages that are installed here. */
-import { execFileSync } from 'node:child_process';
+/** Builds released versions of Skein from this clone's history, each with the packages that it has locked. */
+import { execFileSync, execSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   existsSync,
@@ -12,7 +12,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
+import { npmEnvironment } from '../../support/environment.ts';
+import { changedPackages, type LockFile } from '../../support/locked-packages.ts';
 
 const root = resolve(import.meta.dirname, '../../..');
 /** Git ignores this directory. It can be deleted whenever no test is running. */
@@ -28,18 +30,19 @@ export interface Released {
 }
 
 /**
- * Builds a release, unless it has already been built with the same packages. All tests share the
- * result, so they must not change it.
+ * Builds a release, unless it has already been built. All tests share the result,
+ * so they must not change it.
  *
  * @throws Error if the commit is missing and `TEST_REQUIRE_RELEASES` is set, as it is in CI.
  */
 export function released(commit: string): Released {
   const skip = reasonToSkip(commit);
   if (skip !== undefined) return { program: '', skip };
+  const needsOwnPackages = hasOtherPackages(commit);
   const inputs = createHash('sha256')
     .update(git('rev-parse', commit))
     .update(root)
-    .update(readFileSync(join(root, 'package-lock.json')))
+    .update(String(needsOwnPackages))
     .update(readFileSync(import.meta.filename));
   const tree = join(cache, `${commit}-${inputs.digest('hex').slice(0, 12)}`);
   if (!existsSync(tree)) {
@@ -47,7 +50,10 @@ export function released(commit: string): Released {
     // The rename ensures that no other process sees an incomplete build.
     const staging = mkdtempSync(join(cache, 'building-'));
     try {
-      build(commit, staging);
+      unpack(commit, staging, []);
+      if (needsOwnPackages) installPackages(commit, staging);
+      else linkPackages(staging);
+      build(staging);
       renameSync(staging, tree);
     } catch (error) {
       rmSync(staging, { recursive: true, force: true });
@@ -58,7 +64,8 @@ export function released(commit: string): Released {
 }
 
 /**
- * Unpacks a release into a temporary directory, which is removed when this process exits.
+ * Unpacks a release into a temporary directory, which is removed when this process exits. It has
+ * today's packages, so use it only to read the release's files and types, and `released` to run it.
  *
  * @throws Error if the commit is missing and `TEST_REQUIRE_RELEASES` is set, as it is in CI.
  */
@@ -71,6 +78,7 @@ export function releasedSource(
   const folder = mkdtempSync(join(tmpdir(), `skein-${commit}-`));
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
   unpack(commit, folder, paths);
+  linkPackages(folder);
   return { folder };
 }
 
@@ -87,12 +95,32 @@ function reasonToSkip(commit: string): string | undefined {
 
 function unpack(commit: string, tree: string, paths: readonly string[]): void {
   execFileSync('tar', ['x', '-C', tree], { input: git('archive', commit, ...paths) });
+}
+
+function hasOtherPackages(commit: string): boolean {
+  const release = JSON.parse(git('show', `${commit}:package-lock.json`).toString()) as LockFile;
+  const today = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as LockFile;
+  return changedPackages(release, today).length > 0;
+}
+
+function installPackages(commit: string, tree: string): void {
+  const command = 'npm ci --include=dev --ignore-scripts --prefer-offline --no-audit --no-fund';
+  try {
+    execSync(command, { cwd: tree, env: npmEnvironment(), stdio: 'pipe' });
+  } catch (cause) {
+    throw new Error(
+      `release ${commit} locks other packages than today's, and npm could not install them; check that npm can reach its registry`,
+      { cause },
+    );
+  }
+}
+
+function linkPackages(tree: string): void {
   symlinkSync(join(root, 'node_modules'), join(tree, 'node_modules'), 'junction');
 }
 
 /** Runs the release's own build, without installing packages or emitting type declarations. */
-function build(commit: string, tree: string): void {
-  unpack(commit, tree, []);
+function build(tree: string): void {
   const script = BUILD_SCRIPTS.map((path) => join(tree, path)).find((path) => existsSync(path));
   if (script !== undefined) {
     const text = readFileSync(script, 'utf8');
@@ -103,7 +131,11 @@ function build(commit: string, tree: string): void {
   };
   // The first release has no build script. Its last command builds the programs.
   const command = scripts.build.split('&&').at(-1)!;
-  const PATH = [join(root, 'node_modules/.bin'), process.env['PATH']].join(delimiter);
+  const PATH = [
+    join(tree, 'node_modules/.bin'),
+    dirname(process.execPath),
+    process.env['PATH'],
+  ].join(delimiter);
   execFileSync(command, { cwd: tree, shell: true, env: { ...process.env, PATH } });
   for (const unused of ['test', 'sim', 'bench'])
     rmSync(join(tree, unused), { recursive: true, force: true });

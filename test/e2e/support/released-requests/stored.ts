@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { RELEASES } from '../../../protocol/releases.ts';
-import { releasedSource } from '../released.ts';
+import { released } from '../released.ts';
 import { compileRequests } from './compile.ts';
 import { requestsOf } from './requests.ts';
 
@@ -34,10 +34,10 @@ export async function record(commit: string): Promise<void> {
   const earlier = new Map(
     RECORDED_RELEASES.slice(0, position).flatMap((release) => storedSpecs(release.commit)),
   );
-  const { folder, skip } = releasedSource(commit, 'src', 'package.json');
+  const { program, skip } = released(commit);
   assert.equal(skip, undefined);
   const { main } = (await import(
-    pathToFileURL(`${folder}/src/cli/main.ts`).href
+    new URL('../src/cli/main.ts', pathToFileURL(program)).href
   )) as typeof import('../../../../src/cli/main.ts');
   let text = '';
   for (const [name, { specs, said }] of await compileRequests(main, requestsOf(commit).requests)) {
