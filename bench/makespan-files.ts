@@ -68,7 +68,7 @@ function filesOf(text: string): SimulatedFile[] {
   return [...groups.values()];
 }
 
-export function withFiles(graphs: readonly (Workload & { readonly file: URL })[]): FilesWorkload[] {
+export function withFiles(graphs: readonly Workload[]): FilesWorkload[] {
   return graphs
     .map(({ graph, modules, durationsMs, file }): FilesWorkload => ({
       graph,

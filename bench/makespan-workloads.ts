@@ -1,16 +1,16 @@
 /** Loads the recorded workflows that the makespan benchmark schedules. */
-import { existsSync, readFileSync } from 'node:fs';
 import type { Scheduled } from '../src/core/plan/preview/schedule.ts';
 import { importWorkflow } from '../src/import/import-recorded.ts';
+import {
+  fixturePath,
+  readFixture,
+  recordedWorkflows,
+  skipWithoutWorkflows,
+} from '../test/fixtures/find.ts';
+import type { Figures } from '../test/fixtures/workflow-figures.ts';
 
-export const FIXTURES = new URL('../../shared/fixtures/', import.meta.url);
 export const NODES = 3;
 const TASKS_MIN = 20;
-
-interface Reference {
-  readonly tasks: number;
-  readonly ref: Readonly<Record<string, { readonly lb: number; readonly hlfet: number }>>;
-}
 
 /**
  * A recorded workflow with its exact durations, which a pipeline file would round to milliseconds.
@@ -19,8 +19,8 @@ export interface Workload {
   readonly graph: string;
   readonly modules: readonly Scheduled[];
   readonly durationsMs: Float64Array;
-  readonly reference: Reference;
-  readonly file: URL;
+  readonly reference: Figures;
+  readonly file: string;
 }
 
 /**
@@ -28,15 +28,11 @@ export interface Workload {
  * missing.
  */
 export function workloads(): Workload[] {
-  if (!existsSync(FIXTURES)) return [];
-  const read = (name: string): string => readFileSync(new URL(name, FIXTURES), 'utf8');
-  const references = Object.entries(
-    JSON.parse(read('reference-visible.json')) as Record<string, Reference>,
-  );
-  return references
+  if (skipWithoutWorkflows() !== undefined) return [];
+  return recordedWorkflows()
     .filter(([, { tasks }]) => tasks >= TASKS_MIN)
     .map(([graph, reference]): Workload => {
-      const { tasks } = importWorkflow(read(graph), { file: graph }).workflow;
+      const { tasks } = importWorkflow(readFixture(graph), { file: graph }).workflow;
       return {
         graph: graph.replace(/^.*\//, '').replace(/(\.wfformat)?\.json$/, ''),
         modules: tasks.map(({ parents }) => ({
@@ -46,7 +42,7 @@ export function workloads(): Workload[] {
         })),
         durationsMs: Float64Array.from(tasks, ({ runtimeSeconds = 0 }) => runtimeSeconds * 1000),
         reference,
-        file: new URL(graph, FIXTURES),
+        file: fixturePath(graph),
       };
     });
 }

@@ -13,7 +13,8 @@ import {
   withFiles,
   type FilesRow,
 } from './makespan-files.ts';
-import { FIXTURES, NODES, spreadSlots, workloads, type Workload } from './makespan-workloads.ts';
+import { NODES, spreadSlots, workloads, type Workload } from './makespan-workloads.ts';
+import { skipWithoutWorkflows } from '../test/fixtures/find.ts';
 
 const SLOTS = [4, 16];
 
@@ -99,7 +100,7 @@ export async function measureMakespan(full: boolean): Promise<MakespanFigures> {
   }
   const ratios = executed.map(({ executedOverHlfet }) => executedOverHlfet);
   return {
-    skipped: rows.length === 0 ? `${FIXTURES.pathname} does not exist` : '',
+    skipped: skipWithoutWorkflows() ?? '',
     rows,
     meanOverHlfet: rounded(mean(overHlfet), 4),
     worstOverHlfet: Math.max(0, ...overHlfet),

@@ -22,6 +22,7 @@ import { describeTurns, measureTurns } from '../bench/turns.bench.ts';
 import { within } from '../bench/within.ts';
 import { STEPS_PER_SLICE } from '../src/core/lib/slice.ts';
 import { SEARCH_STEPS_MAX } from '../src/core/plan/limits.ts';
+import { skipWithoutWorkflows } from './fixtures/find.ts';
 
 /**
  * The search for a better order finishes the round in which it exhausts its steps. For a graph
@@ -165,7 +166,7 @@ test('the web UI benchmark opens and measures each view of a run [full]', async 
 
 test('the makespan on 4 and 16 slots is no worse than that of the HLFET baseline scheduler [full]', (t) => {
   const rows = planAll(workloads());
-  if (rows.length === 0) return t.skip('the recorded workflows are missing');
+  if (rows.length === 0) return t.skip(skipWithoutWorkflows());
   assert.ok(rows.length >= 34);
   for (const { graph, slots, plannedOverLb, plannedOverHlfet } of rows) {
     assert.ok(plannedOverLb >= 1 - 1e-3 && plannedOverHlfet <= 1, `${graph} on ${slots}`);

@@ -3,15 +3,25 @@
  * times match the reference figures.
  */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import test from 'node:test';
 import { outline } from '../../src/core/plan/preview/schedule.ts';
-import { imported, needsOf, readFixture, references, skip } from './support.ts';
+import {
+  fixturePath,
+  readFixture,
+  recordedWorkflows,
+  skipWithoutWorkflows,
+} from '../fixtures/find.ts';
+import { UNPUBLISHED } from '../fixtures/manifest.ts';
+import { imported, needsOf } from './support.ts';
+
+const skip = skipWithoutWorkflows();
 
 test(
   'the task graph and timings of every fixture match the reference after a round trip [full]',
   { skip },
   async (t) => {
-    const all = references();
+    const all = recordedWorkflows();
     assert.ok(all.length >= 20);
     for (const [name, reference] of all) {
       await t.test(name, async () => {
@@ -77,7 +87,7 @@ test(
     for (const name of [
       'wfinstances/blast-chameleon-small-001.json',
       'wfinstances/seismology-chameleon-100p-001.json',
-      'real-builds/lua-build.wfformat.json',
+      ...(existsSync(fixturePath(UNPUBLISHED.luaBuild)) ? [UNPUBLISHED.luaBuild] : []),
     ]) {
       const { workflow } = JSON.parse(readFixture(name)) as {
         workflow: { execution: { tasks: { coreCount?: number; memoryInBytes?: number }[] } };

@@ -1,34 +1,9 @@
 /** Helpers for the tests that import recorded workflows. */
-import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { importWorkflow } from '../../src/import/import-recorded.ts';
 import type { ImportOptions } from '../../src/import/write-pipeline.ts';
-import { load, repository } from '../pipeline/helpers.ts';
-
-const folder = path.join(repository, '../shared/fixtures');
-export const skip = existsSync(folder) ? false : 'the folder ../shared/fixtures is not there';
-
-export interface Reference {
-  readonly format: string;
-  readonly tasks: number;
-  readonly edges: number;
-  readonly zeroRuntime: number;
-  readonly noRuntime: number;
-  readonly sumRuntime: number;
-  readonly criticalPath: number;
-}
-
-export function readFixture(name: string): string {
-  return readFileSync(path.join(folder, name), 'utf8');
-}
-
-export function references(): [string, Reference][] {
-  return Object.entries(
-    JSON.parse(readFixture('reference-visible.json')) as Record<string, Reference>,
-  );
-}
+import { load } from '../pipeline/helpers.ts';
 
 /**
  * One task of a WfFormat 1.5 document, with the fields of both its `specification` and `execution`

@@ -4,16 +4,17 @@
  */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
-import path from 'node:path';
 import test from 'node:test';
 import { importPipeline, isRecorded } from '../../src/import/import-definition.ts';
-import { failure, repository } from '../pipeline/helpers.ts';
-import { readFixture, skip } from './support.ts';
+import { failure } from '../pipeline/helpers.ts';
+import { fixturePath, readFixture, skipWithout } from '../fixtures/find.ts';
 import { importWritten, unreadable } from './written.ts';
+
+const skip = skipWithout('ci-workflows', 'argo');
 
 test('imports every fixture workflow [full]', { skip }, async (t) => {
   for (const folder of ['ci-workflows', 'argo']) {
-    const names = readdirSync(path.join(repository, '../shared/fixtures', folder));
+    const names = readdirSync(fixturePath(folder));
     assert.ok(names.length > 0);
     for (const name of names)
       await t.test(name, async (context) => {

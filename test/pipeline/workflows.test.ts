@@ -2,13 +2,14 @@
  * Goal: loading a GitHub Actions workflow reports each unsupported key with its Skein equivalent.
  */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { problemsOf, repository } from './helpers.ts';
+import { problemsOf } from './helpers.ts';
+import { fixturePath, skipWithout } from '../fixtures/find.ts';
 
-const folder = path.join(repository, '../shared/fixtures/ci-workflows');
-const skip = existsSync(folder) ? false : 'the fixtures are not here';
+const folder = fixturePath('ci-workflows');
+const skip = skipWithout('ci-workflows');
 
 const expected: Readonly<Record<string, readonly RegExp[]>> = {
   'fastify__fastify__ci.yml': [

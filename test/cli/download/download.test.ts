@@ -129,7 +129,7 @@ test('a download that cannot write a file names it, exits with code 2 and leaves
 
 test(
   'a download fails instead of retrying forever if its directory cannot be created',
-  { skip: process.platform !== 'linux' && 'no /proc' },
+  { skip: process.platform !== 'linux' && 'needs /proc' },
   async (t) => {
     const bed = await finished(t, 'a');
     const { code, stderr } = await bed.run([
@@ -217,7 +217,7 @@ test('rejects an invalid destination before downloading, and treats - as stdout'
 
 test(
   'a download does not replace a destination that is not a regular file',
-  { skip: process.platform === 'win32' ? 'no sockets in folders there' : false },
+  { skip: process.platform === 'win32' ? 'needs Unix sockets' : false },
   async (t) => {
     const bed = new TestBed(t);
     await bed.serve(new FakeNode());

@@ -1,32 +1,23 @@
 /**
- * Plans of real workflows against figures that others computed: `lb` (no schedule is shorter) and `hlfet` (greedy, longest
+ * Plans of real workflows against independently computed figures: `lb` (no schedule is shorter) and `hlfet` (greedy, longest
  * remaining path first). What is planned is what a leader would do: `planSchedule` plays the run through the planner and
  * the reducer.
  */
 import { strict as assert } from 'node:assert';
-import { existsSync, readFileSync } from 'node:fs';
 import test from 'node:test';
 import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { importWorkflow } from '../../../src/import/import-recorded.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { module } from '../cell/support/cells.ts';
+import {
+  readFixture,
+  recordedWorkflows,
+  skipWithout,
+  skipWithoutWorkflows,
+} from '../../fixtures/find.ts';
 
-const folder = new URL('../../../../shared/fixtures/', import.meta.url);
-const skip = existsSync(folder) ? false : 'the folder ../shared/fixtures is not there';
-
-interface Reference {
-  readonly criticalPath: number;
-  readonly tasks: number;
-  readonly ref: Readonly<Record<string, { readonly lb: number; readonly hlfet: number }>>;
-}
-
-function read(path: string): string {
-  return readFileSync(new URL(path, folder), 'utf8');
-}
-
-const references = (): [string, Reference][] =>
-  Object.entries(JSON.parse(read('reference-visible.json')) as Record<string, Reference>);
+const skip = skipWithoutWorkflows();
 
 function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
@@ -37,7 +28,7 @@ function recorded(path: string): {
   modules: ReturnType<typeof module>[];
   durationsMs: Float64Array;
 } {
-  const { tasks } = importWorkflow(read(path), { file: path }).workflow;
+  const { tasks } = importWorkflow(readFixture(path), { file: path }).workflow;
   return {
     modules: tasks.map(({ id, parents }) => module(id, parents)),
     durationsMs: Float64Array.from(tasks, ({ runtimeSeconds = 0 }) => runtimeSeconds * 1000),
@@ -51,7 +42,7 @@ test(
   { skip },
   (t) => {
     const ratios: number[] = [];
-    for (const [path, reference] of references()) {
+    for (const [path, reference] of recordedWorkflows()) {
       const { modules, durationsMs } = recorded(path);
       assert.equal(modules.length, reference.tasks);
       for (const [slots, { lb, hlfet }] of Object.entries(reference.ref)) {
@@ -82,10 +73,10 @@ test(
   { skip },
   async () => {
     const ratios: number[] = [];
-    for (const [path, { tasks, ref }] of references()) {
+    for (const [path, { tasks, ref }] of recordedWorkflows()) {
       if (tasks < 20 || tasks > 1000) continue;
       const { modules } = await compileRun(
-        await loadPipeline({ text: importWorkflow(read(path), { file: path }).yaml }),
+        await loadPipeline({ text: importWorkflow(readFixture(path), { file: path }).yaml }),
       );
       for (const slots of [4, 16]) {
         const { lb = 0, hlfet = 0 } = ref[String(slots)] ?? {};
@@ -103,27 +94,31 @@ test(
   },
 );
 
-test('schedules the example graph from the HEFT paper within the expected bounds', { skip }, () => {
-  const rows = (name: string): number[][] =>
-    read(`heft/canonicalgraph_${name}.csv`)
-      .trim()
-      .split('\n')
-      .slice(1)
-      .map((line) => line.split(',').slice(1).map(Number));
-  const edges = rows('task_connectivity');
-  const times = rows('task_exe_time');
-  const modules = edges.map((_, i) =>
-    module(
-      `T${i}`,
-      edges.flatMap((row, from) => (row[i]! > 0 ? [from] : [])),
-    ),
-  );
-  const durationsMs = Float64Array.from(
-    times,
-    (row) => row.reduce((sum, time) => sum + time, 0) / row.length,
-  );
-  const plan = planSchedule(modules, { workers: 3, slots: 1 }, durationsMs);
-  assert.deepEqual(plan.waves, [[0], [1, 2, 3, 4, 5], [6, 7, 8], [9]]);
-  // Without transfers and with mean times the paper's own makespan (80, with transfers) is not undercut by any machine choice.
-  assert.ok(plan.makespanMs >= plan.lowerBoundMs && plan.makespanMs <= 80, `${plan.makespanMs}`);
-});
+test(
+  'schedules the example graph from the HEFT paper within the expected bounds',
+  { skip: skipWithout('heft') },
+  () => {
+    const rows = (name: string): number[][] =>
+      readFixture(`heft/canonicalgraph_${name}.csv`)
+        .trim()
+        .split('\n')
+        .slice(1)
+        .map((line) => line.split(',').slice(1).map(Number));
+    const edges = rows('task_connectivity');
+    const times = rows('task_exe_time');
+    const modules = edges.map((_, i) =>
+      module(
+        `T${i}`,
+        edges.flatMap((row, from) => (row[i]! > 0 ? [from] : [])),
+      ),
+    );
+    const durationsMs = Float64Array.from(
+      times,
+      (row) => row.reduce((sum, time) => sum + time, 0) / row.length,
+    );
+    const plan = planSchedule(modules, { workers: 3, slots: 1 }, durationsMs);
+    assert.deepEqual(plan.waves, [[0], [1, 2, 3, 4, 5], [6, 7, 8], [9]]);
+    // Without transfers and with mean times the paper's own makespan (80, with transfers) is not undercut by any machine choice.
+    assert.ok(plan.makespanMs >= plan.lowerBoundMs && plan.makespanMs <= 80, `${plan.makespanMs}`);
+  },
+);

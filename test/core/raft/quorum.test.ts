@@ -1,6 +1,6 @@
 /** Majorities: etcd's tables, and a slow obvious oracle. */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -13,8 +13,9 @@ import {
   type VoteResult,
 } from '../../../src/core/raft/quorum.ts';
 import { parseScript, type Directive } from './support/datadriven.ts';
+import { fixturePath, skipWithout } from '../../fixtures/find.ts';
 
-const FOLDER = join(import.meta.dirname, '../../../../shared/fixtures/raft/quorum/testdata');
+const FOLDER = fixturePath('raft/quorum/testdata');
 const words: Record<VoteResult, string> = {
   won: 'VoteWon',
   lost: 'VoteLost',
@@ -54,7 +55,7 @@ function run(directive: Directive): string {
   return reached === Infinity ? '∞' : String(reached);
 }
 
-const skip = existsSync(FOLDER) ? false : 'no ../shared/fixtures/raft here';
+const skip = skipWithout('raft/quorum/testdata');
 
 test("quorum and vote calculations pass etcd's test cases", { skip }, () => {
   let count = 0;

@@ -1,24 +1,17 @@
 /** Workflows that people wrote for other systems, imported and run to their end. Small scripts stand in for their tools. */
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import type { RunJson } from '../../../src/http/views/runs.ts';
 import { importPipeline } from '../../../src/import/import-definition.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
+import { fixturePath, readFixture, skipWithout } from '../../fixtures/find.ts';
 
-const fixtures = join(import.meta.dirname, '../../../../shared/fixtures');
 const own = join(import.meta.dirname, 'real');
-const skip = existsSync(fixtures) ? undefined : 'the folder ../shared/fixtures is not there';
+const skip = skipWithout('ci-workflows');
 
 const tools =
   'apt-get augur behave cargo clean_git_history codecov composer conventional_commits_linter cross curl gh git github_commit_status go go-junit-report golangci-lint gotestsum jq junit2html make npm npx php playwright qemu-aarch64 qemu-s390x release-cli sleep sudo validate_gradle_wrapper xvfb-maybe yarn'.split(
@@ -129,8 +122,8 @@ function writePipelines(folder: string): string {
   };
   for (const name of readdirSync(own))
     add(basename(name, '.yaml'), readFileSync(join(own, name), 'utf8'));
-  for (const name of readdirSync(join(fixtures, 'ci-workflows'))) {
-    const text = readFileSync(join(fixtures, 'ci-workflows', name), 'utf8');
+  for (const name of readdirSync(fixturePath('ci-workflows'))) {
+    const text = readFixture(`ci-workflows/${name}`);
     const [first] = importPipeline(text, name, () => undefined);
     // The checkout is on main, but one project's workflow runs only on master.
     add(name.replace(/\.ya?ml$/, ''), first!.yaml.replaceAll(/\bmaster\b/g, 'main'));

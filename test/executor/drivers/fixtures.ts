@@ -137,7 +137,7 @@ function onBothLaunchPaths(fixture: Fixture, isSlow = false): Fixture[] {
     {
       ...fixture,
       name: `${fixture.name} started by a launcher`,
-      skip: hasLaunchers ? false : 'needs launchers',
+      skip: hasLaunchers ? false : 'needs Perl, and Linux on x64 or arm64',
       isSlow,
       prepare: (executor) => withLaunchers(executor, 2),
     },

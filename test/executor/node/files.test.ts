@@ -160,7 +160,7 @@ test('environment variables point to the inputs, and writing to an input never c
 
 test(
   'a module that runs as root cannot change a blob by writing to its input [full]',
-  { skip: process.getuid?.() !== 0 && 'only root may' },
+  { skip: process.getuid?.() !== 0 && 'needs root' },
   async (t) => {
     const one = lab(t);
     const big = await put(one.store, 'big', new Uint8Array(600_000).fill(7));

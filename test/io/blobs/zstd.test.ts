@@ -15,7 +15,7 @@ import { BLOB_PIECE_BYTES } from '../../../src/protocol/limits.ts';
 import { decodePiece, encodePiece } from '../../../src/protocol/blobs/piece-codec.ts';
 
 const found = zstdCompressor();
-const skip = found === undefined ? 'this Node.js has no zstd' : false;
+const skip = found === undefined ? 'needs a Node.js with zstd, such as 24' : false;
 const zstd = found as Compressor;
 const source = readFileSync(
   new URL('../../../src/runtime/blobs/transfer/fetch.ts', import.meta.url),

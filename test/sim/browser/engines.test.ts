@@ -10,7 +10,7 @@ import { simulate } from '../../../sim/runner/run.ts';
 import { findChromium, startChromium } from '../html/support/chromium.ts';
 
 const chromium = findChromium();
-const skip = chromium === undefined ? 'there is no Chromium here' : false;
+const skip = chromium === undefined ? 'needs Chromium' : false;
 
 /** With all faults, most of them drawn with a logarithm. */
 const runs = Array.from({ length: 20 }, (_, at) => ({

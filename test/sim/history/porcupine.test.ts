@@ -1,22 +1,21 @@
 /** The search against histories of others, whose verdicts were found with porcupine. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
 import test from 'node:test';
 import { checkLinearizable, type WglResult } from '../../../sim/history/wgl.ts';
 import { parseJepsen, parseStore, register, text } from './porcupine-models.ts';
+import { readFixture, skipWithout } from '../../fixtures/find.ts';
+import { PORCUPINE_VERDICTS } from '../../fixtures/manifest.ts';
 
-const folder = new URL('../../../../shared/fixtures/porcupine/', import.meta.url);
-const verdictsFile = new URL('expected-visible.json', folder);
-const skip = existsSync(verdictsFile) ? false : 'the recorded histories of porcupine are not here';
+const skip = skipWithout(PORCUPINE_VERDICTS);
 const expected =
-  skip === false
-    ? (JSON.parse(readFileSync(verdictsFile, 'utf8')) as Readonly<Record<string, boolean>>)
+  skip === undefined
+    ? (JSON.parse(readFixture(PORCUPINE_VERDICTS)) as Readonly<Record<string, boolean>>)
     : {};
 /** Enough for each of them many times over; without it a bug in the search would not end. */
 const visitedMax = 200_000;
 
 function read(name: string): string {
-  return readFileSync(new URL(name, folder), 'utf8');
+  return readFixture(`porcupine/${name}`);
 }
 
 function check(name: string): WglResult[] {

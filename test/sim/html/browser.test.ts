@@ -10,7 +10,7 @@ import { findChromium, startChromium, type Tab } from './support/chromium.ts';
 import { recordSeed } from './support/recorded.ts';
 
 const chromium = findChromium();
-const skip = chromium === undefined ? 'there is no Chromium here' : false;
+const skip = chromium === undefined ? 'needs Chromium' : false;
 
 const isNumber = (value: unknown): value is number => typeof value === 'number';
 const isString = (value: unknown): value is string => typeof value === 'string';

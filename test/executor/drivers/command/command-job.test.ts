@@ -106,7 +106,7 @@ test('a command that is cancelled before it starts never spawns a process', asyn
 for (const code of ['MODULE_CANCELLED', 'MODULE_FENCED', 'MODULE_TIMEOUT', ''] as const)
   test(
     `a command that waits for a broken launcher ${code === '' ? 'runs without it' : `never starts after ${code}`}`,
-    { skip: !hasLaunchers && 'needs launchers' },
+    { skip: !hasLaunchers && 'needs Perl, and Linux on x64 or arm64' },
     async (t) => {
       const perl = path.join(temporaryFolder(t), 'perl');
       writeFileSync(perl, '#!/bin/sh\nwhile test -e "$0"; do sleep 0.02; done\n', { mode: 0o700 });

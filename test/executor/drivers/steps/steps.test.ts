@@ -241,7 +241,7 @@ test('a step fails if it writes an invalid file or uses an invalid expression [f
 for (const launched of [false, true])
   test(
     `a background process lives until the module ends${launched ? ', under a launcher' : ''} [full]`,
-    { skip: launched && !hasLaunchers ? 'needs launchers' : false },
+    { skip: launched && !hasLaunchers ? 'needs Perl, and Linux on x64 or arm64' : false },
     async (t) => {
       const { executor, run, outcomeOf, noted } = scene(t);
       if (launched) await withLaunchers(executor, 2);
