@@ -333,6 +333,7 @@ export class NodeRuntime {
       tookOver: (cell, before) => finder.tookOver(cell, before),
       knownNode: (node) => this.beacons.node(node),
       checkSuspended: () => this.#suspend.check(),
+      hasJustWoken: () => this.#suspend.hasJustWoken,
       worksFor: (cell) => cell === finder.cell,
     });
   }

@@ -38,6 +38,7 @@ class Fixture {
       tookOver: () => undefined,
       knownNode: () => undefined,
       checkSuspended: () => undefined,
+      hasJustWoken: () => false,
       requests: { ask: () => () => undefined },
       packs: noPacks,
       stateBlobs: noStateBlobs,

@@ -13,8 +13,8 @@ import { LoopLag } from './loop-lag.ts';
 
 const INTERVAL_MS = 100;
 /**
- * System sleeps shorter than this are ignored, because they are within the safety margins of all
- * leases. The clocks that measure sleep may be accurate only to a second.
+ * System sleeps shorter than this are ignored, because the clocks that measure sleep may be accurate
+ * only to a second.
  */
 const SLEEP_MS_MIN = 1000;
 /**
@@ -65,6 +65,11 @@ export class SuspendWatch {
       return true;
     });
     routine.wake();
+  }
+
+  /** Whether the machine has slept since the last check, which will then report it. */
+  get hasJustWoken(): boolean {
+    return this.#context.ports.clock.slept() - this.#lastSlept > SLEEP_MS_MIN;
   }
 
   /**

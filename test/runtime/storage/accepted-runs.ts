@@ -29,6 +29,7 @@ export function hostOf(context: NodeContext): CellHost {
     tookOver: () => undefined,
     knownNode: () => undefined,
     checkSuspended: () => undefined,
+    hasJustWoken: () => false,
     requests: { ask: () => () => undefined },
     packs: noPacks,
     stateBlobs: noStateBlobs,

@@ -33,6 +33,8 @@ export interface SessionOpeningsInit {
   readonly replica: Replica;
   readonly sessions: LeaderSessions;
   hint(): LeaderHint;
+  /** Whether a suspend has yet to be noticed. The leader's lease may then only look valid. */
+  hasJustWoken(): boolean;
   /** Returns the length of the lease that a reply grants, unless that is the profile's. */
   lease(): { readonly fenceMs?: number };
   /** Whether this session's expiry is being committed. */
@@ -52,6 +54,7 @@ export class SessionOpenings {
   receive(from: NodeId, message: SessionOpen): void {
     const { replica } = this.#init;
     const { id, member } = message;
+    if (this.#init.hasJustWoken()) return;
     if (member !== '' && nodeOfMember(member) !== from)
       this.#answer(from, id, 0, 'REQUEST_INVALID');
     else if (replica.evicted(member)) this.#answer(from, id, 0, 'MEMBER_REMOVED');

@@ -37,6 +37,7 @@ class Fixture {
       propose: (command: Command, done: ProposalDone) => this.proposed.push({ command, done }),
     };
     this.openings = new SessionOpenings({
+      hasJustWoken: () => false,
       context: this.fake.context,
       replica: replica as unknown as Replica,
       sessions: this.sessions,

@@ -1,0 +1,34 @@
+/** A leader's lease looks valid after a suspend, until the node notices that it has slept. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { playScenario } from '../../../sim/scenarios/play.ts';
+import type { Scene } from '../../../sim/scenarios/scene.ts';
+import { suspendFor } from '../../../sim/scenarios/stalls/script.ts';
+import { modulesOf } from '../../../sim/runner/stage.ts';
+
+function play(scene: Scene): void {
+  const { leader, cluster } = scene;
+  const key = scene.submit(modulesOf(5, { kind: 'ok', durationMs: 20_000 }, { effectful: true }));
+  scene.run(1000);
+  const worker = scene.worker();
+  for (const inside of [leader, worker])
+    for (const outside of scene.others(leader, worker)) {
+      cluster.network.cut(inside.id, outside.id);
+      cluster.network.cut(outside.id, inside.id);
+    }
+  // The majority has a new leader by then, and the worker's lease has not ended yet.
+  suspendFor(scene, leader, 2900);
+  scene.run(6000);
+  assert.equal(scene.executionsOf(key).length, 7, 'the majority restarts both modules');
+}
+
+test('a leader that wakes in a minority does not renew the lease of a worker', () => {
+  const scenario = {
+    name: 'woken',
+    description: '',
+    proof: { argument: '' },
+    scenery: { nodes: 5 },
+    play,
+  };
+  assert.equal(playScenario(scenario, { seed: '1', mutants: new Set() }).violation, undefined);
+});
