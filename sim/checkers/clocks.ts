@@ -1,7 +1,6 @@
 /**
- * Records the drift and suspends of each node's clocks. Invariants S20 and S25 rely on leases, so
- * they hold only under two assumptions about the nodes concerned: their clock rates are within 10 %
- * of each other, and none is suspended for longer than the margin of the lease.
+ * Records the drift and suspends of each node's clocks. Invariants S20, S25 and S28 rely on leases,
+ * which assume that clock rates are within 10 % of each other, and that a node notices a suspend.
  */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { ExecutionRecord } from '../ledger.ts';
@@ -11,7 +10,7 @@ const RATIO_MAX = 1.1;
  * A node does not detect suspends shorter than this, because the clocks that reveal a suspend may
  * have a resolution of one second.
  */
-const SLEEP_NOTICED_MS = 1000;
+export const SLEEP_NOTICED_MS = 1000;
 
 /**
  * Facts about the simulated environment that determine which guarantees the checkers can require.
@@ -71,8 +70,18 @@ export class ClockRecord {
     sleepMaxMs: number,
   ): 'suspend' | 'clock-drift' | undefined {
     if (nodes.some((node) => this.sleptMs(node, sinceMs, now) > sleepMaxMs)) return 'suspend';
+    return this.haveDrifted(nodes, sinceMs) ? 'clock-drift' : undefined;
+  }
+
+  /** Whether the clock rates of these nodes have differed by over 10 % since `sinceMs`. */
+  haveDrifted(nodes: readonly NodeId[], sinceMs: number): boolean {
     const rates = nodes.flatMap((node) => this.#ratesSince(node, sinceMs));
-    return Math.max(...rates) > RATIO_MAX * Math.min(...rates) ? 'clock-drift' : undefined;
+    return Math.max(...rates) > RATIO_MAX * Math.min(...rates);
+  }
+
+  /** Returns the node's suspends that had not ended by `sinceMs`. One in progress ends at Infinity. */
+  suspendsSince(node: NodeId, sinceMs: number): { readonly from: number; readonly to: number }[] {
+    return (this.#sleeps.get(node) ?? []).filter(({ to }) => to > sinceMs);
   }
 
   /** Returns the most time that can have passed on the node's clock from `sinceMs` until `now`. */

@@ -22,7 +22,8 @@ export const exemptions = {
   S20: {
     'confirmed-off':
       'Different cells granted the executions, and a node that was confirmed to be off has restarted.',
-    suspend: 'A node concerned was suspended for longer than the margin of the lease.',
+    suspend:
+      'An execution was suspended with its node, and overlaps for at most a second once that is awake.',
     'clock-drift': 'The clock rates of the nodes concerned differed by more than 10 %.',
   },
   S24: {
@@ -42,7 +43,8 @@ export const exemptions = {
   S28: {
     'confirmed-off':
       'Different cells granted the executions, and a node that was confirmed to be off has restarted.',
-    suspend: 'A node concerned was suspended for longer than the margin of the lease.',
+    suspend:
+      'An execution was suspended with its node, and overlaps for at most a second once that is awake.',
     'clock-drift': 'The clock rates of the nodes concerned differed by more than 10 %.',
   },
   S32: {
@@ -101,8 +103,8 @@ export const exemptions = {
   },
   S94: {
     unfenced: 'A worker without fences has claimed the module twice, so its results look alike.',
-    'changed-since':
-      'The seed has had several cells, the module was rebuilt, or the registration changed.',
+    'other-cell': 'Another cell refused the result, or a merge has brought its run since.',
+    'registered-again': 'The worker was removed when it sent the result, and has registered again.',
   },
   S99: {
     'lost-disk': 'A lost disk can take the second copy away after the leader has decided.',

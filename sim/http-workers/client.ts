@@ -71,7 +71,7 @@ export class WorkerClient {
   send(node: SimNode, result: SentResult, done: Done<ResultReply>): void {
     const { httpWorkers: checker } = this.#cluster.checkers;
     const { id, runId: run, module } = result.claim;
-    const observe = checker.sending(result);
+    const observe = checker.sending(result, () => node.runtime?.cell ?? '');
     const answered = (error: SkeinError | undefined, reply?: ResultReply): void => {
       observe(error?.code ?? reply!.recorded);
       done(error, reply);
@@ -103,6 +103,11 @@ function report(
   const sum = sumOf(execution);
   const added: BlobAdded = (cid, size) => runtime.blobs.added(cid, size);
   const files = storeOutputFiles(blobs, execution.spec, sum, process.wall(), added, true);
+<<<<<<< HEAD
   if (files !== undefined)
     api.complete(id, { values: { sum, ...listOutput(execution.spec.env, sum) }, files, log }, done);
+=======
+  const values = { ...awkwardOutputs(execution.spec), sum, ...listOutput(execution.spec.env, sum) };
+  if (files !== undefined) api.complete(id, { values, files, log }, done);
+>>>>>>> 9046cf9c8 (Narrow the exemptions of S20, S28 and S94)
 }

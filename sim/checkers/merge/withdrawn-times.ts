@@ -9,7 +9,6 @@ import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { isFired, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
-import { getOrCreate } from '../../../src/core/lib/collections/get-or-create.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
 import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
@@ -56,8 +55,10 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     if (kind !== 'command' || commandType(data) !== 'trigger') return;
     const write = decodeCommand(data) as Write;
     if (write.action !== 'resume') return;
-    const create = (): Resume => ({ row: write.row, positions: [], from: write.wall });
-    getOrCreate(this.#resumes, keyOf(write), create).positions.push({ cell, index });
+    const key = keyOf(write);
+    const resume = this.#resumes.get(key) ?? { row: write.row, positions: [], from: write.wall };
+    resume.positions.push({ cell, index });
+    this.#resumes.set(key, resume);
   }
 
   applied(applied: Applied): void {

@@ -11,7 +11,7 @@
  * @invariant S19 A module is claimed only after its dependencies have succeeded, or have ended in a
  *   run with conditions. A result or checkpoint matches the inputs that it names.
  * @invariant S20 An effectful module's result counts only under the latest fence. Its executions
- *   never overlap, as long as clock drift and suspends are within bounds.
+ *   never overlap, as long as clock drift is within bounds and their nodes are awake.
  * @invariant S22 Nothing is claimed after a run ends (unless a merge reopens it), after a cancel
  *   (except as S39 allows), or from a list after a `fail-fast` failure.
  */
@@ -46,7 +46,7 @@ import { cidsOf, listedCid } from '../../workload/files.ts';
 import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
-import { OverlapExemptions } from './overlaps.ts';
+import { Overlaps } from './overlaps.ts';
 import { plainValues } from '../../../src/core/lib/values/output-values.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
@@ -106,7 +106,7 @@ function isDeferred({ run, template, item }: ModuleRecord): boolean {
 export class ClaimChecker implements Checker {
   readonly #report: Report;
   readonly #ledger: Ledger;
-  readonly #overlaps: OverlapExemptions;
+  readonly #overlaps: Overlaps;
   readonly #modules = new Map<string, Followed>();
   /** The node that may execute under each fence, by cell and fence. */
   readonly #issued = new Map<string, NodeId>();
@@ -133,7 +133,7 @@ export class ClaimChecker implements Checker {
   items = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
-    this.#overlaps = new OverlapExemptions(conditions);
+    this.#overlaps = new Overlaps((...overlap) => report('S20', ...overlap), conditions);
     this.#report = report;
     this.#ledger = ledger;
     // S20: executions of an effectful module never overlap.
@@ -147,10 +147,10 @@ export class ClaimChecker implements Checker {
   }
 
   #overlap(first: ExecutionRecord, second: ExecutionRecord): void {
-    this.#report(
-      'S20',
+    this.#overlaps.report(
       `effectful module ${second.name} of ${second.runId} started on ${second.node} under fence ${second.fence} while ${first.node} was still running it under fence ${first.fence}`,
-      this.#overlaps.find([first, second]),
+      [first, second],
+      1,
     );
   }
 

@@ -49,6 +49,15 @@ interface TrackedResult extends SentResult {
   readonly changes: number;
   /** The first final reply. */
   reply?: string;
+  /** The request that got this reply, if it was `CLAIM_STALE`. */
+  refusal?: Refusal;
+}
+
+interface Refusal {
+  /** The cell that answered, or '' if the node changed its cell during the request. */
+  readonly cell: CellId | '';
+  /** The value of `#entries` when the request was sent. */
+  readonly sentAt: number;
 }
 
 const TICKET = /ticket \d+(?=\n|$)/g;
@@ -79,6 +88,12 @@ export class HttpWorkerChecker implements Checker {
   readonly #results = new Map<string, TrackedResult>();
   readonly #cells = new Set<CellId>();
   #state: CellState | undefined;
+  /** The number of entries that all cells have applied. It dates the following events. */
+  #entries = 0;
+  /** When a merge last brought each run, by cell and run number. */
+  readonly #importedAt = new Map<string, number>();
+  /** When each worker last registered after it had been missing, by cell and worker. */
+  readonly #registeredAt = new Map<string, number>();
 
   constructor(report: Report, ledger: Ledger) {
     this.#report = report;
@@ -113,16 +128,22 @@ export class HttpWorkerChecker implements Checker {
     return result;
   }
 
-  /** @returns A function that takes the reply: how the result was recorded, or an error code. */
-  sending({ ticket }: SentResult): (reply: string) => void {
+  /**
+   * @param cellOfNode Returns the current cell of the node that gets the result.
+   * @returns A function that takes the reply: how the result was recorded, or an error code.
+   */
+  sending({ ticket }: SentResult, cellOfNode: () => CellId | ''): (reply: string) => void {
     const result = this.#results.get(ticket)!;
     const before = result.reply;
+    const [cell, sentAt] = [cellOfNode(), this.#entries];
     return (reply) => {
       if (reply !== 'CLAIM_STALE' && reply !== 'succeeded' && reply !== 'failed') return;
       const exemption = this.#isAmbiguous(result) ? 'unfenced' : undefined;
       const name = resultName(result);
       if (reply === 'CLAIM_STALE' && result.reply === undefined && exemption === undefined)
         this.refused += 1;
+      if (reply === 'CLAIM_STALE' && result.reply === undefined)
+        result.refusal = { cell: cellOfNode() === cell ? cell : '', sentAt };
       result.reply ??= reply;
       if (reply !== 'CLAIM_STALE' && result.cells.size === 0)
         this.#report(
@@ -160,6 +181,7 @@ export class HttpWorkerChecker implements Checker {
     this.#cells.add(cell);
     this.#state = state;
     if (this.#workers.size === 0) return;
+    this.#dateChanges(state, cell, inherited);
     if ((command?.type === 'put' || command?.type === 'delete') && command.table === 'workers')
       this.#changes.set(command.key, (this.#changes.get(command.key) ?? 0) + 1);
     for (const module of inherited.flatMap(({ modules }) => modules))
@@ -180,6 +202,16 @@ export class HttpWorkerChecker implements Checker {
     if (command?.type === 'results' && reply?.type === 'results')
       for (const [at, item] of command.items.entries())
         if (reply.verdicts[at] === 'accepted') this.#accepted(state, cell, item);
+  }
+
+  #dateChanges({ tables }: CellState, cell: CellId, inherited: readonly RunRecord[]): void {
+    this.#entries += 1;
+    for (const { number } of inherited) this.#importedAt.set(`${cell} ${number}`, this.#entries);
+    for (const { id } of this.#workers.values()) {
+      const key = `${cell} ${id}`;
+      if (!tables.workers.rows.has(id)) this.#registeredAt.delete(key);
+      else if (!this.#registeredAt.has(key)) this.#registeredAt.set(key, this.#entries);
+    }
   }
 
   /** A takeover also commits claims from the end of the old log, which no replica had applied. */
@@ -249,7 +281,7 @@ export class HttpWorkerChecker implements Checker {
     if (result === undefined && item.outcome.error?.code === 'INPUT_MISSING') return;
     if (result === undefined) return this.#report('S92', `no worker sent the result of ${name}`);
     const exemption = this.#isAmbiguous(result) ? 'unfenced' : undefined;
-    const { claim, cells, ok, reply } = result;
+    const { claim, cells, ok, refusal } = result;
     const isOwn = claim.execution.fence === item.fence && claim.module === moduleName(module);
     if (!isOwn || (item.outcome.ok && !ok))
       this.#report('S92', `${resultName(result)} was recorded for ${name}`, exemption);
@@ -260,13 +292,16 @@ export class HttpWorkerChecker implements Checker {
         `${resultName(result)} was recorded after the claim with fence ${latest}`,
         exemption,
       );
-    if (reply === 'CLAIM_STALE')
+    const importedAt = this.#importedAt.get(`${cell} ${item.run}`) ?? 0;
+    const registeredAt = this.#registeredAt.get(`${cell} ${claim.worker}`) ?? 0;
+    if (refusal !== undefined)
       this.#report(
         'S94',
         `${resultName(result)} was refused as stale, and then recorded`,
         firstThatApplies({
           unfenced: this.#isAmbiguous(result),
-          'changed-since': !this.#isBinding(result),
+          'other-cell': refusal.cell !== cell || importedAt > refusal.sentAt,
+          'registered-again': registeredAt > refusal.sentAt,
         }),
       );
     cells.add(cell);

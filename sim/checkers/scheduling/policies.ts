@@ -25,7 +25,7 @@ import type { CellId, Fence } from '../../../src/core/lib/ids.ts';
 import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
-import { OverlapExemptions } from './overlaps.ts';
+import { Overlaps } from './overlaps.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 
@@ -55,14 +55,14 @@ interface FollowedCell {
 
 export class PolicyChecker implements Checker {
   readonly #report: Report;
-  readonly #overlaps: OverlapExemptions;
+  readonly #overlaps: Overlaps;
   readonly #cells = new Map<CellId, FollowedCell>();
   /** Number of claims that were checked against the policies. */
   judged = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
     this.#report = report;
-    this.#overlaps = new OverlapExemptions(conditions);
+    this.#overlaps = new Overlaps((...overlap) => report('S28', ...overlap), conditions);
     ledger.onLimitExceeded = (limit, before, execution) => this.#crowd(limit, before, execution);
   }
 
@@ -76,10 +76,10 @@ export class PolicyChecker implements Checker {
     execution: ExecutionRecord,
   ): void {
     const names = before.map(({ name, runId, node }) => `${name} of ${runId} on ${node}`);
-    this.#report(
-      'S28',
+    this.#overlaps.report(
       `${execution.name} of ${execution.runId} is running on ${execution.node} although limit ${key} (max ${max}) is held by ${names.join(', ')}`,
-      this.#overlaps.find([...before, execution]),
+      [...before, execution],
+      max,
     );
   }
 

@@ -11,6 +11,7 @@ import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 const OVERLAP_AT = 60_000;
 const REPORTED = ['S20', 'S28'];
 const SUSPEND = ['S20/suspend', 'S28/suspend'];
+const DRIFT = ['S20/clock-drift', 'S28/clock-drift'];
 
 /** A cell in which `first` has been running an effectful module with a limit since time 0. */
 class Story {
@@ -63,9 +64,11 @@ class Story {
   }
 
   /** Starts the module on `second` too, and returns the failed invariants or the exemptions used. */
-  overlap(): string[] {
+  overlap(forMs = 0): string[] {
     this.#world.at = OVERLAP_AT;
     this.#start('second', 2, OVERLAP_AT);
+    this.#world.at += forMs;
+    for (const checker of this.#checkers) checker.stepped?.(new FakeNode('second'));
     return [...this.#reports.all.map((line) => line.split(':')[0]!), ...this.#reports.excused];
   }
 }
@@ -75,24 +78,27 @@ test('S20, S28: reports an overlap if only an unrelated node slept or drifted', 
   assert.deepEqual(new Story().drifts('other').overlap(), REPORTED);
 });
 
-test('S20, S28: excuses an overlap if one of its nodes or a leader slept or drifted', () => {
-  assert.deepEqual(new Story().sleeps('first').overlap(), SUSPEND);
-  assert.deepEqual(new Story().sleeps('second').overlap(), SUSPEND);
-  assert.deepEqual(new Story().leads('other').sleeps('other').overlap(), SUSPEND);
-  assert.deepEqual(new Story().leads('other').drifts('other').overlap(), [
-    'S20/clock-drift',
-    'S28/clock-drift',
-  ]);
+test('S20, S28: excuses an overlap if one of its nodes or a leader drifted', () => {
+  assert.deepEqual(new Story().drifts('first').overlap(), DRIFT);
+  assert.deepEqual(new Story().leads('other').drifts('other').overlap(), DRIFT);
 });
 
 test('S20, S28: a former leader is concerned only for two session timeouts', () => {
   for (const end of ['stepped', 'crashed'] as const) {
-    assert.deepEqual(new Story().leads('other', 51_000, end).sleeps('other').overlap(), SUSPEND);
-    assert.deepEqual(new Story().leads('other', 49_000, end).sleeps('other').overlap(), REPORTED);
+    assert.deepEqual(new Story().leads('other', 51_000, end).drifts('other').overlap(), DRIFT);
+    assert.deepEqual(new Story().leads('other', 49_000, end).drifts('other').overlap(), REPORTED);
   }
 });
 
-test('S20, S28: reports an overlap long after its node has woken up', () => {
-  assert.deepEqual(new Story().sleeps('first', 51_000).overlap(), SUSPEND);
-  assert.deepEqual(new Story().sleeps('first', 49_000).overlap(), REPORTED);
+test('S20, S28: a suspend excuses only the execution that it froze', () => {
+  assert.deepEqual(new Story().sleeps('first').overlap(), SUSPEND);
+  assert.deepEqual(new Story().sleeps('second').overlap(), REPORTED);
+  assert.deepEqual(new Story().leads('other').sleeps('other').overlap(), REPORTED);
+});
+
+test('S20, S28: reports an overlap that begins or continues over a second after its node has woken up', () => {
+  assert.deepEqual(new Story().sleeps('first', OVERLAP_AT - 1100).overlap(), REPORTED);
+  const asleep = (): Story => new Story().sleeps('first', OVERLAP_AT + 500);
+  assert.deepEqual(asleep().overlap(1400), SUSPEND);
+  assert.deepEqual(asleep().overlap(1600), [...REPORTED, ...SUSPEND]);
 });

@@ -37,7 +37,7 @@ import { Unattended } from '../../../sim/workload/unattended/unattended.ts';
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { succeeded } from '../../core/cell/support/cells.ts';
-import { entry } from './fakes.ts';
+import { CELL, entry } from './fakes.ts';
 
 const ONE_NODE: StageSetup = { nodes: 1 };
 
@@ -85,6 +85,20 @@ test('S81: reports more runs than there are files [full]', () => {
   assertDetects(/^S81: 42 files have these runs/, filesApart.scenery, (scene, isPlanted) => {
     if (isPlanted) scene.submit(chain(10));
     filesApart.play(scene);
+  });
+});
+
+test('S94: reports a result that one cell refuses and then records, even if its worker has renewed its registration', () => {
+  assertDetects(/^S94: .* refused as stale, and then recorded/, ONE_NODE, (scene, isPlanted) => {
+    const { leader } = scene;
+    const worker = new ScriptedWorker(scene, leader, { id: 'worker' });
+    scene.submit(workerModules(1));
+    const result = worker.client.finish(worker.claim(leader), true);
+    const refusing = isPlanted ? scene.replica(leader).cell : CELL;
+    scene.cluster.checkers.httpWorkers.sending(result, () => refusing)('CLAIM_STALE');
+    const renewed = new ScriptedWorker(scene, leader, { id: 'worker', slots: 2 });
+    renewed.client.send(leader, result, () => undefined);
+    scene.run(1000);
   });
 });
 
