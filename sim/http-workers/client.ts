@@ -103,11 +103,6 @@ function report(
   const sum = sumOf(execution);
   const added: BlobAdded = (cid, size) => runtime.blobs.added(cid, size);
   const files = storeOutputFiles(blobs, execution.spec, sum, process.wall(), added, true);
-<<<<<<< HEAD
   if (files !== undefined)
     api.complete(id, { values: { sum, ...listOutput(execution.spec.env, sum) }, files, log }, done);
-=======
-  const values = { ...awkwardOutputs(execution.spec), sum, ...listOutput(execution.spec.env, sum) };
-  if (files !== undefined) api.complete(id, { values, files, log }, done);
->>>>>>> 9046cf9c8 (Narrow the exemptions of S20, S28 and S94)
 }
