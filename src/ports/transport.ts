@@ -80,6 +80,8 @@ export interface Transport {
   levelOf(peer: NodeId): number;
   /** Returns how the peer is connected, or undefined if it is not. */
   linkKindOf?(peer: NodeId): LinkKind | undefined;
+  /** Returns the peer's address in use, for display, or undefined without a direct connection. */
+  linkAddressOf?(peer: NodeId): string | undefined;
   /**
    * Records a peer's addresses and dials it with increasing backoff until `forget` is called.
    * Addresses given for this node's own ID are only checked for a clone.

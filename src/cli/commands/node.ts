@@ -310,6 +310,9 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ]),
     ['Functions', oneLine(capabilities.functions.join(', '))],
     ...(node.transport === undefined ? [] : [['Transport', node.transport] as [string, string]]),
+    ...(node.addressInUse === undefined
+      ? []
+      : [['In use', oneLine(node.addressInUse)] as [string, string]]),
     ['Addresses', oneLine(node.addresses.join(', '))],
     ['Version', oneLine(buildText(node))],
   ];

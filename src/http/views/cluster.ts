@@ -55,6 +55,10 @@ export const nodeViewSchema = z
       description:
         'How the responding node is connected to this one; absent if it is not, and for itself',
     }),
+    addressInUse: z.string().exactOptional().meta({
+      description:
+        "This node's address on its direct connection to the responding node, such as `192.168.1.6:9000`",
+    }),
     capabilities: schemaOf(nodeCapabilities, json) as z.ZodType<Capabilities>,
     slotsUsed: z.number(),
     gpusUsed: z.array(count).readonly().exactOptional().meta({

@@ -4,13 +4,15 @@ import type { Clock, Timer } from '../../ports/clock.ts';
 import { mergedAddresses } from './addresses.ts';
 import { backoffMs } from './backoff.ts';
 import {
+  BETTER_PATH_JITTER_MS,
+  BETTER_PATH_MS,
   DIAL_TIE_BREAK_MS,
   KNOWN_PEERS_MAX,
   REFUSED_BACKOFF_MS,
-  RELAYED_REDIAL_MS,
   SEEN_FORGET_MS,
 } from './limits.ts';
 import type { DialFailure } from './dial-failure.ts';
+import { PATH_COSTS } from './paths/path-cost.ts';
 
 export interface DialerInit {
   readonly self: NodeId;
@@ -18,8 +20,8 @@ export interface DialerInit {
   readonly isConnected: (peer: NodeId) => boolean;
   /** @returns Undefined if a connection was opened. */
   readonly dial: (peer: NodeId, addresses: readonly string[]) => Promise<DialFailure | undefined>;
-  /** Dials a peer that is connected through a relay, in case it has become reachable. */
-  readonly dialDirectly?: (peer: NodeId, addresses: readonly string[]) => void;
+  /** Dials a connected peer, in case a better path to it has become available. */
+  readonly dialBetter: (peer: NodeId, addresses: readonly string[]) => void;
 }
 
 /**
@@ -41,8 +43,8 @@ interface Target {
   failures: number;
   failingSinceMs: number;
   refused: boolean;
-  /** Whether the last connection passed through a relay. */
-  relayed: boolean;
+  /** The cost of the last connection's path. */
+  cost: number;
   dialling: boolean;
   timer: Timer | undefined;
 }
@@ -69,7 +71,7 @@ export class Dialer {
   }
 
   wasRelayed(peer: NodeId): boolean {
-    return this.#targets.get(peer)?.relayed ?? false;
+    return this.#targets.get(peer)?.cost === PATH_COSTS.relay;
   }
 
   /** Returns a peer that has this address (`/ip4/…/tcp/…`) and passes `test`. */
@@ -97,7 +99,7 @@ export class Dialer {
     if (!hasNewAddress) return;
     target.failures = 0;
     if (target.refused) return;
-    if (target.relayed && this.#init.isConnected(peer)) this.#seekDirect(target);
+    if (this.#isOnDetour(target)) this.#seekBetter(target);
     else this.#schedule(target, this.#tieBreakMs(peer));
   }
 
@@ -107,10 +109,10 @@ export class Dialer {
   }
 
   /**
-   * Records that a peer has connected.
+   * Records that a peer has connected, or that its messages have moved to another connection.
    * @param host The remote host of the connection.
    */
-  up(peer: NodeId, host: string, relayed = false): void {
+  up(peer: NodeId, host: string, cost: number): void {
     const target = this.#targets.get(peer) ?? this.#add(peer, 'seen');
     if (target === undefined) return;
     target.timer?.cancel();
@@ -118,8 +120,10 @@ export class Dialer {
     target.failures = 0;
     target.refused = false;
     target.lastHost = host;
-    target.relayed = relayed;
-    if (relayed) this.#seekDirect(target);
+    target.cost = cost;
+    // A relay may have been used only because the peer was restarting, so it is questioned at once.
+    if (cost === PATH_COSTS.relay) this.#seekBetter(target);
+    else if (this.#isOnDetour(target)) this.#seekBetter(target, betterPathDelayMs());
   }
 
   /** Records that the last connection to a peer has closed. */
@@ -157,7 +161,7 @@ export class Dialer {
       failures: 0,
       failingSinceMs: 0,
       refused: false,
-      relayed: false,
+      cost: PATH_COSTS.lan,
       dialling: false,
       timer: undefined,
     };
@@ -182,7 +186,7 @@ export class Dialer {
 
   async #attempt(target: Target): Promise<void> {
     target.timer = undefined;
-    if (target.relayed && this.#init.isConnected(target.peer)) return this.#seekDirect(target);
+    if (this.#isOnDetour(target)) return this.#seekBetter(target);
     if (target.addresses.length === 0 || this.#init.isConnected(target.peer)) return;
     target.refused = false;
     target.dialling = true;
@@ -206,16 +210,17 @@ export class Dialer {
     );
   }
 
-  /**
-   * Dials a relayed peer directly, at once and then periodically. The relay may have been used only
-   * because the peer was restarting, or because its new address was not known yet.
-   */
-  #seekDirect(target: Target, delayMs = this.#tieBreakMs(target.peer)): void {
+  #isOnDetour({ peer, cost }: Target): boolean {
+    return cost > PATH_COSTS.lan && this.#init.isConnected(peer);
+  }
+
+  /** Looks for a better path to a connected peer, after the delay and then periodically. */
+  #seekBetter(target: Target, delayMs = this.#tieBreakMs(target.peer)): void {
     target.timer?.cancel();
     target.timer = this.#init.clock.setTimer(delayMs, () => {
       if (!this.#init.isConnected(target.peer)) return;
-      this.#seekDirect(target, RELAYED_REDIAL_MS * (0.5 + Math.random()));
-      this.#init.dialDirectly?.(target.peer, target.addresses);
+      this.#seekBetter(target, betterPathDelayMs());
+      this.#init.dialBetter(target.peer, target.addresses);
     });
   }
 
@@ -227,4 +232,8 @@ export class Dialer {
   #tieBreakMs(peer: NodeId): number {
     return this.#init.self < peer ? 0 : DIAL_TIE_BREAK_MS;
   }
+}
+
+function betterPathDelayMs(): number {
+  return BETTER_PATH_MS + BETTER_PATH_JITTER_MS * (2 * Math.random() - 1);
 }

@@ -117,6 +117,10 @@ export const SEEN_FORGET_MS = 10 * 60_000;
  * processes share a node key.
  */
 export const BOOTS_REMEMBERED_MAX = 8;
+/** The mean interval at which a better path is sought to a peer that is not connected by LAN. */
+export const BETTER_PATH_MS = 30_000;
+/** The most by which one such interval differs from the mean. */
+export const BETTER_PATH_JITTER_MS = 5000;
 /** The timeout of the ping that confirms that a connection is alive. */
 export const CONFIRM_TIMEOUT_MS = 200;
 /**
@@ -166,6 +170,10 @@ export const GOSSIP_FLOOD_PEERS_MAX = 32;
  * of missed beacons keep their defaults, for a node that is the only neighbour of many others.
  */
 export const GOSSIP_MESH = { D: 3, Dlo: 2, Dscore: 2, Dout: 1 } as const;
+/** Gossip with a peer is restarted once it has failed this many checks, which are a second apart. */
+export const GOSSIP_REPAIR_CHECKS = 2;
+/** The most checks between two restarts. */
+export const GOSSIP_REPAIR_CHECKS_MAX = 16;
 
 export const MDNS_PORT = 5353;
 /** The first interval between mDNS queries, after a start or a change of network interfaces. */
@@ -215,8 +223,6 @@ export const CLONE_PROBES_MAX = 64;
 export const RELAY_AFTER_MS = 500;
 /** The maximum number of peers that one attempt asks to be the relay. */
 export const RELAYS_TRIED_MAX = 8;
-/** The interval at which a relayed peer is dialled directly again. */
-export const RELAYED_REDIAL_MS = 30_000;
 /** The maximum number of relayed connections within one direct connection, per direction. */
 export const RELAYED_PER_CONNECTION_MAX = 256;
 /**

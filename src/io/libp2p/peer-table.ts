@@ -1,12 +1,13 @@
 /**
  * Tracks which peers are up. A peer is up while it has an open connection with an accepted hello.
- * If both sides dial at once, the first connection to complete the hello carries our messages, and
- * the other takes over when it closes.
+ * Only the connections with the best path are kept. The first of them to complete the hello carries
+ * our messages, and another takes over when it closes. When a better path replaces them, messages in
+ * flight are lost, so the peer goes down and comes up again.
  *
  * A hello with a new boot ID means a new process, so older connections are dead and the peer goes
  * down and comes up again. The same applies when a long-connected peer dials us. It does so only if
- * it has lost the connection (its address changed, or a firewall or router dropped it), so our
- * messages would be lost until TCP times out.
+ * it has found a better path or lost the connection (its address changed, or a firewall or router
+ * dropped it), in which case our messages would be lost until TCP times out.
  */
 import type { Connection, Stream } from '@libp2p/interface';
 import { supports } from '../../core/cell/spec/level.ts';
@@ -29,6 +30,11 @@ export interface PeerTableInit {
   readonly notes: TransportLog;
   readonly events: TransportEvents;
   readonly streamSockets: StreamSockets | undefined;
+  /** Returns this node's rating of the path to a multiaddr. */
+  readonly costOf: (address: string) => number;
+  /** Called when both ends have rated a connection, even if it is then closed. */
+  readonly rated: (link: Link) => void;
+  /** Called when a peer gets a primary connection, or another one. */
   readonly up: (peer: NodeId) => void;
   /**
    * Called when the last connection closes.
@@ -58,7 +64,6 @@ interface Peer {
 
 export class PeerTable {
   readonly #init: PeerTableInit;
-  readonly #hello: Uint8Array;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #links = new Map<string, Link>();
   /** The boot IDs of each peer's earlier processes. */
@@ -68,7 +73,6 @@ export class PeerTable {
 
   constructor(init: PeerTableInit) {
     this.#init = init;
-    this.#hello = encodeHello(init.hello);
   }
 
   primary(peer: NodeId): Link | undefined {
@@ -121,11 +125,14 @@ export class PeerTable {
 
   connected(connection: Connection): void {
     if (connection.status !== 'open' || this.#links.has(connection.id)) return;
+    const { hello } = this.#init;
+    const cost = this.#init.costOf(connection.remoteAddr.toString());
     const link = new Link({
       connection,
       clock: this.#init.clock,
       order: this.#order++,
-      hello: this.#hello,
+      hello: encodeHello(supports(hello.level, 'pathCosts') ? { ...hello, pathCost: cost } : hello),
+      cost,
       silent: (silent) => this.#drop(silent, 'timed out waiting for the hello message'),
       unsupported: (from) => this.#unsupported(from),
     });
@@ -210,6 +217,9 @@ export class PeerTable {
       return false;
     }
     if (link.hello !== undefined) return true;
+    // Both ends must compare connections alike, or each would close the one that the other keeps.
+    link.cost = Math.max(link.cost, hello.pathCost ?? 0);
+    this.#init.rated(link);
     return this.#admit(link, hello);
   }
 
@@ -223,9 +233,9 @@ export class PeerTable {
       }
       this.#replaced(current, link, hello.bootId);
       this.abortOlder(link.peer, link.order, 'a newer process of this peer is connected');
-    } else if (current !== undefined && viaRelay(current) && !viaRelay(link)) {
+    } else if (current !== undefined && link.cost < current.cost) {
       for (const other of peer.links)
-        if (viaRelay(other)) this.#drop(other, 'a direct connection replaces this one');
+        if (other.cost > link.cost) this.#drop(other, 'a better path replaces this connection');
     } else if (
       current !== undefined &&
       link.connection.direction === 'inbound' &&
@@ -233,8 +243,8 @@ export class PeerTable {
     ) {
       this.abortOlder(link.peer, link.order, 'the peer reconnected, so this connection is stale');
     }
-    if (viaRelay(link) && peer.primary !== undefined && !viaRelay(peer.primary)) {
-      this.#drop(link, 'the peer is connected directly');
+    if (peer.primary !== undefined && link.cost > peer.primary.cost) {
+      this.#drop(link, 'the peer is connected by a better path');
       return false;
     }
     link.acceptHello(hello);
@@ -325,6 +335,7 @@ export class PeerTable {
           other.hello?.bootId === link.hello?.bootId && other.isOpen,
       );
       if (peer.primary === undefined) this.#init.events.peerDown(link.peer);
+      else this.#init.up(link.peer);
     }
     if (peer.links.size === 0) this.#init.gone(link.peer, peer.wasUp);
   }
@@ -352,10 +363,6 @@ export class PeerTable {
       { peer: link.peer, channel, code: error.code },
     );
   }
-}
-
-function viaRelay({ connection }: Link): boolean {
-  return isRelayed(connection.remoteAddr.toString());
 }
 
 /** Returns the remote address of a link without the peer ID, for log messages. */

@@ -28,11 +28,16 @@ import {
   isProxied,
   isRelayed,
   linkLocalAddresses,
+  shortAddress,
   webSocketUrl,
   withoutZone,
   type Listening,
 } from './addresses.ts';
-import { dialOrder, joinAddresses } from './paths/ranking.ts';
+import { BetterPath } from './paths/better-path.ts';
+import { GossipRepair } from './paths/gossip-repair.ts';
+import { localNetworks } from './paths/local-networks.ts';
+import { pathCost } from './paths/path-cost.ts';
+import { dialOrder, joinAddresses, pathKind, rankAddresses } from './paths/ranking.ts';
 import { StreamSockets } from './blob-stream/sockets.ts';
 import { Bootstrap } from './discovery/bootstrap.ts';
 import { listInterfaces, type NetworkInterface } from './discovery/interfaces.ts';
@@ -44,7 +49,7 @@ import { Dialer } from './dialer.ts';
 import { MdnsDiscovery } from './discovery/mdns.ts';
 import type { EarlySearch } from './discovery/early-search.ts';
 import { Neighbours } from './discovery/neighbours.ts';
-import { Gossip } from './gossip.ts';
+import { beaconTopic, Gossip } from './gossip.ts';
 import {
   ADDRESS_CACHE_MS,
   CONFIRM_TIMEOUT_MS,
@@ -253,6 +258,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly #neighbours: Neighbours;
   readonly #gossip: Gossip;
   readonly #clones: CloneProbe;
+  readonly #betterPath: BetterPath;
   readonly #admit: (inbound: (channel: Channel, ...stream: InboundStream) => void) => void;
   #running: Running | undefined;
   #seeking = false;
@@ -282,13 +288,19 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#connector = new Connector(node, this.#notes, this.#neighbours);
     for (const event of ['connection:open', 'connection:close'] as const)
       node.addEventListener(event, ({ detail }) => this.#connector.noteConnection(detail));
-    // The clone probe dials former addresses of this node, which may now belong to any host.
+    // The clone probe and the search for a better path dial addresses that may belong to any host.
     // Failures are expected, so this connector logs nothing.
     const quiet = new Connector(node, new TransportLog({ notify: () => undefined }, init.clock));
     this.#clones = new CloneProbe({
       clock: init.clock,
       isOwn: (address) => this.#isOwn(address),
       dial: (address) => void quiet.dialAny(inZones([address], zonesToTry()), ''),
+    });
+    this.#betterPath = new BetterPath({
+      networks: localNetworks,
+      costOf: (peer) => this.#running?.table.primary(peer)?.cost,
+      listensAt: (address) => listensAt([address]),
+      dial: (address, peer) => quiet.dial(address, peer, { force: true }),
     });
     this.#gossip = new Gossip(node.services.gossip, init.clusterName, this.#notes);
     this.relay = new Relay({
@@ -341,6 +353,10 @@ class TransportOnLibp2p implements Libp2pTransport {
     for (const connection of this.#node.getConnections()) table.connected(connection);
     this.#admit((channel, stream, connection) => table.inbound(channel, stream, connection));
     this.#gossip.start((from, bytes) => events.gossip(from, bytes));
+    const repair = new GossipRepair(this.#node, beaconTopic(this.#init.clusterName));
+    this.#node.services.gossip.addEventListener('gossipsub:heartbeat', () =>
+      repair.check(table.up().map((peer) => table.primary(peer)!.connection)),
+    );
     for (const [peer, addresses] of this.#early) dialer.learn(peer, addresses, 'learned');
     this.#early.clear();
     bootstrap.start();
@@ -409,6 +425,17 @@ class TransportOnLibp2p implements Libp2pTransport {
     return webSocketUrl(address) === undefined ? 'tcp' : 'websocket';
   }
 
+  linkAddressOf(peer: NodeId): string | undefined {
+    const connection = this.#running?.table.primary(peer)?.connection;
+    if (connection === undefined) return undefined;
+    const remote = connection.remoteAddr.toString();
+    if (connection.direction === 'outbound') return shortAddress(remote);
+    // The source port of an inbound connection means nothing to a user.
+    const host = hostPort(remote)?.host;
+    const advertised = this.addressesOf(peer).find((address) => hostPort(address)?.host === host);
+    return advertised === undefined ? host : shortAddress(advertised);
+  }
+
   learn(peer: NodeId, addresses: readonly string[]): void {
     if (peer === this.self) {
       if (this.#running !== undefined) this.#clones.reported(addresses);
@@ -443,7 +470,11 @@ class TransportOnLibp2p implements Libp2pTransport {
     const now = this.#init.clock.now();
     if (now >= this.#addressesUntil) {
       this.#confirmPublicAddresses();
-      this.#addresses = this.#node.getMultiaddrs().map(String);
+      const found = this.#node.getMultiaddrs().map(String);
+      const isSame =
+        found.length === this.#addresses.length &&
+        found.every((address) => this.#addresses.includes(address));
+      if (!isSame) this.#addresses = rankAddresses(found);
       this.#addressesUntil = now + ADDRESS_CACHE_MS;
     }
     return this.#addresses;
@@ -553,14 +584,16 @@ class TransportOnLibp2p implements Libp2pTransport {
       notes,
       events,
       streamSockets: this.#init.streamSockets,
+      costOf: (address) => pathCost(address, localNetworks()),
+      rated: ({ connection, cost }) => this.#betterPath.rated(connection, cost),
       up: (peer) => {
         this.keys.peerUp();
-        const address = table.linkAddress(peer);
+        const { connection, cost } = table.primary(peer)!;
+        const address = connection.remoteAddr.toString();
         // An inbound WebSocket may come from a proxy, whose host is not the peer's.
         const isFromProxy =
-          table.primary(peer)?.connection.direction === 'inbound' &&
-          webSocketUrl(address) !== undefined;
-        dialer.up(peer, isFromProxy ? '' : (hostPort(address)?.host ?? ''), isRelayed(address));
+          connection.direction === 'inbound' && webSocketUrl(address) !== undefined;
+        dialer.up(peer, isFromProxy ? '' : (hostPort(address)?.host ?? ''), cost);
       },
       gone: (peer, wasUp) => {
         dialer.gone(peer, wasUp);
@@ -583,8 +616,12 @@ class TransportOnLibp2p implements Libp2pTransport {
       clock,
       isConnected: (peer) => table.hasLink(peer),
       dial: async (peer, addresses) => failureOf(await this.#dialOrRelay(peer, addresses)),
-      dialDirectly: (peer, addresses) =>
-        void this.#connector.dialAny(this.#order(peer, addresses), peer, { force: true }),
+      dialBetter: (peer, addresses) => {
+        const order = this.#order(peer, addresses);
+        // Any address is better than a relay, including those behind a proxy, which no probe reaches.
+        if (dialer.wasRelayed(peer)) void this.#connector.dialAny(order, peer, { force: true });
+        else void this.#betterPath.seek(peer, order);
+      },
     });
     const bootstrap = new Bootstrap({
       entries: this.#init.bootstrap,
@@ -712,7 +749,11 @@ class TransportOnLibp2p implements Libp2pTransport {
     const order = this.#order(peer, dialer?.addressesOf(peer) ?? []);
     const host = dialer?.lastHostOf(peer) ?? '';
     const onLastHost = order.filter((address) => hostPort(address)?.host === host);
-    return onLastHost.length > 0 ? onLastHost : order;
+    if (onLastHost.length > 0) return onLastHost;
+    // The address of the peer's container bridge may lead to this host, which says nothing about it.
+    const networks = localNetworks();
+    const elsewhere = order.filter((address) => pathKind(address, networks) !== 'bridge');
+    return elsewhere.length > 0 ? elsewhere : order;
   }
 
   async #confirm(peer: NodeId): Promise<boolean> {

@@ -40,6 +40,8 @@ export interface NodeView {
   readonly addresses: readonly string[];
   /** How the responding node is connected to this one. It is absent if they are not connected. */
   readonly transport?: 'tcp' | 'websocket' | 'relay';
+  /** This node's address on that connection, such as `192.168.1.6:9000`. It is absent for a relay. */
+  readonly addressInUse?: string;
   readonly capabilities: Capabilities;
   /** The CPU slots reserved by modules on the node. */
   readonly slotsUsed: number;

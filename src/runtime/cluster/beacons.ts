@@ -74,6 +74,8 @@ export interface KnownNode {
   readonly firstSeenAt: number;
   /** When a beacon last arrived directly, not through gossip. `confirm` sets a future time. */
   directAt: number;
+  /** Whether this node had no connection to it at `seenAt`. */
+  isIndirect: boolean;
 }
 
 export interface BeaconsHooks {
@@ -231,10 +233,10 @@ export class Beacons {
       if (cell === undefined || known.beacon.cell?.id !== cell) continue;
       if (!this.isFresh(known) && !mutant(this.#context.init, 'stale-beacons-confirmed')) continue;
       known.seenAt = now;
+      known.isIndirect = !this.#context.isConnected(known.beacon.node);
       // Direct beacons resume up to two intervals after the cell wakes. Without this allowance,
       // all nodes would gossip at once just as a run starts.
-      if (this.#context.isConnected(known.beacon.node))
-        known.directAt = known.seenAt + 2 * this.#intervalMs();
+      if (!known.isIndirect) known.directAt = known.seenAt + 2 * this.#intervalMs();
       this.#hooks.confirmed(known.beacon);
     }
   }
@@ -397,7 +399,20 @@ export class Beacons {
       same.directAt = directAt;
       return;
     }
-    const now: KnownNode = { beacon, seenAt, directAt, firstSeenAt: same?.firstSeenAt ?? seenAt };
+    const now: KnownNode = {
+      beacon,
+      seenAt,
+      directAt,
+      firstSeenAt: same?.firstSeenAt ?? seenAt,
+      isIndirect: !this.#context.isConnected(from),
+    };
+    // A new address of a connected node may be a better path to it.
+    if (
+      !now.isIndirect &&
+      same &&
+      beacon.addresses.some((one) => !same.beacon.addresses.includes(one))
+    )
+      this.#context.ports.transport.learn(from, beacon.addresses);
     this.#drop(beacon.node);
     this.#add(now);
     this.#updateLeaderCache(known, now);
@@ -410,7 +425,7 @@ export class Beacons {
     const beacon = this.#decode(member, bytes);
     if (beacon === undefined || this.#nodes.has(beacon.node) || this.size >= NODES_MAX) return;
     const seenAt = this.#context.now() - ageMs;
-    this.#add({ beacon, seenAt, directAt: -Infinity, firstSeenAt: seenAt });
+    this.#add({ beacon, seenAt, directAt: -Infinity, firstSeenAt: seenAt, isIndirect: true });
     if (ageMs <= this.silentMs) this.#hooks.beaconReceived(beacon);
   }
 

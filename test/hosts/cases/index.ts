@@ -6,6 +6,7 @@ import { exampleCases } from './examples.ts';
 import { machineCases } from './machines.ts';
 import { networkCases } from './network.ts';
 import { partCases } from './parts.ts';
+import { pathCases } from './paths.ts';
 import { placeCases } from './places.ts';
 import { remoteCases } from './remote.ts';
 import { transferCases } from './transfers.ts';
@@ -19,5 +20,6 @@ export const cases: readonly HostCase[] = [
   ...exampleCases,
   ...elasticCases,
   ...remoteCases,
+  ...pathCases,
   ...transferCases,
 ];

@@ -1,21 +1,27 @@
 /** File transfers between versions, over slow links, and through failures. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
-import { readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, run } from '../../../sim/hosts/shell.ts';
-import type { BlobProgressJson } from '../../../src/http/views/blobs.ts';
 import { released } from '../../e2e/support/released.ts';
 import { script, type TestNode } from '../../e2e/support/test-node.ts';
 import { until } from '../../e2e/support/until.ts';
 import { firewall, skein } from '../support/commands.ts';
 import { connected } from '../support/connections.ts';
-import type { HostCase, World } from '../support/world.ts';
+import {
+  assertNoElectionSince,
+  fetchAt,
+  fileOf,
+  limitUplink,
+  MIB,
+  put,
+  shapingProblem,
+  untilPartlyAt,
+  type TestBlob,
+} from '../support/transfers.ts';
+import type { HostCase } from '../support/world.ts';
 
-const MIB = 1024 * 1024;
 /** The last release without blob streams. */
 const LEVEL_6 = '9dafa073';
-const FETCH_MS = 120_000;
 /** At this rate, a transfer of 32 MiB lasts long enough to be interrupted on a slow machine. */
 const PACED_MBIT = 8;
 const FAST_MBIT = 1000;
@@ -24,57 +30,8 @@ const profile = 'wifi';
 /** The debug log shows the streams. */
 const env = { SKEIN_LOG_LEVEL: 'debug' };
 
-interface TestBlob {
-  readonly cid: string;
-  readonly bytes: Buffer;
-}
-
-/** Like a home router, the link queues seconds of data, which is more than an election timeout. */
-function shaping(device: string, mbit: number): string[] {
-  return `tc qdisc replace dev ${device} root tbf rate ${mbit}mbit burst 32k latency 4s`.split(' ');
-}
-
-function shapingProblem(): string | false {
-  return attempt('unshare', ['--net', ...shaping('lo', 1)]).code !== 0 && 'tc cannot limit a link';
-}
-
-/** Limits all that a node sends, including its heartbeats. */
-function limitUplink(world: World, node: TestNode, mbit: number): void {
-  run('ip', ['netns', 'exec', world.home(node).namespace, ...shaping('eth0', mbit)]);
-}
-
-function fileOf(node: TestNode, { cid }: TestBlob): string {
-  return join(node.dataDir, 'blobs', 'whole', cid);
-}
-
-async function put(world: World, node: TestNode, size: number): Promise<TestBlob> {
-  const [bytes, file] = [randomBytes(size), join(world.cluster.root, 'file')];
-  writeFileSync(file, bytes);
-  return { cid: await skein(world, node, 'blob', 'put', file), bytes };
-}
-
-/** Makes a node fetch a blob, and compares what it has stored. */
-async function fetchAt(node: TestNode, blob: TestBlob): Promise<void> {
-  const path = `/api/v1/blobs/${blob.cid}/content`;
-  const { status, body } = await node.ask('GET', path, undefined, { range: 'bytes=0-0' }, FETCH_MS);
-  assert.equal(status, 206, JSON.stringify(body));
-  assert.ok(blob.bytes.equals(readFileSync(fileOf(node, blob))));
-}
-
-async function untilPartlyAt(node: TestNode, { cid }: TestBlob, bytesMin: number): Promise<void> {
-  await until(`${node.name} is in the middle of the transfer`, async () => {
-    const { status, body } = await node.ask('GET', `/api/v1/blobs/${cid}`);
-    const { size, bytesHere } = body as BlobProgressJson;
-    return status === 200 && bytesHere >= bytesMin && bytesHere < size;
-  });
-}
-
 function streamsOf(node: TestNode): number {
   return node.lines.filter(({ event }) => event === 'blob-stream-opened').length;
-}
-
-async function assertNoElectionSince({ cluster }: World, term: number): Promise<void> {
-  for (const node of cluster.alive) assert.equal((await node.status()).term, term, node.name);
 }
 
 const mixedVersions: HostCase = {

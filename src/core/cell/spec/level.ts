@@ -338,6 +338,8 @@ export const featureLevels = {
   addressBook: 8,
   /** Two processes with one node key compare their uptimes instead of their start times. */
   cloneUptime: 8,
+  /** The hello message has `pathCost`. */
+  pathCosts: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -15,6 +15,8 @@ export interface Hello {
   readonly version: string;
   /** The sender's feature level (`LEVEL`). */
   readonly level: number;
+  /** How the sender rates this connection (`PATH_COSTS`). It is absent below level 8. */
+  readonly pathCost?: number;
 }
 
 const FIELD_LENGTH_MAX = 256;
@@ -31,6 +33,7 @@ export function encodeHello(hello: Hello): Uint8Array {
     hello.clusterName,
     hello.version,
     hello.level,
+    ...(hello.pathCost === undefined ? [] : [hello.pathCost]),
   ]);
 }
 
@@ -41,7 +44,8 @@ export function decodeHello(bytes: Uint8Array): Hello {
       'FRAME_TOO_LARGE',
       `a hello message of ${bytes.byteLength} bytes exceeds the limit of ${HELLO_BYTES_MAX}`,
     );
-  const [wireVersion, nodeId, bootId, clusterName, version, level = 0] = decodedArray(bytes);
+  const [wireVersion, nodeId, bootId, clusterName, version, level = 0, pathCost] =
+    decodedArray(bytes);
   if (typeof wireVersion !== 'number' || !Number.isSafeInteger(wireVersion) || wireVersion < 1)
     throw badField('version');
   if (typeof level !== 'number' || !Number.isSafeInteger(level) || level < 0)
@@ -53,6 +57,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
     clusterName: text(clusterName, 'cluster name'),
     version: text(version, 'software version'),
     level,
+    ...(typeof pathCost === 'number' && { pathCost }),
   };
 }
 

@@ -28,6 +28,7 @@ export interface LinkInit {
   /** A sequence number that is higher for newer connections. */
   readonly order: number;
   readonly hello: Uint8Array;
+  readonly cost: number;
   readonly silent: (link: Link) => void;
   readonly unsupported: (link: Link) => void;
 }
@@ -60,6 +61,8 @@ export class Link {
   readonly peer: NodeId;
   readonly order: number;
   readonly openedAt: number;
+  /** The cost of the path. Once the hello has arrived, it is the higher of both ends' ratings. */
+  cost: number;
   /** The peer's handshake message. It is undefined until the message has been accepted. */
   hello: Hello | undefined;
   /** Carries the `blob` channel if both nodes know blob streams. */
@@ -74,6 +77,7 @@ export class Link {
     this.connection = init.connection;
     this.peer = nodeId(init.connection.remotePeer.toString());
     this.order = init.order;
+    this.cost = init.cost;
     this.openedAt = init.clock.now();
     this.#clock = init.clock;
     const channelInit = (channel: Channel): OutChannelInit => ({

@@ -15,6 +15,8 @@ import { isForgotten } from '../../cluster/forgotten-nodes.ts';
 import { reportedConditions } from '../../cluster/reported-conditions.ts';
 import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
 import { startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
+import type { KnownNode } from '../../cluster/beacons.ts';
+import { hasLiveSession } from './live-session.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, beacons } = runtime;
@@ -23,10 +25,11 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
   for (const known of beacons.nodes()) {
     const { beacon } = known;
     const lastSeenMs = Math.round(context.now() - known.seenAt);
-    const state = stateOf(runtime, beacon.node, lastSeenMs, beacon.stopping);
+    const state = stateOf(runtime, known, lastSeenMs);
     const isGone = state === 'dead' || state === 'suspect';
     if (isGone && isForgotten(runtime, beacon.node, lastSeenMs, beacon.stopping)) continue;
     const transport = context.ports.transport.linkKindOf?.(beacon.node);
+    const addressInUse = context.ports.transport.linkAddressOf?.(beacon.node);
     const asleep = isGone && isAsleep(runtime, beacon.node, beacon.troubles);
     views.push({
       nodeId: beacon.node,
@@ -39,6 +42,7 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       self: false,
       addresses: beacon.addresses,
       ...(transport && { transport }),
+      ...(addressInUse !== undefined && { addressInUse }),
       capabilities: beacon.capabilities,
       slotsUsed: slotsUsed(runtime, beacon.node) ?? beacon.slotsUsed,
       ...(!isGone && beacon.gpusUsed && { gpusUsed: beacon.gpusUsed }),
@@ -211,16 +215,14 @@ function troubled(troubles: readonly NodeCondition[]): Pick<NodeView, 'troubles'
   return troubles.length === 0 ? {} : { troubles };
 }
 
-function stateOf(
-  runtime: NodeRuntime,
-  node: NodeId,
-  lastSeenMs: number,
-  stopping: boolean,
-): NodeState {
+function stateOf(runtime: NodeRuntime, known: KnownNode, lastSeenMs: number): NodeState {
+  const { node, stopping } = known.beacon;
   const { silentMs } = runtime.beacons;
   const connected = runtime.context.ports.transport.isConnected(node);
-  if (lastSeenMs > 2 * silentMs || (stopping && !connected)) return 'dead';
+  const isLive = hasLiveSession(runtime, known);
+  if ((lastSeenMs > 2 * silentMs && !isLive) || (stopping && !connected)) return 'dead';
   if (stopping || runtime.shown?.state.drained.has(node) === true) return 'draining';
+  if (isLive) return 'alive';
   if (!connected && runtime.host.isMember) return lastSeenMs > silentMs ? 'dead' : 'suspect';
   return lastSeenMs > silentMs ? 'suspect' : 'alive';
 }
