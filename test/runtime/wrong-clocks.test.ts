@@ -6,6 +6,24 @@ import type { SimNode } from '../../sim/sim-node.ts';
 
 const DAY_MS = 86_400_000;
 
+test('of two nodes, the one whose clock was never set reports the difference', () => {
+  const stage = new Stage({ seed: 'unset clock', mutants: new Set() }, { nodes: 2 });
+  stage.form();
+  const reports = (node: SimNode): boolean =>
+    node.runtime!.context.troubles.list().some(({ code }) => code === 'clock-differs');
+  const { nodes } = stage.cluster;
+  for (const wrong of nodes) {
+    const behindMs = wrong.incarnation!.process.wall() - DAY_MS;
+    stage.cluster.setWallClock(wrong, -behindMs);
+    stage.run(5000);
+    assert.deepEqual(
+      nodes.map(reports),
+      nodes.map((node) => node === wrong),
+    );
+    stage.cluster.setWallClock(wrong, behindMs);
+  }
+});
+
 test('a restarted cluster reports and tolerates a node whose clock is eight days ahead', () => {
   const lines: string[] = [];
   const stage = new Stage(

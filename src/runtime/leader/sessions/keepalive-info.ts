@@ -7,7 +7,7 @@ import { OFFLINE_NODES_SENT_MAX } from '../../../protocol/limits.ts';
 import type { WantedTool } from '../../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Replica } from '../../member/replica.ts';
-import { isMajority, pollClocks, type PolledClock } from './clock-poll.ts';
+import { isMajority, referenceClock, type PolledClock } from './clock-poll.ts';
 import type { LeaderSessions } from './leader-sessions.ts';
 import { wantedTools } from './wanted-tools.ts';
 
@@ -67,7 +67,10 @@ export class KeepaliveInfo {
     if (now >= this.#pollAt) {
       this.#pollAt = now + POLL_EVERY_MS;
       const known = Array.from(this.#sessions.all(), ({ clockAheadMs }) => clockAheadMs);
-      this.#polled = pollClocks(known.filter((ahead) => ahead !== undefined));
+      this.#polled = referenceClock(
+        known.filter((ahead) => ahead !== undefined),
+        this.#context.ports.clock.wall(),
+      );
       if (this.#polled !== undefined && isMajority(this.#polled))
         this.#replica.clocksAgree(this.#polled.aheadMs);
     }
