@@ -18,7 +18,7 @@ import {
   SUBMIT_PART_BYTES,
 } from './limits.ts';
 import { encodeWire, inKeyOrder } from './encoding/message-bytes.ts';
-import { decodeWire, invalid, type Reader } from './encoding/reader.ts';
+import { decodeLeniently, decodeWire, invalid, type Reader } from './encoding/reader.ts';
 import { customCodec, codecOf } from './record-codec.ts';
 import {
   capabilitiesCodec,
@@ -62,6 +62,7 @@ const shape = commandShape({
   spec: customCodec(encodeSpec, (reader) => decodeSpec(reader.bytes(ENTRY_DATA_BYTES_MAX))),
 });
 const codec = codecOf(shape);
+export const commandVariants = shape.variants;
 const types = Object.keys(shape.variants) as Command['type'][];
 
 export function encodeCommand(command: Command): Uint8Array {
@@ -73,6 +74,14 @@ export function encodeCommand(command: Command): Uint8Array {
 /** @throws SkeinError FRAME_INVALID */
 export function decodeCommand(bytes: Uint8Array): Command {
   return checked(readEntireList(codec, decodeWire(bytes)));
+}
+
+/**
+ * See `commandOfEntry`.
+ * @throws SkeinError FRAME_INVALID
+ */
+export function decodeCommandLeniently(bytes: Uint8Array): Command {
+  return checked(readEntireList(codec, decodeLeniently(bytes)));
 }
 
 /**

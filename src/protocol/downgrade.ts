@@ -19,10 +19,13 @@ import {
 import { utf8Length } from '../core/lib/json-text.ts';
 import { withoutTypes } from '../core/lib/value-types.ts';
 import { plainValues } from '../core/lib/values/output-values.ts';
+import { hasLeadingMark, withoutLeadingMarks } from '../core/lib/byte-order-mark.ts';
+import { withOutputError } from './read-back.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(given: Command, level: number): Command {
-  const parsed = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const marked = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const parsed = supports(level, 'oneForm') ? marked : withoutMarks(marked);
   const command = supports(level, 'packs') ? parsed : withoutLargeValues(parsed);
   const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));
   const plain = level >= 6 ? recent : withoutPackages(recent);
@@ -60,6 +63,24 @@ function withoutNodeLists(spec: RunSpec): RunSpec {
     return { ...module, action: UNKNOWN_ACTION, foreach: { ...foreach, source } };
   });
   return modules === spec.modules ? spec : { ...spec, modules };
+}
+
+/**
+ * Removes the byte order marks at the start of texts. A node below level 8 could read them, but
+ * would lose them when it writes them to its log or snapshot. An assignment is never written there.
+ */
+export function withoutMarks<M extends Command | WorkMessage>(message: M): M {
+  if (message.type === 'assign' || !hasLeadingMark(message)) return message;
+  const unmarked = withoutLeadingMarks(message);
+  if (unmarked.type !== 'results') return unmarked;
+  return { ...unmarked, items: changed(unmarked.items, resultWithoutMarkedKeys) };
+}
+
+function resultWithoutMarkedKeys(item: ResultItem): ResultItem {
+  const [output] = Object.entries(item.outcome.values).find(hasLeadingMark) ?? [];
+  if (output === undefined) return item;
+  const message = `output ${output} has two keys that differ only in a byte order mark, which cannot be stored until all nodes are upgraded`;
+  return { ...item, outcome: withOutputError(item.outcome, message) };
 }
 
 /** Parses the output values that are held as text, which a node below level 7 cannot read. */
@@ -113,11 +134,7 @@ function resultWithoutLargeValues(item: ResultItem): ResultItem {
   // The reducer applies the exact limits.
   if (bytes <= 2 * LEGACY_VALUES_PER_MODULE_BYTES_MAX) return item;
   const message = `the output values total ${bytes} bytes; the limit is ${LEGACY_VALUES_PER_MODULE_BYTES_MAX} until all nodes are upgraded`;
-  const error =
-    outcome.error === null
-      ? { code: 'MODULE_OUTPUT', message }
-      : { ...outcome.error, message: `${outcome.error.message}; ${message}` };
-  return { ...item, outcome: { ...outcome, ok: false, values: {}, error } };
+  return { ...item, outcome: withOutputError(outcome, message) };
 }
 
 function withoutWriteId(command: Command): Command {

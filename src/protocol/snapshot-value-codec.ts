@@ -9,9 +9,10 @@ import { errorMessage } from '../errors.ts';
 import { invalid } from './encoding/reader.ts';
 import { SlicedWriter } from './encoding/sliced-writer.ts';
 import { CborCursor } from './encoding/wire-cbor.ts';
+import { escapeMarks } from './encoding/message-bytes.ts';
 
 export function encodeSnapshotValue(plain: EncodedValue): Uint8Array {
-  return encode(plain);
+  return encode(escapeMarks(plain));
 }
 
 /**

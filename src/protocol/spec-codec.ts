@@ -3,6 +3,7 @@
  * template, and each distinct template is stored once. A run of 10,000 similar modules therefore
  * does not repeat those fields.
  */
+import { decode, encode } from 'cborg';
 import { IMAGES_PER_RUN_MAX, PINNED_NAME_LENGTH_MAX, type ImagePin } from '../records/image-pin.ts';
 import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from '../records/limits.ts';
 import { errorFields, moduleError } from '../core/cell/spec/encoding/module-error.ts';
@@ -44,7 +45,9 @@ import { SlicedReader } from './encoding/sliced-reader.ts';
 import { SlicedWriter } from './encoding/sliced-writer.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
 import { readValues, valuesFields } from './values-codec.ts';
-import { CborCursor } from './encoding/wire-cbor.ts';
+import { wireCbor, CborCursor } from './encoding/wire-cbor.ts';
+import { containsMarkBytes, hasLeadingMark } from '../core/lib/byte-order-mark.ts';
+import { supports } from '../core/cell/spec/level.ts';
 
 const template = codecOf(moduleTemplate);
 const restCodec = codecOf(runRest);
@@ -65,6 +68,16 @@ const MODULE_STEPS = 40;
  */
 export function encodeSpec(spec: RunSpec): Uint8Array {
   return encodedSpecs.get(spec) ?? runToCompletion((slice) => encodeSpecInSlices(spec, slice));
+}
+
+/**
+ * Returns the bytes that a finished run keeps. Below level 8, they are those that an older member
+ * computes, with each byte order mark written once.
+ */
+export function encodeStoredSpec(spec: RunSpec, level: number): Uint8Array {
+  const bytes = encodeSpec(spec);
+  if (supports(level, 'oneForm') || !containsMarkBytes(bytes)) return bytes;
+  return hasLeadingMark(spec) ? encode(decode(bytes, wireCbor)) : bytes;
 }
 
 /**
@@ -192,7 +205,10 @@ export function* decodeSpecInSlices(
     if (readCid(cid) === undefined) throw invalid(`${JSON.stringify(cid)} is not a valid CID`);
   // Do not cache bytes with unknown fields from a later version. They do not match the decoded
   // specification and must not enter the log.
-  if (!surplus.found) encodedSpecs.set(spec, bytes);
+  if (surplus.found) return spec;
+  // Nor do the bytes match if an older version has written a byte order mark only once.
+  if (containsMarkBytes(bytes)) yield* encodeSpecInSlices(spec, slice);
+  else encodedSpecs.set(spec, bytes);
   return spec;
 }
 

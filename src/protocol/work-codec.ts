@@ -7,6 +7,7 @@ import {
   withoutPackages,
   withoutIdempotencyKeys,
   withoutLogDetails,
+  withoutMarks,
   withoutNeedEnds,
   withoutLargeValues,
   withoutValueTypes,
@@ -14,10 +15,11 @@ import {
 } from './downgrade.ts';
 import { encodeMessage, inKeyOrder } from './encoding/message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
-import { decodeMessage } from './encoding/reader.ts';
+import { decodeLeniently, decodeMessage } from './encoding/reader.ts';
 import { messageCodecOf } from './record-codec.ts';
 import { readEntireList } from '../records/positional.ts';
 import { checked } from './values-check.ts';
+import { storableResult } from './read-back.ts';
 
 const codec = messageCodecOf(workMessage);
 /**
@@ -31,7 +33,8 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
  * @param level The recipient's protocol level (`Transport.levelOf`).
  */
 export function encodeWork(given: WorkMessage, level: number): Uint8Array {
-  const parsed = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const marked = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const parsed = supports(level, 'oneForm') ? marked : withoutMarks(marked);
   const message = supports(level, 'packs') ? parsed : withoutLargeValues(parsed);
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));
   const plain = level >= 6 ? keyed : withoutValueTypes(withoutPackages(keyed));
@@ -54,4 +57,20 @@ export function decodeWork(bytes: Uint8Array): WorkMessage {
  */
 export function decodeWorkUnchecked(bytes: Uint8Array): WorkMessage {
   return readEntireList(codec, decodeMessage(bytes));
+}
+
+/**
+ * Like `decodeWorkUnchecked`, for a node below level 8. Such a node may send a result that cannot be
+ * stored, and would resend it forever if it were dropped.
+ * @throws SkeinError FRAME_INVALID
+ */
+export function decodeOlderWork(bytes: Uint8Array): WorkMessage {
+  try {
+    return decodeWorkUnchecked(bytes);
+  } catch (error) {
+    const message = readEntireList(codec, decodeLeniently(bytes));
+    if (message.type !== 'results') throw error;
+    const items = message.items.map(storableResult);
+    return decodeWorkUnchecked(encodeWork({ ...message, items }, LEVEL));
+  }
 }

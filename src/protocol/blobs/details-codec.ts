@@ -5,7 +5,7 @@
  */
 import type { BlobFile, BlobFolder, FileMarks, FileTree } from '../../core/cell/spec/types.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
-import { isSoundMarks, specialMode } from '../../core/cell/spec/files/files.ts';
+import { clampFileTime, isSoundMarks, specialMode } from '../../core/cell/spec/files/files.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { errorMessage, SkeinError } from '../../errors.ts';
@@ -31,7 +31,7 @@ export interface EncodedDetails {
 /**
  * Encodes the metadata of a tree.
  * @returns undefined if the tree has none.
- * @throws SkeinError BLOB_TOO_LARGE
+ * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID if it cannot be read back.
  */
 export function* encodeDetailsInSlices(
   { files, folders }: FileTree,
@@ -57,11 +57,12 @@ export function* encodeDetailsInSlices(
       'BLOB_TOO_LARGE',
       `the metadata of ${files.length} files and ${folders.length} directories takes ${bytes.byteLength} bytes, but the limit is ${TREE_BYTES_MAX}; shorten their paths`,
     );
+  yield* decodeDetailsInSlices(bytes, sortedFiles, slice);
   return { bytes, digest: yield* digestOf(sortedFiles, sortedFolders, slice) };
 }
 
 function fieldsOf({ marks, link }: Pick<BlobFile, 'marks' | 'link'>): unknown[] {
-  const fields = marks === undefined ? [null, null] : [marks.mode, marks.changedUs];
+  const fields = marks === undefined ? [null, null] : [marks.mode, clampFileTime(marks.changedUs)];
   return link === undefined ? fields : [...fields, link];
 }
 
@@ -161,7 +162,7 @@ function* checkFolders(
 }
 
 function readMore(reader: Reader): Pick<BlobFile, 'marks' | 'link'> {
-  const [mode, changedUs] = [reader.intOrNull(), reader.intOrNull()];
+  const [mode, changedUs] = [reader.intOrNull(), reader.numberOrNull()];
   const link = reader.remaining === 0 ? undefined : reader.string(PATH_LENGTH_MAX);
   reader.end();
   return {
@@ -174,13 +175,15 @@ function readFolder(reader: Reader): BlobFolder {
   const path = reader.string(PATH_LENGTH_MAX);
   if (!isSafePath(path))
     throw invalid(`${JSON.stringify(path.slice(0, 100))} is not a safe relative path`);
-  const marks = marksOf(reader.int(), reader.int());
+  const marks = marksOf(reader.int(), reader.number());
   const link = reader.remaining === 0 ? undefined : reader.string(PATH_LENGTH_MAX);
   reader.end();
   return { path, marks, ...(link === undefined ? {} : { link }) };
 }
 
-function marksOf(mode: number, changedUs: number): FileMarks {
+function marksOf(mode: number, writtenUs: number): FileMarks {
+  // Up to level 7, a time after the year 2255 was written as it was.
+  const changedUs = Math.min(writtenUs, Number.MAX_SAFE_INTEGER);
   if (!isSoundMarks({ mode, changedUs }))
     throw invalid(`invalid mode ${mode} or modification time ${changedUs}`);
   return { mode, changedUs };

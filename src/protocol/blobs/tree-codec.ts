@@ -24,7 +24,7 @@ export function byPath(a: { readonly path: string }, b: { readonly path: string 
 
 /**
  * Encodes a file list sorted by path, so that the same files always have the same CID.
- * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID for an unsafe path.
+ * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID if it cannot be read back.
  */
 export function encodeTree(files: readonly BlobFile[]): Uint8Array {
   return runToCompletion((slice) => encodeTreeInSlices(files, slice));
@@ -32,7 +32,7 @@ export function encodeTree(files: readonly BlobFile[]): Uint8Array {
 
 /**
  * Encodes a file list incrementally, sorted by path.
- * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID for an unsafe path, possibly after yielding.
+ * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID if it cannot be read back, in any slice.
  */
 export function* encodeTreeInSlices(
   files: readonly BlobFile[],
@@ -57,6 +57,7 @@ export function* encodeTreeInSlices(
       'BLOB_TOO_LARGE',
       `a list of ${files.length} files takes ${bytes.byteLength} bytes, but the limit is ${TREE_BYTES_MAX}; shorten their paths`,
     );
+  yield* decodeTreeInSlices(bytes, slice);
   return bytes;
 }
 

@@ -1,6 +1,7 @@
 /** Encodes CBOR with few allocations, because allocating a buffer costs more than filling it. */
 import { encode, encodeInto, type EncodeOptions } from 'cborg';
 import { SLAB_BYTES } from '../limits.ts';
+import { changeMarkedTexts } from '../../core/lib/byte-order-mark.ts';
 
 /** A reusable encoding buffer, large enough for nearly all messages and commands. */
 const scratch = new Uint8Array(512 * 1024);
@@ -11,8 +12,17 @@ export const inKeyOrder: EncodeOptions = { mapSorter: () => 0 };
 let slab = new Uint8Array(SLAB_BYTES);
 let slabUsed = 0;
 
+/**
+ * The decoder of every version drops one byte order mark from the start of a text. A text that
+ * begins with a mark is therefore written with one more.
+ */
+export function escapeMarks<T>(value: T): T {
+  return changeMarkedTexts(value, (text) => `\uFEFF${text}`);
+}
+
 /** The result is valid only until the next call. */
-function encodeToScratch(value: unknown, options?: EncodeOptions): Uint8Array {
+function encodeToScratch(given: unknown, options?: EncodeOptions): Uint8Array {
+  const value = escapeMarks(given);
   try {
     return scratch.subarray(0, encodeInto(value, scratch, options).written);
   } catch {

@@ -38,6 +38,7 @@ import { mayHaveEffects, UnansweredRuns } from './unanswered-runs.ts';
 import type { WriteOptions } from '../api/requests.ts';
 import { parseJsonInSlices } from '../../core/lib/json-slices.ts';
 import type { Slice } from '../../core/lib/slice.ts';
+import { requestProblem } from '../../protocol/read-back.ts';
 
 /** The maximum size of a read response. It is enough for a run of 100,000 modules. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
@@ -240,6 +241,12 @@ export class Gateway {
           return true;
         }
         const message = { id, cell, request: requestAtLevel(supported, level) };
+        const problem = requestProblem(message.request);
+        if (problem !== '') {
+          const refusal: Reply = { type: 'error', code: 'REQUEST_INVALID', message: problem };
+          this.#context.defer(() => void (this.#attempts.delete(id) && finish(refusal)));
+          return true;
+        }
         const send = (known: Uint8Array): boolean => {
           const transfer = forward(this.#context, node, message, known);
           timer.sending(transfer);

@@ -11,6 +11,7 @@ import { isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { isSameRun } from './same-run.ts';
+import { containsMarkBytes, withoutLeadingMarks } from '../../core/lib/byte-order-mark.ts';
 
 export const keyUsed: Extract<Reply, { type: 'error' }> = {
   type: 'error',
@@ -56,7 +57,9 @@ export function* matchesRequest(
 
 function* decoded(bytes: Uint8Array, slice: Slice): Generator<undefined, RunSpec | undefined> {
   try {
-    return yield* decodeSpecInSlices(bytes, slice);
+    const spec = yield* decodeSpecInSlices(bytes, slice);
+    // The first request may have lost its byte order marks below level 8.
+    return containsMarkBytes(bytes) ? withoutLeadingMarks(spec) : spec;
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     return undefined;

@@ -7,13 +7,14 @@ import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
 import type { Leader } from '../leader/leader.ts';
 import { partsOf } from '../../protocol/command-codec.ts';
+import { withoutLeadingMarks } from '../../core/lib/byte-order-mark.ts';
 
 /**
  * Returns the commands for a request. A large submission becomes several parts, and the last one
  * creates the run.
  */
 export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Leader): Command[] {
-  const request = requestAtLevel(given, leader.level);
+  const request = withStableKey(requestAtLevel(given, leader.level));
   const now = leader.stamp();
   switch (request.type) {
     case 'build':
@@ -47,6 +48,18 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
     default:
       return [{ ...request, type: requestRow(request).command, now } as Command];
   }
+}
+
+/**
+ * Removes byte order marks from the start of the key that identifies a run, at every level.
+ * Otherwise a request that is repeated after an upgrade would start a second run.
+ */
+function withStableKey(request: ClientRequest): ClientRequest {
+  if ('requestKey' in request)
+    return { ...request, requestKey: withoutLeadingMarks(request.requestKey) };
+  if (request.type === 'upload') return { ...request, key: withoutLeadingMarks(request.key) };
+  if ('occasion' in request) return { ...request, occasion: withoutLeadingMarks(request.occasion) };
+  return request;
 }
 
 /** Removes the fields that say who made a request, as far as `level` cannot record them. */

@@ -22,7 +22,7 @@ import type {
   SnapshotMeta,
 } from '../../core/raft/types.ts';
 import type { Timer } from '../../ports/clock.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, type ErrorCode } from '../../errors.ts';
 import { commandAtLevel } from '../../protocol/downgrade.ts';
 import {
   commandType,
@@ -50,6 +50,8 @@ import { areAllRunsParked } from '../../core/cell/waits/status.ts';
 import { withLookups } from '../../core/cell/lookups/lookups.ts';
 import { isDivisible } from '../../core/cell/packs/parts.ts';
 import type { VoterReport } from '../../core/raft/leader-poll.ts';
+import { describeUnstorable } from '../../protocol/read-back.ts';
+import { commandOfEntry } from '../../protocol/logged-command.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -238,7 +240,7 @@ export class Replica {
   #lastUnapplied(type: Command['type']): Command | undefined {
     for (let index = this.raft.lastIndex; index > this.appliedIndex; index -= 1) {
       const { kind, data } = this.raft.entry(index)!;
-      if (kind === 'command' && commandType(data) === type) return decodeCommand(data);
+      if (kind === 'command' && commandType(data) === type) return commandOfEntry({ index, data });
     }
     return undefined;
   }
@@ -424,7 +426,8 @@ export class Replica {
 
   /**
    * Appends a command, batched with the others from the same event loop turn. If this node is not
-   * the leader, `done` receives undefined.
+   * the leader, `done` receives undefined. The leader applies what it decodes from the command's
+   * bytes, as all other members do, and refuses a command that it cannot decode.
    */
   propose(given: Command, done?: ProposalDone, mayDelay = true): void {
     if (!this.leads || this.#stopped || this.#proposals.full) {
@@ -432,28 +435,41 @@ export class Replica {
       return;
     }
     const command = commandAtLevel(withLookups(this.state, given), this.state.level);
-    const data = encodeCommand(command);
     if (mayDelay && this.delays?.(command, () => this.propose(given, done, false))) return;
-    const isLarge = data.length > ENTRY_DATA_BYTES_MAX;
-    if (isLarge && isDivisible(command) && supports(this.state.level, 'packs')) {
-      const head = {
-        type: 'commandPart',
-        now: command.now,
-        key: this.#context.newWriteId(),
-      } as const;
-      for (const part of partsOf(data))
-        this.propose({ ...head, ...part }, part.part === part.parts - 1 ? done : undefined);
-    } else if (isLarge) {
+    let data: Uint8Array;
+    let decoded: Command | undefined;
+    try {
+      data = encodeCommand(command);
+      // The reducer of every member, including the leader, decodes a larger command from its parts.
+      if (data.length <= ENTRY_DATA_BYTES_MAX) decoded = decodeCommand(data);
+    } catch (error) {
+      const message = describeUnstorable(command, error);
+      this.#context.note('error', 'command-unreadable', message, { command: command.type });
+      return this.#refuse('REQUEST_INVALID', message, done);
+    }
+    if (decoded === undefined) this.#proposeLarge(command, data, done);
+    else if (this.#proposals.add(decoded, data, done)) this.#context.defer(() => this.#flush());
+  }
+
+  #proposeLarge(command: Command, data: Uint8Array, done: ProposalDone | undefined): void {
+    if (!isDivisible(command) || !supports(this.state.level, 'packs')) {
       // Reject an oversized command here. Otherwise the Raft core would reject its whole batch.
       const message = `a ${command.type} command of ${data.length} bytes exceeds the log entry limit of ${ENTRY_DATA_BYTES_MAX} bytes`;
       this.#context.note('error', 'command-too-large', message, { command: command.type });
-      if (done !== undefined)
-        this.#context.defer(() =>
-          done({ reply: { type: 'error', code: 'REQUEST_TOO_LARGE', message }, index: 0 }),
-        );
-    } else if (this.#proposals.add(command, data, done)) {
-      this.#context.defer(() => this.#flush());
+      return this.#refuse('REQUEST_TOO_LARGE', message, done);
     }
+    const head = {
+      type: 'commandPart',
+      now: command.now,
+      key: this.#context.newWriteId(),
+    } as const;
+    for (const part of partsOf(data))
+      this.propose({ ...head, ...part }, part.part === part.parts - 1 ? done : undefined);
+  }
+
+  #refuse(code: ErrorCode, message: string, done: ProposalDone | undefined): void {
+    if (done !== undefined)
+      this.#context.defer(() => done({ reply: { type: 'error', code, message }, index: 0 }));
   }
 
   #flush(): void {
@@ -612,7 +628,7 @@ export class Replica {
    * while the others were upgraded.
    */
   #commandOf(entry: Entry): Command {
-    const command = this.#proposals.commandAt(entry.index, entry.term) ?? decodeCommand(entry.data);
+    const command = this.#proposals.commandAt(entry.index, entry.term) ?? commandOfEntry(entry);
     if (command.type === 'level' && command.level > this.#context.level)
       this.#context.ports.fatal(
         new SkeinError(

@@ -20,7 +20,7 @@ import {
   decodeSnapshotValueInSlices,
   encodeSnapshotValueInSlices,
 } from '../../protocol/snapshot-value-codec.ts';
-import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
+import { decodeSpecInSlices, encodeStoredSpec } from '../../protocol/spec-codec.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
 
 export const cellHooks: CellHooks = {
@@ -34,7 +34,7 @@ export const cellHooks: CellHooks = {
   },
   decodeMergeChunk: (parts) => decodeParts(parts, decodeSnapshotValue),
   decodeCommand: (parts) => decodeParts(parts, decodeCommand),
-  encodeSubmit: encodeSpec,
+  encodeSubmit: encodeStoredSpec,
 };
 
 function decodeParts<T>(

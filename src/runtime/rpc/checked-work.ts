@@ -9,10 +9,11 @@ import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { LARGE_MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import { checkValues, opaqueValuesIn } from '../../protocol/values-check.ts';
-import { decodeWorkUnchecked } from '../../protocol/work-codec.ts';
+import { decodeOlderWork, decodeWorkUnchecked } from '../../protocol/work-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
 import { invalid } from '../../protocol/encoding/reader.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 
 /** The size of one node's waiting messages. Further ones are dropped, and their sender resends them. */
 const WAITING_BYTES_MAX = 2 * LARGE_MESSAGE_BYTES_MAX;
@@ -51,19 +52,31 @@ export class CheckedWork {
 
   /** @throws SkeinError FRAME_INVALID */
   receive(from: NodeId, frame: Uint8Array): void {
-    const message = decodeWorkUnchecked(frame);
+    const message = this.#decode(from, frame);
     // The whole message takes its place in the queue when its last part has arrived.
     if (message.type !== 'messagePart') return this.#add(from, message, frame.length);
     const whole = this.#context.largeMessages.receive(from, message);
     if (whole === undefined) return;
     const queue = this.#queues.get(from);
-    if (queue === undefined) this.#add(from, decodeWhole(whole), whole.length);
+    if (queue === undefined) this.#add(from, this.#decodeWhole(from, whole), whole.length);
     else enqueue(queue, { message: whole, bytes: whole.length });
   }
 
   /** Drops the waiting messages, as if they had been lost with the connection. */
   peerDown(peer: NodeId): void {
     this.#queues.delete(peer);
+  }
+
+  #decode(from: NodeId, bytes: Uint8Array): WorkMessage {
+    const level = this.#context.ports.transport.levelOf(from);
+    return supports(level, 'oneForm') ? decodeWorkUnchecked(bytes) : decodeOlderWork(bytes);
+  }
+
+  /** Decodes a message that came in parts. */
+  #decodeWhole(from: NodeId, bytes: Uint8Array): WorkMessage {
+    const message = this.#decode(from, bytes);
+    if (message.type === 'messagePart') throw invalid('the parts of a message hold another part');
+    return message;
   }
 
   #add(from: NodeId, message: WorkMessage, bytes: number): void {
@@ -111,7 +124,7 @@ export class CheckedWork {
         let { message } = first;
         if (message instanceof Uint8Array) {
           yield undefined;
-          message = decodeWhole(message);
+          message = this.#decodeWhole(from, message);
         }
         yield* checkValues(message, slice);
         if (isLargeClaim(message, first.bytes)) {
@@ -136,13 +149,6 @@ function enqueue(queue: Queue, waiting: Waiting): void {
   if (queue.bytes + waiting.bytes > WAITING_BYTES_MAX) return;
   queue.messages.push(waiting);
   queue.bytes += waiting.bytes;
-}
-
-/** Decodes a message that came in parts. */
-function decodeWhole(bytes: Uint8Array): WorkMessage {
-  const message = decodeWorkUnchecked(bytes);
-  if (message.type === 'messagePart') throw invalid('the parts of a message hold another part');
-  return message;
 }
 
 function isLargeClaim({ type }: WorkMessage, bytes: number): boolean {

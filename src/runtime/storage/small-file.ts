@@ -7,6 +7,7 @@ import type { Disk, DiskDone } from '../../ports/disk.ts';
 import { readU32, writeU32 } from '../../protocol/encoding/bytes.ts';
 import { crc32c } from './crc.ts';
 import { TEMPORARY_SUFFIX, type DiskReader } from './names.ts';
+import { escapeMarks } from '../../protocol/encoding/message-bytes.ts';
 
 /** Reads a small file. Returns undefined if it is missing or corrupt. */
 export function readSmall(disk: DiskReader, name: string): unknown {
@@ -19,7 +20,7 @@ export function readSmall(disk: DiskReader, name: string): unknown {
 
 /** Returns the content of a file that `readSmall` can read: the value, then its checksum. */
 export function encodeSmall(value: unknown): Uint8Array {
-  const fields = encode(value);
+  const fields = encode(escapeMarks(value));
   const bytes = new Uint8Array(fields.length + 4);
   bytes.set(fields);
   writeU32(bytes, fields.length, crc32c(fields));

@@ -9,6 +9,7 @@ import { AwaitingCopies, type AwaitingCopiesHooks } from './awaiting-copies.ts';
 import type { NodeContext } from '../context.ts';
 import { ResultOutbox } from './result-outbox.ts';
 import type { Timer } from '../../ports/clock.ts';
+import { storableResult } from '../../protocol/read-back.ts';
 
 type Message<T extends WorkMessage['type']> = Omit<Extract<WorkMessage, { type: T }>, 'cell'>;
 
@@ -96,7 +97,8 @@ export class Deliveries {
    * @param groupMax The number of results that may wait for each other. A failure never waits.
    * @param readerNode The node that is asked for a copy first.
    */
-  add(item: ResultItem, copies: number, origin = '', groupMax = 1, readerNode?: string): void {
+  add(given: ResultItem, copies: number, origin = '', groupMax = 1, readerNode?: string): void {
+    const item = storableResult(given);
     this.#group.set(item.fence, { item, copies, origin, readerNode });
     if (!item.outcome.ok || this.#group.size >= groupMax) this.flush();
     else this.#groupTimer ??= this.#context.after(GROUP_WAIT_MS, () => this.flush());

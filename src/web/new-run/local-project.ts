@@ -77,7 +77,7 @@ export class LocalProject {
       described.push({
         path,
         mode: await modeOf(path, file),
-        changedUs: Math.max(0, file.lastModified) * 1000,
+        changedUs: Math.min(Math.max(0, file.lastModified) * 1000, Number.MAX_SAFE_INTEGER),
       });
     const ended = new AbortController();
     const cids = await uploadAll([...source.files.values()], ended.signal, (bytes) => {

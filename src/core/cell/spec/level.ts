@@ -129,6 +129,7 @@
  *    - The command `runProgress`. Repositories have `passFiltered`, and `build` has `isPassed`.
  * 8: Version 0.5.0.
  *    - The address book, in `peers.json`.
+ *    - Text keeps a byte order mark at its start, which is written twice.
  */
 export const LEVEL = 8;
 
@@ -340,6 +341,8 @@ export const featureLevels = {
   cloneUptime: 8,
   /** The hello message has `pathCost`. */
   pathCosts: 8,
+  /** Commands keep a byte order mark at the start of a text, and leaders read them back. */
+  oneForm: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

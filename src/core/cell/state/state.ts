@@ -61,7 +61,7 @@ export interface CellHooks {
   /** Decodes a command from its parts. It returns undefined if the bytes are invalid. */
   readonly decodeCommand?: (parts: readonly Uint8Array[]) => Command | undefined;
   /** Encodes a spec for `decodeSubmit`. Equal specs must give equal bytes. */
-  readonly encodeSubmit: (spec: RunSpec) => Uint8Array;
+  readonly encodeSubmit: (spec: RunSpec, level: number) => Uint8Array;
   /** The rules that a test has disabled (`mutants.ts`). */
   readonly mutants?: Mutants<CellMutant>;
 }

@@ -1,10 +1,11 @@
 /** Carries a result inside a JSON call, in the wire form that is validated like a node's result. */
-import { featureLevels, LEVEL, supports } from '../../../core/cell/spec/level.ts';
+import { featureLevels, supports } from '../../../core/cell/spec/level.ts';
 import type { ResultItem } from '../../../core/cell/spec/types.ts';
 import type { CellId } from '../../../core/lib/ids.ts';
 import { isSkeinError } from '../../../errors.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../../protocol/limits.ts';
 import { decodeWork, encodeWork } from '../../../protocol/work-codec.ts';
+import { storableResult } from '../../../protocol/read-back.ts';
 
 /** The multibase prefix of base64 without padding. */
 const BASE64_PREFIX = 'm';
@@ -18,8 +19,9 @@ const CHUNK_BYTES = 8192;
  */
 export function encodeResult(item: ResultItem, cellLevel = 0): string {
   const isOpaque = supports(cellLevel, 'opaqueValues');
-  const level = isOpaque ? LEVEL : featureLevels.opaqueValues - 1;
-  const bytes = encodeWork({ type: 'results', cell: '' as CellId, id: 0, items: [item] }, level);
+  const level = isOpaque ? cellLevel : featureLevels.opaqueValues - 1;
+  const items = [storableResult(item)];
+  const bytes = encodeWork({ type: 'results', cell: '' as CellId, id: 0, items }, level);
   if (isOpaque || bytes.length > ENTRY_DATA_BYTES_MAX) return BASE64_PREFIX + base64Of(bytes);
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

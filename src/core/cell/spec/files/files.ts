@@ -326,8 +326,13 @@ export function marksOf(
 ): FileMarks {
   return {
     mode: windows ? FILE_MODE : Number(mode) & MODE_MAX,
-    changedUs: Math.max(0, Number(mtimeNs / 1000n)),
+    changedUs: clampFileTime(Number(mtimeNs / 1000n)),
   };
+}
+
+/** Moves a modification time, in µs, into the range that can be stored: the years 1970 to 2255. */
+export function clampFileTime(changedUs: number): number {
+  return changedUs > 0 ? Math.min(Math.floor(changedUs), Number.MAX_SAFE_INTEGER) : 0;
 }
 
 /** Whether an untrusted value is a valid `FileMarks`. */
@@ -423,7 +428,7 @@ export function encodeFilesRef(ref: FilesRef): EncodedValue[] {
  * metadata, which is the format of earlier versions.
  */
 export function knownFields({ marks, details }: FilesRef): readonly (string | number)[] {
-  if (marks !== undefined) return [marks.mode, marks.changedUs];
+  if (marks !== undefined) return [marks.mode, clampFileTime(marks.changedUs)];
   return details === undefined ? [] : [details.cid, details.digest];
 }
 

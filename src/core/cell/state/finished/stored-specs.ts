@@ -12,7 +12,7 @@ import type { CellState, RunRecord } from '../state.ts';
  * spec is reduced to a summary.
  */
 export function keepSource(state: CellState, run: RunRecord, spec = run.spec): void {
-  const source = state.hooks.encodeSubmit(spec);
+  const source = state.hooks.encodeSubmit(spec, state.level);
   if (source.length === 0 || source.length > SOURCE_BYTES_MAX) return;
   editRun(state, run).source = source;
   addSource(state, run);

@@ -151,7 +151,8 @@ export function* prepareLongLists(
     if (module === undefined || module.run.summary) continue;
     if (isLong(module, module.index)) {
       // The end of the run stores the encoded spec, and the encoder remembers its results.
-      if (slice.spent(state.hooks.encodeSubmit(module.run.spec).length)) yield undefined;
+      if (slice.spent(state.hooks.encodeSubmit(module.run.spec, state.level).length))
+        yield undefined;
       yield* prepareItemNames(module, state.level, slice);
       for (const list of isGathered(module) ? [module, ...earlierLists(state, module)] : [])
         yield* prepareItemDigests(state, list, slice);

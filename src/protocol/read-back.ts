@@ -1,0 +1,116 @@
+/**
+ * Reads data back before it is recorded or sent. Encoders check nothing, so the decoder alone
+ * decides what can be stored. See "One form" in DESIGN.md.
+ */
+import { ownFailure } from '../core/cell/rules/executions/outcome.ts';
+import type { Command, Outcome, ResultItem } from '../core/cell/spec/types.ts';
+import { ERROR_MESSAGE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../core/cell/spec/limits.ts';
+import { isOpaque } from '../core/lib/values/opaque-json.ts';
+import { hasOpaque } from '../core/lib/values/output-values.ts';
+import { excerpt } from '../core/text/phrase.ts';
+import { errorMessage } from '../errors.ts';
+import { readEntireList } from '../records/positional.ts';
+import { struct, type StructShape } from '../records/shape.ts';
+import { clientRequest, type ClientRequest } from './client-request.ts';
+import { commandVariants } from './command-codec.ts';
+import { encodeMessage } from './encoding/message-bytes.ts';
+import { decodeWire } from './encoding/reader.ts';
+import { codecOf, messageCodecOf, type RecordCodec } from './record-codec.ts';
+import { outcomeFields, readOutcome } from './spec-codec.ts';
+
+const NAME_SHOWN_MAX = 100;
+
+const outcomeCodec: RecordCodec<Outcome> = { fields: outcomeFields, read: readOutcome };
+const requestCodec = messageCodecOf(clientRequest);
+
+/** Returns why a value cannot be encoded and decoded again, or ''. */
+function readBackProblem<T>(codec: RecordCodec<T>, value: T): string {
+  try {
+    readEntireList(codec, decodeWire(encodeMessage(codec.fields(value))));
+    return '';
+  } catch (error) {
+    return errorMessage(error);
+  }
+}
+
+/** Returns the result, or a failure of its module that names what cannot be stored. */
+export function storableResult(item: ResultItem): ResultItem {
+  const { outcome } = item;
+  if (outcomeProblem(outcome) === '') return item;
+  const shortened = withShortTexts(outcome);
+  const problem = outcomeProblem(shortened);
+  if (problem === '') return { ...item, outcome: shortened };
+
+  // The failure keeps the log, the times and all else that can be stored.
+  const blank = ownFailure('', '');
+  let kept = blank;
+  let culprit: string | undefined;
+  for (const [field, value] of Object.entries(shortened)) {
+    if (outcomeProblem({ ...blank, [field]: value }) === '') kept = { ...kept, [field]: value };
+    else culprit ??= describeField(field, value);
+  }
+  const message = `${culprit ?? 'the result'} cannot be stored: ${problem}`;
+  return { ...item, outcome: withOutputError(kept, message) };
+}
+
+/** Drops an outcome's values and fails it. An earlier error keeps its code. */
+export function withOutputError(outcome: Outcome, message: string): Outcome {
+  const error = outcome.error?.code
+    ? { ...outcome.error, message: `${outcome.error.message}; ${message}` }
+    : { code: 'MODULE_OUTPUT', message };
+  return withShortTexts({ ...outcome, ok: false, values: {}, error });
+}
+
+/** Cuts the texts of which the reducer keeps only a part anyway. */
+function withShortTexts(outcome: Outcome): Outcome {
+  const { tail, error, remark } = outcome;
+  return {
+    ...outcome,
+    // One more character shows the reducer that the log index no longer fits the tail.
+    tail: tail.slice(-TAIL_LENGTH_MAX - 1),
+    error: error && { ...error, message: error.message.slice(0, ERROR_MESSAGE_LENGTH_MAX) },
+    ...(remark !== undefined && { remark: remark.slice(0, ERROR_MESSAGE_LENGTH_MAX) }),
+  };
+}
+
+/** A large value is left out, because it has passed the same scanner as in the decoder. */
+function outcomeProblem(outcome: Outcome): string {
+  if (!hasOpaque(outcome.values)) return readBackProblem(outcomeCodec, outcome);
+  const values = Object.fromEntries(
+    Object.entries(outcome.values).map(([name, value]) => [name, isOpaque(value) ? null : value]),
+  );
+  return readBackProblem(outcomeCodec, { ...outcome, values });
+}
+
+function describeField(field: string, value: unknown): string {
+  const outputs = field === 'values' || field === 'files' ? Object.entries(value as object) : [];
+  for (const [name, output] of outputs)
+    if (outcomeProblem({ ...ownFailure('', ''), [field]: { [name]: output } }) !== '')
+      return `output ${excerpt(name, NAME_SHOWN_MAX)}`;
+  return `\`${field}\` of the result`;
+}
+
+/** Returns why the leader could not read a request, or ''. */
+export function requestProblem(request: ClientRequest): string {
+  const problem = readBackProblem(requestCodec, request);
+  if (problem === '') return '';
+  return describeRefusal(request, clientRequest.variants[request.type]!, messageCodecOf, problem);
+}
+
+/** Names the field for which a command could not be read back. */
+export function describeUnstorable(command: Command, error: unknown): string {
+  return describeRefusal(command, commandVariants[command.type]!, codecOf, errorMessage(error));
+}
+
+function describeRefusal(
+  record: Command | ClientRequest,
+  { fields }: StructShape,
+  codecFor: typeof codecOf,
+  problem: string,
+): string {
+  const culprit = Object.entries(fields).find(
+    ([name, shape]) => readBackProblem(codecFor(struct({ [name]: shape })), record as never) !== '',
+  );
+  const field = culprit === undefined ? '' : `\`${culprit[0]}\` of `;
+  return `${field}the ${record.type} request cannot be stored: ${problem}`;
+}
