@@ -9,12 +9,12 @@ import { apply, skip } from '../core/cell/cell.ts';
 import type { CellState } from '../core/cell/state/state.ts';
 import type { Term } from '../core/lib/ids.ts';
 import type { Entry } from '../core/raft/types.ts';
-import { decodeCommand } from '../protocol/command-codec.ts';
 import { encodeEntry } from '../protocol/entry-codec.ts';
 import { restoreImage } from '../runtime/member/snapshot-image.ts';
 import { recoverLog } from '../runtime/storage/recover.ts';
 import { DirectoryDisk } from './disk/disk.ts';
 import { completedBy } from '../core/cell/packs/parts.ts';
+import { commandOfEntry } from '../protocol/logged-command.ts';
 
 /** A module result that the log records as accepted. */
 export interface RecordedResult {
@@ -67,7 +67,7 @@ function replay(state: CellState, entries: readonly Entry[], upTo: number): Reco
       skip(state, entry.index);
       continue;
     }
-    const stored = decodeCommand(entry.data);
+    const stored = commandOfEntry(entry);
     const command = stored.type === 'commandPart' ? completedBy(state, stored) : stored;
     const { reply } = apply(state, entry.index, stored);
     if (command?.type !== 'results' || reply.type !== 'results') continue;

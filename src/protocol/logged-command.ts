@@ -27,3 +27,13 @@ export function commandOfEntry({ index, data }: Pick<Entry, 'index' | 'data'>): 
     );
   }
 }
+
+/** Like `commandOfEntry`, but returns undefined for an entry that cannot be read. */
+export function commandIfReadable(entry: Pick<Entry, 'index' | 'data'>): Command | undefined {
+  try {
+    return commandOfEntry(entry);
+  } catch (error) {
+    if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
+    return undefined;
+  }
+}

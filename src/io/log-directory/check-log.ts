@@ -7,6 +7,8 @@ import { salvageLog, type Salvaged } from '../../runtime/member/salvage.ts';
 import { inspectStorage, type Inspected } from '../../runtime/storage/inspect.ts';
 import { listStorage } from '../../runtime/storage/names.ts';
 import { DirectoryDisk } from '../disk/disk.ts';
+import { restoreImage } from '../../runtime/member/snapshot-image.ts';
+import { isSkeinError } from '../../errors.ts';
 
 export interface CheckedLog {
   readonly folder: string;
@@ -32,7 +34,7 @@ export interface CheckedLog {
  */
 export function checkLog(folder: string, node: NodeId): CheckedLog {
   const disk = new DirectoryDisk(folder);
-  const inspected = inspectStorage(node, disk);
+  const inspected = withSnapshotChecked(inspectStorage(node, disk));
   const named = inspected.type === 'whole' ? inspected.identity.cellId : '';
   const known = inspected.type === 'damaged' ? inspected.cellId : named;
   const salvaged = salvageLog(disk, known, node);
@@ -50,6 +52,19 @@ export function checkLog(folder: string, node: NodeId): CheckedLog {
     others: Array.from(others, (nodeId) => ({ nodeId, name: nameOf(state, nodeId) })),
     isAlone: (config !== undefined || isFromStart) && others.size === 0,
   };
+}
+
+/** A node finds an intact snapshot that cannot be restored only when it opens its log. */
+function withSnapshotChecked(inspected: Inspected): Inspected {
+  if (inspected.type !== 'whole') return inspected;
+  try {
+    restoreImage(inspected.recovered.snapshot?.sections);
+    return inspected;
+  } catch (error) {
+    if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
+    const damage = { file: 'snapshot', offset: 0, reason: error.message };
+    return { type: 'damaged', damage, cellId: inspected.identity.cellId, empty: false };
+  }
 }
 
 /**

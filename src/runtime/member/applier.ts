@@ -53,8 +53,10 @@ const LARGE_ENTRIES_BYTES_PER_TURN = 160 * 1024;
 export interface ApplierHooks {
   /** Returns a committed entry. */
   entry(index: LogIndex): Entry;
-  /** Decodes an entry's command. Called once per entry. */
-  command(entry: Entry): Command;
+  /** Decodes an entry's command. Called once per entry. Undefined stops the applier. */
+  command(entry: Entry): Command | undefined;
+  /** Whether `applied` needs a split command as a whole, which costs decoding it twice. */
+  needsWholeCommands?(): boolean;
   /**
    * Called right after an entry is applied.
    * @param applied Undefined for an entry without a command.
@@ -219,14 +221,15 @@ export class Applier {
       return;
     }
     const command = this.#hooks.command(entry);
-    if (this.#stopped) return;
+    if (command === undefined || this.#stopped) return this.stop();
     if (mayTakeLong(command)) this.#work = this.#inSlices(entry, command);
     else this.#ended(entry, this.#reported(command), apply(this.#state, entry.index, command));
   }
 
-  /** A probe gets a split command as a whole, in place of its last part. Call before `apply`. */
+  /** Replaces the last part of a split command with the whole, if needed. Call before `apply`. */
   #reported(command: Command): Command {
-    if (command.type !== 'commandPart' || this.#context.init.probe === undefined) return command;
+    if (command.type !== 'commandPart' || this.#hooks.needsWholeCommands?.() !== true)
+      return command;
     return completedBy(this.#state, command) ?? command;
   }
 

@@ -1,7 +1,7 @@
 /** Finds the members that can confirm a node's new cluster key (`cluster/key-wait.ts`). */
 import { nodeOfMember, type MemberId, type NodeId } from '../../core/lib/ids.ts';
 import { runToCompletion } from '../../core/lib/slice.ts';
-import { commandType, decodeCommand } from '../../protocol/command-codec.ts';
+import { commandType } from '../../protocol/command-codec.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { OtherMembers } from '../cluster/key-wait.ts';
 import { readKnownCell } from '../cluster/known-cell.ts';
@@ -9,6 +9,7 @@ import type { NodeContext } from '../context.ts';
 import type { Recovered } from '../storage/recover.ts';
 import type { Replica } from './replica.ts';
 import { replayWholeLog } from '../takeover/write-successor.ts';
+import { commandOfEntry } from '../../protocol/logged-command.ts';
 
 const NAMES_SHOWN_MAX = 3;
 
@@ -59,7 +60,7 @@ function knownNodes({ state, appliedIndex, raft }: Replica): KnownNodes {
     const { kind, data } = raft.entry(index)!;
     const type = kind === 'command' ? commandType(data) : undefined;
     if (type !== 'sessionOpen' && type !== 'level') continue;
-    const command = decodeCommand(data);
+    const command = commandOfEntry({ index, data });
     if (command.type === 'level') level = Math.max(level, command.level);
     if (command.type !== 'sessionOpen') continue;
     names.set(command.node, command.name);

@@ -2,8 +2,9 @@
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { NodeContext } from '../context.ts';
-import { recoverLogInSlices, type Recovered } from '../storage/recover.ts';
+import type { Recovered } from '../storage/recover.ts';
 import { restoreImageInSlices } from './snapshot-image.ts';
+import { recoverReadableLog } from '../storage/readable-log.ts';
 
 export interface Preloaded {
   readonly recovered: Recovered;
@@ -17,7 +18,7 @@ export function* preload(
   slice: Slice,
 ): Generator<undefined, Preloaded | undefined> {
   try {
-    const recovered = yield* recoverLogInSlices(ports.disk, slice);
+    const recovered = yield* recoverReadableLog(ports.disk, slice);
     const state = yield* restoreImageInSlices(recovered.snapshot?.sections, init.mutants, slice);
     return { recovered, state };
   } catch {

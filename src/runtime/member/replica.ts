@@ -22,7 +22,7 @@ import type {
   SnapshotMeta,
 } from '../../core/raft/types.ts';
 import type { Timer } from '../../ports/clock.ts';
-import { SkeinError, type ErrorCode } from '../../errors.ts';
+import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import { commandAtLevel } from '../../protocol/downgrade.ts';
 import {
   commandType,
@@ -51,7 +51,9 @@ import { withLookups } from '../../core/cell/lookups/lookups.ts';
 import { isDivisible } from '../../core/cell/packs/parts.ts';
 import type { VoterReport } from '../../core/raft/leader-poll.ts';
 import { describeUnstorable } from '../../protocol/read-back.ts';
-import { commandOfEntry } from '../../protocol/logged-command.ts';
+import { commandIfReadable, commandOfEntry } from '../../protocol/logged-command.ts';
+import { MissedEffects } from './missed-effects.ts';
+import { inTurns } from '../turns.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -86,6 +88,7 @@ export class Replica {
   /** Tracks how long finished runs have been retained. */
   readonly ages: RunAges;
   readonly commitMark: CommitMark;
+  readonly missedEffects = new MissedEffects();
   readonly #context: NodeContext;
   readonly #log: LogStore;
   readonly #hooks: ReplicaHooks;
@@ -159,11 +162,14 @@ export class Replica {
       {
         entry: (index) => this.raft.entry(index)!,
         command: (entry) => this.#commandOf(entry),
+        needsWholeCommands: () =>
+          context.init.probe !== undefined || this.missedEffects.needsAllResults(this.state),
         applied: (entry, command, applied) => this.#applied(entry, command, applied),
         continued: () => this.#afterStep(),
         leads: () => this.leads,
       },
     );
+    this.missedEffects.restored(this.state);
     this.#image = new SnapshotImage();
     this.#pace = new SnapshotPace(storage);
     this.#pace.taken(recovered.snapshot?.sections ?? []);
@@ -240,7 +246,8 @@ export class Replica {
   #lastUnapplied(type: Command['type']): Command | undefined {
     for (let index = this.raft.lastIndex; index > this.appliedIndex; index -= 1) {
       const { kind, data } = this.raft.entry(index)!;
-      if (kind === 'command' && commandType(data) === type) return commandOfEntry({ index, data });
+      if (kind === 'command' && commandType(data) === type)
+        return commandIfReadable({ index, data });
     }
     return undefined;
   }
@@ -619,16 +626,24 @@ export class Replica {
     this.#applier.replace(arrived.state, meta.index);
     this.#pace.begun();
     this.#pace.taken(arrived.sections);
+    this.missedEffects.restored(arrived.state);
     this.#hooks.replaced(arrived.state);
   }
 
   /**
    * Decodes an entry's command. If the entry requires a newer version, the process exits with
    * LOG_NEWER, and fails with the same error on restart. This can happen to a node that was offline
-   * while the others were upgraded.
+   * while the others were upgraded. An entry that cannot be read ends it with LOG_DAMAGED.
    */
-  #commandOf(entry: Entry): Command {
-    const command = this.#proposals.commandAt(entry.index, entry.term) ?? commandOfEntry(entry);
+  #commandOf(entry: Entry): Command | undefined {
+    let command: Command;
+    try {
+      command = this.#proposals.commandAt(entry.index, entry.term) ?? commandOfEntry(entry);
+    } catch (error) {
+      if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
+      this.#context.ports.fatal(error);
+      return undefined;
+    }
     if (command.type === 'level' && command.level > this.#context.level)
       this.#context.ports.fatal(
         new SkeinError(
@@ -650,6 +665,7 @@ export class Replica {
     // A cell's only voter never performs a takeover, so it need not persist its commit index.
     const mayTakeOver = this.config.voters.some((voter) => voter !== this.self);
     if (mayTakeOver && (entry.kind === 'config' || createsRun(command))) this.commitMark.advance();
+    if (command && applied) this.missedEffects.applied(this.state, command, applied.reply);
     this.#hooks.applied(index, events);
     this.#reads.applied(index);
     const done = pending?.done;
@@ -711,12 +727,29 @@ export class Replica {
     this.#pace.begun();
     this.capture(({ meta, sections }) => {
       this.#pace.taken(sections);
-      this.#log.saveSnapshot(meta, sections, () => {
-        this.#isSnapshotting = false;
-        if (this.#stopped || meta.index <= this.raft.snapshot.index) return;
-        this.#step({ type: 'compacted', now: this.#context.now(), meta });
-        this.#log.dropBefore(meta.index);
-      });
+      inTurns(
+        this.#context,
+        (slice) => this.#image.readBack(sections, slice),
+        (problem) => this.#saveSnapshot({ meta, sections }, problem),
+      );
+    });
+  }
+
+  /** @param problem Why the snapshot cannot be read back, or ''. The log is then kept instead. */
+  #saveSnapshot({ meta, sections }: Snapshot<Bytes>, problem: string): void {
+    if (problem !== '') {
+      const message = `a new snapshot cannot be read back, so the log is kept and will grow: ${problem}. Please report this as a bug`;
+      this.#context.note('error', 'snapshot-unreadable', message, { index: meta.index });
+    }
+    if (problem !== '' || this.#stopped || meta.index <= this.raft.snapshot.index) {
+      this.#isSnapshotting = false;
+      return;
+    }
+    this.#log.saveSnapshot(meta, sections, () => {
+      this.#isSnapshotting = false;
+      if (this.#stopped || meta.index <= this.raft.snapshot.index) return;
+      this.#step({ type: 'compacted', now: this.#context.now(), meta });
+      this.#log.dropBefore(meta.index);
     });
   }
 }

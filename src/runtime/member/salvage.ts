@@ -10,7 +10,6 @@ import type { CellId, LogIndex, NodeId, Term } from '../../core/lib/ids.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
 import type { Config, Entry, SnapshotMeta } from '../../core/raft/types.ts';
 import { errorMessage, isSkeinError } from '../../errors.ts';
-import { decodeCommand } from '../../protocol/command-codec.ts';
 import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { cellHooks, restoreImage } from './snapshot-image.ts';
 import {
@@ -29,6 +28,7 @@ import {
   snapshotPieces,
   type Snapshot,
 } from '../storage/snapshot-file.ts';
+import { commandIfReadable } from '../../protocol/logged-command.ts';
 
 /** An unreadable range of a file. */
 export interface Loss {
@@ -256,9 +256,10 @@ function replay(
       skip(state, entry.index);
       continue;
     }
-    const command = commandOf(entry);
+    const command = commandIfReadable(entry);
     if (command === undefined) {
       missing += 1;
+      skip(state, entry.index);
       continue;
     }
     apply(state, entry.index, command);
@@ -269,17 +270,8 @@ function replay(
 /** Returns the timestamp of the first readable command, in Unix milliseconds. */
 function timeOf(entries: readonly Entry[]): number {
   for (const entry of entries) {
-    const command = entry.kind === 'command' ? commandOf(entry) : undefined;
+    const command = entry.kind === 'command' ? commandIfReadable(entry) : undefined;
     if (command !== undefined && command.type !== 'genesis') return command.now;
   }
   return 0;
-}
-
-function commandOf({ data }: Entry): ReturnType<typeof decodeCommand> | undefined {
-  try {
-    return decodeCommand(data);
-  } catch (error) {
-    if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
-    return undefined;
-  }
 }

@@ -9,12 +9,12 @@ import { BytePatcher, wholeBytes, type Bytes } from '../../core/lib/patched-byte
 import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
-import type { EncodedValue } from '../../core/lib/encoded-value.ts';
-import { fromSectionsInSlices, headerOf } from '../../core/cell/snapshot/restore.ts';
+import { EncodedReader, type EncodedValue } from '../../core/lib/encoded-value.ts';
+import { readRun, fromSectionsInSlices, headerOf } from '../../core/cell/snapshot/restore.ts';
 import { toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { errorMessage, isSkeinError, SkeinError } from '../../errors.ts';
 import {
   decodeSnapshotValue,
   decodeSnapshotValueInSlices,
@@ -63,6 +63,8 @@ const SECTION_STEPS = 5;
 export class SnapshotImage {
   #runs = new Map<RunNumber, Encoded>();
   readonly #patcher = new BytePatcher();
+  /** The sections of runs that `readBack` has accepted. */
+  readonly #readable = new WeakSet<Bytes>();
 
   /** Encodes the state. No entry may be applied to `state` until the generator finishes. */
   *encode(state: CellState, slice: Slice): Generator<undefined, Uint8Array[]> {
@@ -86,6 +88,26 @@ export class SnapshotImage {
     }
     this.#runs = kept;
     return sections;
+  }
+
+  /**
+   * Reads the header and each changed run of a new snapshot, holding only one run at a time.
+   * @returns Why one of them cannot be read, or ''.
+   */
+  *readBack([header, ...runs]: readonly Bytes[], slice: Slice): Generator<undefined, string> {
+    try {
+      const plain = yield* decodeSnapshotValueInSlices(wholeBytes(header!), slice);
+      const state = headerOf(plain, cellHooks);
+      for (const section of runs) {
+        if (this.#readable.has(section)) continue;
+        const run = yield* decodeSnapshotValueInSlices(wholeBytes(section), slice);
+        yield* readRun(state, new EncodedReader(run, 'run'), slice);
+        this.#readable.add(section);
+      }
+      return '';
+    } catch (error) {
+      return errorMessage(error);
+    }
   }
 
   *#encodeRun(

@@ -8,11 +8,14 @@ import type { CellId, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { isMemberOf } from '../../core/lib/ids.ts';
 import type { Config, Entry } from '../../core/raft/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { commandType, decodeCommand } from '../../protocol/command-codec.ts';
+import { commandType } from '../../protocol/command-codec.ts';
 import { headOf, restoreImage } from '../member/snapshot-image.ts';
 import { readIdentity, type StorageIdentity } from './identity.ts';
 import { DROPPED_FILE, IDENTITY_FILE, LEAVING_FILE, type DiskReader } from './names.ts';
-import { recoverLog, type Damage, type Recovered } from './recover.ts';
+import type { Damage, Recovered } from './recover.ts';
+import { commandIfReadable } from '../../protocol/logged-command.ts';
+import { recoverReadableLog } from './readable-log.ts';
+import { runToCompletion } from '../../core/lib/slice.ts';
 
 export type Inspected =
   /**
@@ -42,7 +45,7 @@ export type Inspected =
     };
 
 /**
- * @param read The log, if the caller has read it already.
+ * @param read The log, if the caller has it from `recoverReadableLog` already.
  * @throws SkeinError LOG_NEWER if a newer version wrote the log, or DISK_FAILED if a file cannot be
  * read at all.
  */
@@ -65,7 +68,7 @@ function inspect(node: NodeId, disk: DiskReader, read: Recovered | undefined): I
   const isDropped = !files.includes(IDENTITY_FILE) && files.includes(DROPPED_FILE);
   if (isDropped || files.includes(LEAVING_FILE)) return { type: 'blank', reason: '' };
   const identity = identityOn(disk);
-  const recovered = read ?? recoverLog(disk);
+  const recovered = read ?? runToCompletion((slice) => recoverReadableLog(disk, slice));
   refuseNewer(recovered);
   const named = 'reason' in identity ? '' : identity.cellId;
   if (recovered.damage !== undefined) {
@@ -145,7 +148,7 @@ function refuseNewer({ damage, entries }: Recovered): void {
   for (const { kind, index, data } of entries) {
     const type = kind === 'command' ? commandType(data) : 'genesis';
     if (type === undefined) throw newer(`entry ${index} contains an unknown command`);
-    const command = type === 'level' ? decodeCommand(data) : undefined;
+    const command = type === 'level' ? commandIfReadable({ index, data }) : undefined;
     if (command?.type === 'level' && command.level > LEVEL)
       throw newer(
         `entry ${index} raises the protocol level to ${command.level}, but this version supports only ${LEVEL}`,
@@ -180,14 +183,14 @@ const ESTABLISHING: ReadonlySet<Command['type'] | undefined> = new Set([
 ] as const);
 
 /** Whether an entry may create a cell's first run or table row. */
-export function establishesCell({ kind, data }: Entry): boolean {
+export function establishesCell({ kind, index, data }: Entry): boolean {
   if (kind !== 'command') return false;
   const type = commandType(data);
   if (type !== 'nodeDrain' && type !== 'queuePause') return ESTABLISHING.has(type);
   // Drains and queue pauses create a table row only if the entry has a write ID. Entries without
   // one predate replicated tables.
-  const command = decodeCommand(data);
-  return 'write' in command && 'on' in command && command.on;
+  const command = commandIfReadable({ index, data });
+  return command === undefined || ('write' in command && 'on' in command && command.on);
 }
 
 /**
@@ -197,8 +200,8 @@ function cellOf({ snapshot, entries }: Recovered): CellId | '' {
   const first = entries[0];
   if (snapshot === undefined) {
     if (first?.kind !== 'genesis') return '';
-    const command = decodeCommand(first.data);
-    return command.type === 'genesis' ? command.cellId : '';
+    const command = commandIfReadable(first);
+    return command?.type === 'genesis' ? command.cellId : '';
   }
   try {
     return restoreImage(snapshot.sections).cellId;

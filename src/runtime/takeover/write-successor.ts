@@ -8,13 +8,13 @@ import { succeed, type Succession } from '../../core/cell/successor.ts';
 import type { MemberId } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { HardState, SnapshotMeta } from '../../core/raft/types.ts';
-import { decodeCommand } from '../../protocol/command-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
 import { restoreImageInSlices, SnapshotImage } from '../member/snapshot-image.ts';
+import { commandOfEntry } from '../../protocol/logged-command.ts';
 
 /** Replaying an entry costs this many steps of the `Slice` work budget. */
 const ENTRY_STEPS = 50;
@@ -33,7 +33,7 @@ export function* replayWholeLog(
     if (entry.index <= state.appliedIndex) continue;
     if (entry.kind === 'noop' || entry.kind === 'config') skip(state, entry.index);
     else {
-      const command = decodeCommand(entry.data);
+      const command = commandOfEntry(entry);
       if (mayTakeLong(command)) yield* applyInSlices(state, entry.index, command, slice);
       else apply(state, entry.index, command);
     }

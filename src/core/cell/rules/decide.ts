@@ -23,6 +23,7 @@ import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Decision } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { awaitsCondition } from '../state/waves.ts';
+import { hasSettledInputs } from '../state/settled-inputs.ts';
 
 export function decide(state: CellState, { items }: CommandOf<'decide'>): Applied {
   if (items.length > ITEMS_PER_ENTRY_MAX)
@@ -35,13 +36,24 @@ export function decide(state: CellState, { items }: CommandOf<'decide'>): Applie
     if (
       module === undefined ||
       !awaitsCondition(module) ||
-      item.inputsHash !== inputsHashOfModule(state, module)
+      !isForCurrentInputs(state, module, item)
     )
       continue;
     applyDecision(state, module, item, events);
     maybeEndRun(state, module.run, events);
   }
   return { reply: ok, events };
+}
+
+function isForCurrentInputs(
+  state: CellState,
+  module: ModuleRecord,
+  { inputsHash }: Decision,
+): boolean {
+  const current = inputsHashOfModule(state, module);
+  if (inputsHash === current) return true;
+  // Either hash is empty if a dependency was unfinished.
+  return inputsHash.length === current.length && hasSettledInputs(state, module);
 }
 
 export function applyDecision(

@@ -449,7 +449,7 @@ export function insertRun(state: CellState, run: RunRecord): void {
   if (isRunFinal(run.phase)) addFinished(state, run);
 }
 
-function* readRun(
+export function* readRun(
   state: CellState,
   reader: EncodedReader,
   slice: Slice,

@@ -28,6 +28,7 @@ import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../../st
 import { secretsVersion } from '../../secrets/lookup.ts';
 import { keepEpoch } from '../../state/cache/epochs.ts';
 import type { Lookup } from '../../spec/commands.ts';
+import { hasSettledBasis } from '../../state/settled-inputs.ts';
 
 /** Whether a module has result caching enabled. */
 export function isCached({ cache }: ModuleSpec): boolean {
@@ -239,7 +240,9 @@ export function basisOf(state: CellState, module: ModuleRecord): string {
 
 /** Whether the leader made a lookup for the module as it is now. */
 export function isCurrent(state: CellState, module: ModuleRecord, { basis }: Lookup): boolean {
-  return basis !== '' && basis === basisOf(state, module);
+  if (basis === '') return false;
+  const current = basisOf(state, module);
+  return basis === current || (current !== '' && hasSettledBasis(state, module));
 }
 
 /** Indexes the lookups of a command by the position of their claim or result. */
