@@ -5,6 +5,9 @@ import path from 'node:path';
 import test from 'node:test';
 import { pages, repository, type Page } from './support/pages.ts';
 
+/** This page is the table of contents of the upgrade notes. */
+const UPGRADE_PAGE = 'docs/cluster/upgrade.md';
+
 const anchorsOf = new Map(pages.map(({ file, anchors }) => [file, anchors]));
 
 /** @param target A path from the repository's root, with an optional anchor. */
@@ -33,7 +36,7 @@ test('every link and anchor in the pages resolves', () => {
 
 test('every page of the manual is in a table of contents', () => {
   const manual = pages.filter(({ file }) => file.startsWith('docs/'));
-  const indexes = manual.filter(({ file }) => file.endsWith('/README.md'));
+  const indexes = manual.filter(({ file }) => file.endsWith('/README.md') || file === UPGRADE_PAGE);
   const listed = new Set(['docs/README.md', ...indexes.flatMap(linksOf)]);
   assert.deepEqual(
     manual.map(({ file }) => file).filter((file) => !listed.has(file)),
