@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { parseLane } from './support/lanes.ts';
 import { parseParts, PARTS } from './support/parts.ts';
 import { planFiles, planTier, STEPS, withoutBuild, type Plan } from './support/plan.ts';
+import { withRemedy } from './support/remedies.ts';
 import { RunningStep, type Outcome } from './support/step.ts';
 import { parseTier } from './support/tiers.ts';
 
@@ -59,7 +60,7 @@ function summarize(outcomes: readonly Outcome[], note: string | undefined): stri
   return [
     ...failures.map(({ name, excerpt }) => `── ${name} failed\n${excerpt}`),
     '',
-    ...Array.from(skipped, ([reason, { length }]) => `Skipped ${length}: ${reason}`),
+    ...Array.from(skipped, ([reason, { length }]) => `Skipped ${length}: ${withRemedy(reason)}`),
     ...(note === undefined ? [] : [note]),
     ...failures.flatMap(({ name, failedTests }) =>
       failedTests.map((text) => `FAILED in ${name}: ${text}`),

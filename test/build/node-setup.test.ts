@@ -8,7 +8,7 @@ import test, { type TestContext } from 'node:test';
 import { oldNode } from '../support/old-node.ts';
 
 const root = join(import.meta.dirname, '../..');
-const skip = process.platform === 'win32' && 'the stand-in for npm is a shell script';
+const skip = process.platform === 'win32' && 'needs a POSIX shell';
 const WORKS = '#!/bin/sh';
 /** A program for glibc fails in the same way on musl: its loader is missing. */
 const CANNOT_START = '#!/missing/loader';

@@ -58,7 +58,10 @@ test('nested clock callbacks run in the same event loop iteration without starvi
 
 test(
   'work scheduled at the end of an event loop iteration finishes before the next event',
-  { skip: performance.nodeTiming.uvMetricsInfo === undefined && 'Node.js does not count turns' },
+  {
+    skip:
+      performance.nodeTiming.uvMetricsInfo === undefined && 'needs Node.js 24, which counts turns',
+  },
   async () => {
     const clock = realClock();
     const order: string[] = [];

@@ -14,7 +14,7 @@ import {
 } from '../../src/io/peer-user.ts';
 
 const elsewhere =
-  process.platform === 'linux' && endianness() === 'LE' ? false : 'only Linux tells (x86, ARM)';
+  process.platform === 'linux' && endianness() === 'LE' ? false : 'needs Linux on x86 or ARM';
 
 async function accepted(t: TestContext, listen: string, dial: string) {
   const server = createServer().listen(0, listen);

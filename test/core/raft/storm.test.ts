@@ -26,7 +26,7 @@ function run(seed: number): StormReport {
 
 test(
   'Raft survives the random faults of seeds that once exposed bugs',
-  { skip: process.env['STORM_SEED'] === undefined ? false : 'STORM_SEED is set' },
+  { skip: process.env['STORM_SEED'] === undefined ? false : 'STORM_SEED is set; unset it' },
   () => {
     for (const seed of CORPUS) run(seed);
   },

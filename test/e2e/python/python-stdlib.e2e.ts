@@ -12,7 +12,7 @@ const hasSuite =
   spawnSync(PYTHON, ['-Bc', 'import test.test_concurrent_futures']).status === 0;
 const skip = hasSuite
   ? undefined
-  : `it needs Linux and the test suite of ${PYTHON}, which is libpython3.N-testsuite on Debian`;
+  : `it needs Linux and the test suite of ${PYTHON}; on Debian, install libpython3.N-testsuite`;
 
 // With short timeouts, a busy host loses sessions, and with them the processes that cases observe.
 const options = { skip, profile: 'default' } as const;

@@ -45,12 +45,14 @@ async function compose(...args: string[]): Promise<string> {
 }
 
 async function reasonToSkip(): Promise<string | false> {
-  if ((await docker('info')).code !== 0) return 'no container engine answers';
-  if ((await docker('compose', 'version')).code !== 0) return 'the engine has no compose';
+  if ((await docker('info')).code !== 0)
+    return 'no container engine answers; start Docker, or set DOCKER_HOST';
+  if ((await docker('compose', 'version')).code !== 0)
+    return 'the engine has no compose; install the Compose plugin of Docker';
   const base = process.env['BASE_IMAGE'] ?? 'node:24-slim';
   return (await docker('image', 'inspect', base)).code === 0
     ? false
-    : `the engine does not have the image ${base}, and tests fetch none`;
+    : `the engine does not have the image ${base}; run \`docker pull ${base}\``;
 }
 
 let token: Promise<string> | undefined;

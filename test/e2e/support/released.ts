@@ -87,7 +87,7 @@ function reasonToSkip(commit: string): string | undefined {
     git('cat-file', '-e', `${commit}^{commit}`);
     return undefined;
   } catch {
-    const skip = `the upgrade from ${commit} is NOT TESTED: this clone lacks the commit (try git fetch --unshallow)`;
+    const skip = `the upgrade from ${commit} is NOT TESTED: this clone lacks the commit; run \`git fetch --unshallow\``;
     if (process.env['TEST_REQUIRE_RELEASES'] !== undefined) throw new Error(skip);
     return skip;
   }

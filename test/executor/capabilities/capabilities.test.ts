@@ -56,7 +56,7 @@ test('version parsing never throws, and returns only digits and dots', () => {
 
 test(
   'tool detection handles programs that succeed, fail, wait for input or print no version',
-  { skip: process.platform === 'win32' ? 'shell scripts' : false },
+  { skip: process.platform === 'win32' ? 'needs a POSIX shell' : false },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));
     t.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -147,7 +147,7 @@ test('detects the capabilities of this host', async (t) => {
 
 test(
   'tool detection notices changed programs and runs them only if their version is needed',
-  { skip: process.platform === 'win32' ? 'shell scripts' : false },
+  { skip: process.platform === 'win32' ? 'needs a POSIX shell' : false },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));
     t.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -184,7 +184,7 @@ test(
 
 test(
   'a completed tool version check does not time out because the event loop was blocked [full]',
-  { skip: process.platform === 'win32' && 'needs sh' },
+  { skip: process.platform === 'win32' && 'needs a POSIX shell' },
   async () => {
     const answer = runProbe('sh', ['-c', 'echo 1.2'], 10);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);

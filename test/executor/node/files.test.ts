@@ -365,7 +365,7 @@ const wrong: readonly (readonly [what: string, script: string, pattern: string, 
 for (const [what, script, pattern, says] of wrong) {
   test(`an output that cannot be stored fails the module: ${what} [full]`, async (t) => {
     if (what.includes('not UTF-8') && !allowsAnyBytesInNames())
-      return t.skip('this file system allows only UTF-8 names');
+      return t.skip('needs a Linux file system that allows names other than UTF-8');
     const outcome = await lab(t).execute(script, { outputs: [{ name: 'o', pattern }] });
     assert.equal(outcome.error?.code, 'MODULE_OUTPUT');
     assert.match(outcome.error.message, says);

@@ -157,7 +157,12 @@ const lacksSetpriv = isRoot && spawnSync('setpriv', ['-V']).status !== 0 && 'nee
 
 test(
   "lowers several sessions at once despite the kernel's rate limit for unprivileged users [full]",
-  { skip: (!hasAutogroups && 'needs autogroups') || lacksSetpriv },
+  {
+    skip:
+      (!hasAutogroups &&
+        'needs autogroups; run `sysctl kernel.sched_autogroup_enabled=1` on Linux') ||
+      lacksSetpriv,
+  },
   () => {
     const source = new URL('../../../src/executor/process/autogroups.ts', import.meta.url);
     const script = `import { spawn } from 'node:child_process';

@@ -72,7 +72,7 @@ for (const tool of [
     const files = { 'a\nb': '', [`${long}/${'f'.repeat(90)}`]: 'x'.repeat(1500), ß: 'x' };
     write(cwd, files);
     const { status, stdout } = spawnSync(`${tool} -f - .`, { cwd, shell: true });
-    if (status !== 0) return t.skip('this tar is not installed');
+    if (status !== 0) return t.skip(`\`${tool}\` does not work`);
     for (const size of [7, 512, 700, stdout.length]) {
       const names = new TarNames();
       const chunks = Array.from({ length: Math.ceil(stdout.length / size) }, (_, at) =>

@@ -101,7 +101,8 @@ test('containers run as the module user, and get only what the operator allows',
 
 test('an engine that drops limits is not offered, and runs nothing', async (t) => {
   const engine = (await findEngine())!;
-  if (engine.canLimit === true) return t.skip('this engine can apply limits');
+  if (engine.canLimit === true)
+    return t.skip('this engine can apply limits; use one without cgroup controllers');
   const confinement = { enforcesLimits: true, allowedOptions: [], allowedVolumes: [] };
   const finder = new PathToolFinder({ path: () => '', named: [], now: () => 0, confinement });
   const [found, failures] = await new Promise<ReadonlyMap<string, string>[]>((resolve) =>

@@ -376,7 +376,9 @@ test("modules and services inherit the groups of the node's user", async (t) => 
 });
 
 // This test comes last, because it gives up root.
-const skip = boxEngine === 'podman' && 'needs an engine that an ordinary user can use';
+const skip =
+  boxEngine === 'podman' &&
+  'needs an engine that an ordinary user can use; the run with Docker covers this';
 test(
   "the node's user owns all files that a container creates, even as root",
   { skip },

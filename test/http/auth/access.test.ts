@@ -16,7 +16,10 @@ import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';
 
 const trusted = await trustedUsers();
-const apart = trusted.size > 0 ? false : 'users cannot be told apart here';
+const apart =
+  trusted.size > 0
+    ? false
+    : 'users cannot be told apart here; run the tests on Linux, outside a user namespace';
 const root =
   process.geteuid?.() === 0 && apart === false ? false : 'only root can become another user';
 const TOKEN = 'a-token-that-was-made';

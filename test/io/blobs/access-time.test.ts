@@ -27,7 +27,7 @@ test("updating a blob's access time does not mark it as modified", async (t) => 
 
 test(
   'a write to a blob is detected even while its access time is being updated',
-  { skip: !canOmitTime && 'this version of Node.js must set both times' },
+  { skip: !canOmitTime && 'needs Node.js 24, which can set the access time alone' },
   async (t) => {
     const file = sealedFile(t);
     const touched = setAccessTime(file, USED_AT);

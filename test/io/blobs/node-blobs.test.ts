@@ -229,7 +229,7 @@ test('removing a blob deletes its file and manifest, or reports that it does not
 
 test(
   'blob files have owner-only permissions',
-  { skip: process.platform === 'win32' },
+  { skip: process.platform === 'win32' && 'needs a POSIX system' },
   async (t) => {
     const path = folder(t);
     const { node, store } = testBlobs(join(path, 'blobs'));

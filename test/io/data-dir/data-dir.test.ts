@@ -232,7 +232,7 @@ test('locking and connecting work for every path length near the socket address 
 });
 
 const only = (isThere: boolean, why: string): string | false => (isThere ? false : why);
-const linux = only(process.platform === 'linux', 'elsewhere such a start is refused');
+const linux = only(process.platform === 'linux', 'needs Linux');
 const root = only(process.geteuid?.() === 0, 'only root can give files away');
 
 test(

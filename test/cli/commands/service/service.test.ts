@@ -92,7 +92,7 @@ test(
   },
 );
 
-const noUnix = process.platform === 'win32' && 'needs file modes and symbolic links';
+const noUnix = process.platform === 'win32' && 'needs POSIX file modes and symlinks';
 
 test(
   'a launchd agent file with credentials is readable only by its owner',

@@ -119,7 +119,7 @@ test('runs a very long command, and rejects one with a NUL byte', { skip }, () =
 
 test(
   'a command that runs in sh stops at the first error',
-  { skip: process.platform === 'win32' && 'there is no sh' },
+  { skip: process.platform === 'win32' && 'needs a POSIX shell' },
   () => {
     const sh: Shell = { name: 'sh', path: '/bin/sh', arguments: ['-e'] };
     const args = shellArguments(sh, 'echo "$0 $#"\nfalse\necho no', folder);

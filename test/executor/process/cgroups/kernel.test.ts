@@ -20,8 +20,9 @@ import { bench, bundled, command, lives, steps, temporaryFolder, until } from '.
 
 const MIB = 2 ** 20;
 const { tree, problem, limitsProblem } = claimCgroups({ enforcesLimits: false });
-const skip = problem !== '' && problem;
-const cannotLimit = limitsProblem !== '' && limitsProblem;
+const REMEDY = 'run this file with `systemd-run --user --scope -p Delegate=yes node FILE`';
+const skip = problem !== '' && `${problem}; ${REMEDY}`;
+const cannotLimit = limitsProblem !== '' && `${limitsProblem}; ${REMEDY}`;
 
 const GROUP = 'grep ^0:: /proc/self/cgroup';
 /** Neither its session, its parent nor its environment leads to this daemon. */
@@ -114,7 +115,12 @@ test('the cgroups of a killed supervisor or node are killed and removed', { skip
 
 test(
   'a short spike is measured, and page cache is not',
-  { skip: skip || (!tree!.hasPeak && 'needs memory.peak') },
+  {
+    skip:
+      skip ||
+      (!tree!.hasPeak &&
+        'needs memory.peak; use Linux 5.19 or later, and delegate the memory controller'),
+  },
   async (t) => {
     const { run } = bench(t, { cgroups: tree, workDir: temporaryFolder(t, '/var/tmp') });
     const spike = await run(command(allocate(100)));

@@ -183,7 +183,8 @@ test('stores outputs and logs from another file system [full]', { skip }, async 
   const other = fs.mkdtempSync('/dev/shm/skein-');
   const one = lab(t, other);
   t.after(() => fs.rmSync(other, { recursive: true, force: true }));
-  if (fs.statSync(other).dev === fs.statSync(one.root).dev) return t.skip('needs two file systems');
+  if (fs.statSync(other).dev === fs.statSync(one.root).dev)
+    return t.skip('needs two file systems; set TMPDIR to a directory on a disk');
   const outcome = await one.run(command('seq 200000 | tee big; echo a > small', withOutput('*')));
   const { big, small } = await one.read(outcome.files?.['out']);
   assert.deepEqual([big?.length, small, outcome.log?.size], [1_288_895, 'a\n', 1_288_895]);

@@ -32,7 +32,10 @@ function reasonToSkip(): string | false {
     uid: ID,
     gid: ID,
   });
-  return status !== 0 && 'needs a checkout and a Node.js that other users can read';
+  return (
+    status !== 0 &&
+    'needs a checkout and a Node.js that other users can read; move both out of your home directory'
+  );
 }
 
 export const skip = reasonToSkip();

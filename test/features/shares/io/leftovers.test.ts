@@ -13,7 +13,7 @@ import { cidOf } from '../../../../src/protocol/blobs/cid.ts';
 import { publicationNote } from '../../../../src/runtime/worker/publication-note.ts';
 import { foldingDirectory, NO_FOLDING_DISK } from '../../../support/folding-disk.ts';
 
-const skip = process.platform === 'win32' && 'needs symlinks';
+const skip = process.platform === 'win32' && 'needs POSIX symlinks';
 const CONTENT = 'frame';
 const CID = cidOf('raw', hash('sha256', CONTENT, 'buffer'));
 

@@ -11,7 +11,7 @@ import { LEDGER_RUNS_MAX } from '../../../../src/features/shares/io/publisher/le
 import type { Publication } from '../../../../src/ports/executor.ts';
 import { writePublication } from '../../../../src/features/shares/io/publisher/write-publication.ts';
 
-const skip = process.platform === 'win32' && 'needs symlinks';
+const skip = process.platform === 'win32' && 'needs POSIX symlinks';
 const CONTENT = Buffer.alloc(3_000_000, 'new');
 
 function fixture(t: TestContext) {

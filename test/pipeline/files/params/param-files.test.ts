@@ -271,7 +271,7 @@ const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?
 for (const [param, given, says, arrange] of bad) {
   test(`rejects the file parameter ${param} = ${JSON.stringify(given)} ${says.source.slice(0, 60)}`, async (t) => {
     if (says.source.includes('not UTF-8') && !allowsAnyBytesInNames())
-      return t.skip('this file system allows only UTF-8 names');
+      return t.skip('needs a Linux file system that allows names other than UTF-8');
     const { compile, folder } = await bed(t);
     arrange?.(folder);
     const error = await failure(compile({ [param]: given }), 'PARAM_INVALID');
@@ -417,7 +417,12 @@ test('a node never reads its local files for a pipeline submitted as text', asyn
 
 test(
   'reports an unreadable file in a file parameter',
-  { skip: process.getuid?.() === 0 ? 'root may read everything' : false },
+  {
+    skip:
+      process.getuid?.() === 0
+        ? 'root may read everything; run the tests as an ordinary user'
+        : false,
+  },
   async (t) => {
     const { compile, folder } = await bed(t);
     chmodSync(path.join(folder, 'film.mkv'), 0);

@@ -224,7 +224,8 @@ test('the source upload skips sockets and reports unreadable files', async (t) =
   await new Promise<void>((resolve) => server.listen(path.join(folder, 'socket'), resolve));
   t.after(() => server.close());
   assert.deepEqual(await along('.'), ['a', 'secret']);
-  if (process.getuid?.() === 0) return t.diagnostic('root may read everything');
+  if (process.getuid?.() === 0)
+    return t.diagnostic('root may read everything; run the tests as an ordinary user');
   chmodSync(path.join(folder, 'secret'), 0);
   const { message } = await failure(along('.'), 'PIPELINE_INVALID');
   assert.match(message, /`source` includes `secret`, which cannot be read: permission denied/);
