@@ -165,8 +165,9 @@ test('the web UI benchmark opens and measures each view of a run [full]', async 
 });
 
 test('the makespan on 4 and 16 slots is no worse than that of the HLFET baseline scheduler [full]', (t) => {
+  const skip = skipWithoutWorkflows();
+  if (skip !== undefined) return t.skip(skip);
   const rows = planAll(workloads());
-  if (rows.length === 0) return t.skip(skipWithoutWorkflows());
   assert.ok(rows.length >= 34);
   for (const { graph, slots, plannedOverLb, plannedOverHlfet } of rows) {
     assert.ok(plannedOverLb >= 1 - 1e-3 && plannedOverHlfet <= 1, `${graph} on ${slots}`);

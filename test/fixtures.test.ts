@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
-import { skipWithout } from './fixtures/find.ts';
+import { fixturePath, skipWithout } from './fixtures/find.ts';
 import { figuresOf } from './fixtures/workflow-figures.ts';
 
 test('a set that is missing from TEST_FIXTURES is named with its remedy', () => {
@@ -18,6 +18,16 @@ test('a set that is missing from TEST_FIXTURES is named with its remedy', () => 
   } finally {
     process.env = env;
     rmSync(directory, { recursive: true });
+  }
+});
+
+test('an empty TEST_FIXTURES does not put the data into the repository', () => {
+  const { env } = process;
+  process.env = { ...env, TEST_FIXTURES: '' };
+  try {
+    assert.equal(fixturePath('.'), path.resolve(import.meta.dirname, '../../shared/fixtures'));
+  } finally {
+    process.env = env;
   }
 });
 
