@@ -159,8 +159,7 @@ test(
   "lowers several sessions at once despite the kernel's rate limit for unprivileged users [full]",
   {
     skip:
-      (!hasAutogroups &&
-        'needs autogroups; run `sysctl kernel.sched_autogroup_enabled=1` on Linux') ||
+      (!hasAutogroups && 'needs autogroups; use a Linux kernel with CONFIG_SCHED_AUTOGROUP') ||
       lacksSetpriv,
   },
   () => {
