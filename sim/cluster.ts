@@ -164,6 +164,7 @@ export class Cluster {
     for (const node of this.nodes) {
       node.blobs.onRemoving = (cid) => this.checkers.removing(node, cid);
       node.blobs.sparedMs = init.storage?.blobRecentMs ?? Infinity;
+      node.blobs.verifiedMs = init.storage?.blobVerifiedMs ?? node.blobs.verifiedMs;
       // Without multicast, the first node has invited the others.
       if (!init.network.mdns && node.index > 0) node.bootstrap = [this.nodes[0]!];
     }

@@ -3,13 +3,14 @@
  * but not a power loss.
  */
 import type { Cid } from '../../src/core/lib/ids.ts';
-import type {
-  BlobDone,
-  BlobHasher,
-  BlobStore,
-  SealState,
-  StoredBlob,
-  StoredPart,
+import {
+  VERIFIED_MS,
+  type BlobDone,
+  type BlobHasher,
+  type BlobStore,
+  type SealState,
+  type StoredBlob,
+  type StoredPart,
 } from '../../src/ports/blobs.ts';
 import type { DiskSpace } from '../../src/ports/disk.ts';
 import type { Clock } from '../../src/ports/clock.ts';
@@ -31,10 +32,10 @@ interface Whole {
   /** Whether another program, such as a module with write access, modified the file. */
   written?: boolean;
   /**
-   * Whether a bit flipped without changing the modification time, so that local readers cannot
-   * detect it.
+   * Set if a bit flipped without changing the modification time. It has the node's process at that
+   * moment, and the time on its clock.
    */
-  rotten?: boolean;
+  rotten?: { readonly process: Clock; readonly at: number } | undefined;
   /** Whether the blob is not synced yet. */
   loose?: boolean;
   /** Whether the content must be verified before the blob is used. */
@@ -64,6 +65,10 @@ export class BlobDisk {
    * output. A blob leaves the set when it is stored durably again.
    */
   readonly expired = new Set<Cid>();
+  /** The process that last opened the store. */
+  process: Clock | undefined;
+  /** Time in ms for which that process may trust a file that it has hashed. */
+  verifiedMs = VERIFIED_MS;
   /** Called before the node deletes a complete blob. */
   onRemoving: ((cid: Cid) => void) | undefined;
   /** Capacity in bytes. Writes beyond it fail. */
@@ -111,7 +116,17 @@ export class BlobDisk {
   /** Simulates another program writing to a complete blob. */
   write(cid: Cid, offset: number): void {
     this.flip(cid, offset);
-    Object.assign(this.whole.get(cid)!, { written: true, rotten: false });
+    Object.assign(this.whole.get(cid)!, { written: true, rotten: undefined });
+  }
+
+  /**
+   * Whether a bit flipped so recently that the current process may still trust an earlier hash.
+   * @param checkedAt The time on its clock at which it decided to use the file.
+   */
+  isRotRecent(cid: Cid, checkedAt: number): boolean {
+    const rotten = this.whole.get(cid)?.rotten;
+    if (rotten === undefined || rotten.process !== this.process) return false;
+    return checkedAt - rotten.at < this.verifiedMs;
   }
 
   /** Flips a bit in a complete or partial blob. */
@@ -121,7 +136,8 @@ export class BlobDisk {
     if (bytes === undefined || offset >= bytes.byteLength) return;
     bytes[offset]! ^= 1;
     if (whole === undefined) return void this.parts.set(cid, bytes);
-    Object.assign(whole, { bytes, rotten: true });
+    whole.bytes = bytes;
+    whole.rotten ??= this.process && { process: this.process, at: this.process.now() };
     this.harmed.add(cid);
   }
 }
@@ -149,6 +165,7 @@ export class SimBlobStore implements BlobStore {
   constructor(shelf: BlobDisk, clock: Clock) {
     this.#shelf = shelf;
     this.#clock = clock;
+    shelf.process = clock;
   }
 
   list(): StoredBlob[] {
@@ -208,6 +225,7 @@ export class SimBlobStore implements BlobStore {
         present !== undefined &&
         present.loose !== true &&
         present.written !== true &&
+        present.rotten === undefined &&
         present.unsealed !== true
       )
         return done();

@@ -11,6 +11,7 @@ import type { FilesRef, LogRef, Outcome } from '../../src/core/cell/spec/types.t
 import type { Cid, Fence, NodeId } from '../../src/core/lib/ids.ts';
 import type { Timer } from '../../src/ports/clock.ts';
 import type { Execution, Executor, LogPiece } from '../../src/ports/executor.ts';
+import { RECENT_TREE_CHECK_MS } from '../../src/runtime/worker/recent-trees.ts';
 import {
   behaviourText,
   behaviourOf,
@@ -93,6 +94,8 @@ export class SimExecutor implements Executor {
   readonly #added: (cid: Cid, size: number) => void;
   readonly #fails: (name: string) => boolean;
   readonly #running = new Map<Fence, Running>();
+  /** When the node began to gather the files of each execution, on its own clock. */
+  readonly #preparedAt = new Map<Fence, number>();
   #deadline: Timer | undefined;
 
   /**
@@ -121,6 +124,10 @@ export class SimExecutor implements Executor {
     this.#shelf = shelf;
     this.#added = added;
     this.#fails = fails;
+  }
+
+  prepare({ fence }: Execution): void {
+    this.#preparedAt.set(fence, this.#process.now());
   }
 
   start(
@@ -163,6 +170,9 @@ export class SimExecutor implements Executor {
       running.timeout = this.#modules.setTimer(spec.timeoutMs, () =>
         this.cancel(fence, 'grace', 'MODULE_TIMEOUT'),
       );
+    // A node may rely on the check that it made for another module a moment earlier.
+    const checkedAt = (this.#preparedAt.get(fence) ?? this.#process.now()) - RECENT_TREE_CHECK_MS;
+    this.#preparedAt.delete(fence);
     const taken = requiredBlobsOf(execution);
     const lacking = taken.find(({ cid }) => !isUsableInput(this.#shelf, cid));
     if (lacking !== undefined) {
@@ -185,7 +195,7 @@ export class SimExecutor implements Executor {
     }
     for (const { cid, what } of taken) {
       if (!isCorruptBlob(this.#shelf, cid)) continue;
-      const exemption = this.#shelf.whole.get(cid)?.rotten === true ? 'undetected-rot' : undefined;
+      const exemption = this.#shelf.isRotRecent(cid, checkedAt) ? 'undetected-rot' : undefined;
       this.#ledger.onMissingInput?.(record, { cid, what: `an intact copy of ${what}` }, exemption);
     }
     if (this.#fails(spec.name)) {

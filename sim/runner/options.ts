@@ -212,18 +212,26 @@ function drawStorage(random: Prng): StorageTuning {
   };
 }
 
+/** How long a hashed file is trusted. The hour of production would outlast a simulation. */
+const VERIFIED_CHOICES_MS = [500, 2000, 10_000];
+
 /**
  * Draws short blob sweep intervals and retention periods, so that blobs are deleted within a
  * simulation. In production the interval is minutes and the retention is a week.
  */
-function drawHousekeeping(random: Prng): Pick<StorageTuning, 'blobSweepMs' | 'blobRecentMs'> & {
+function drawHousekeeping(random: Prng): Pick<
+  StorageTuning,
+  'blobSweepMs' | 'blobRecentMs' | 'blobVerifiedMs'
+> & {
   readonly blobRetentionMs: number | undefined;
 } {
-  if (random.chance(0.6)) return { blobRetentionMs: undefined };
+  if (random.chance(0.6))
+    return { blobRetentionMs: undefined, blobVerifiedMs: random.pick(VERIFIED_CHOICES_MS) };
   return {
     blobSweepMs: random.pick([1000, 3000, 10_000]),
     blobRecentMs: random.pick([4000, 15_000]),
     blobRetentionMs: random.pick([0, 2000, 10_000]),
+    blobVerifiedMs: random.pick(VERIFIED_CHOICES_MS),
   };
 }
 

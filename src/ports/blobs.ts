@@ -7,6 +7,9 @@
 import type { Cid } from '../core/lib/ids.ts';
 import type { DiskSpace } from './disk.ts';
 
+/** A file is trusted for this long after it was hashed. After that, it is hashed before its next use. */
+export const VERIFIED_MS = 60 * 60_000;
+
 export interface StoredBlob {
   readonly cid: Cid;
   /** File size in bytes. */
@@ -42,7 +45,7 @@ export interface BlobStore {
   writePart(cid: Cid, offset: number, bytes: Uint8Array, done: BlobDone): void;
   /**
    * Writes a complete single-chunk blob. It is readable when `done` is called, and durable after
-   * `sync`.
+   * `sync`. A stored copy that differs is replaced.
    */
   write(cid: Cid, bytes: Uint8Array, done: BlobDone): void;
   /** Calls `done` once this blob is durable. */

@@ -259,6 +259,8 @@ export interface StorageTuning {
    * it yet.
    */
   readonly blobRecentMs?: number;
+  /** How long a stored file is trusted after it was hashed. */
+  readonly blobVerifiedMs?: number;
 }
 
 /** Hooks for checking invariants. They are called synchronously and must not change any state. */

@@ -13,9 +13,9 @@ export function executorFileStore(
   { crossesMounts = false } = {},
 ): BlobFileStore {
   return {
-    reuse({ cid, size }) {
-      const isHere = store.isDurable(cid);
-      if (isHere) store.onAdded(cid, size);
+    reuse({ cid }) {
+      const isHere = store.isVerified(cid) && store.isDurable(cid);
+      if (isHere) store.onReused(cid);
       return isHere;
     },
     pathOf: (cid) => store.pathOf(cid),

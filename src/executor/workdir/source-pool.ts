@@ -7,6 +7,7 @@ import { mkdirSync, statfsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { VERIFIED_MS } from '../../ports/blobs.ts';
 import { isDiskLow } from '../../ports/disk.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 import { removeTree } from '../../io/disk/remove-tree.ts';
@@ -25,6 +26,8 @@ export interface SourcePoolLimits {
   readonly filesMax: number;
   readonly bytesMax: number;
   readonly idleMsMax: number;
+  /** An older directory is deleted even if it is in demand, because stamps do not show decay. */
+  readonly ageMsMax: number;
   /** The interval at which the limits are checked and idle directories are cleaned. */
   readonly checkMs: number;
   /** The pool is emptied when free space is below this multiple of what counts as a full disk. */
@@ -37,6 +40,7 @@ export const sourcePoolLimits: SourcePoolLimits = {
   filesMax: 500_000,
   bytesMax: 4 * 1024 ** 3,
   idleMsMax: 5 * 60_000,
+  ageMsMax: VERIFIED_MS,
   checkMs: 1_000,
   diskMargin: 4,
 };
@@ -166,14 +170,15 @@ export class SourcePool {
 
   /** Keeps the newest directories that fit into the limits, and deletes the others. */
   #evict(): void {
-    const { countMax, filesMax, bytesMax, idleMsMax } = this.#limits;
+    const { countMax, filesMax, bytesMax, idleMsMax, ageMsMax } = this.#limits;
     const oldest = this.#isDiskShort() ? Infinity : performance.now() - idleMsMax;
     let [count, files, bytes] = [0, 0, 0];
     for (const pooled of [...this.#pooled].toReversed()) {
       const { tree, since, state } = pooled;
       const { size } = tree.layout.entries;
       const fits = count < countMax && files + size <= filesMax && bytes + tree.bytes <= bytesMax;
-      if (state === 'cleaning' || (fits && since >= oldest)) {
+      const isRecent = since >= oldest && performance.now() - tree.createdAt < ageMsMax;
+      if (state === 'cleaning' || (fits && isRecent)) {
         [count, files, bytes] = [count + 1, files + size, bytes + tree.bytes];
         continue;
       }

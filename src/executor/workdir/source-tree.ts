@@ -38,6 +38,8 @@ interface Restoring {
 }
 
 export class SourceTree {
+  /** When the oldest files were copied, from `performance.now`. */
+  readonly createdAt = performance.now();
   #root: string;
   #layout: SourceLayout;
   /** An entry without a stamp counts as changed. */

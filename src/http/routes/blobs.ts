@@ -119,12 +119,15 @@ export const blobOperations = [
     summary: 'Check which blobs are missing on this node',
     role: 'runner',
     isAudited: false,
+    description:
+      'Copies that were not hashed recently are verified first, and a damaged one counts as missing. If that takes over 10 s, the response has `isVerifying`: repeat the request for the complete list.',
     body: readBodySchema,
     answer: view.blobMissingSchema,
     hasOwnRoute: true,
-    handle: ({ blobs }, { body: { cids } }) => {
+    handle: async ({ blobs }, { body: { cids } }) => {
       blobs.offer?.(cids);
-      return { cids: blobs.missing(cids) };
+      const isVerifying = (await blobs.verifyDue?.(cids, FETCH_WAIT_MS)) === false;
+      return { cids: blobs.missing(cids), ...(isVerifying && { isVerifying }) };
     },
   }),
   operation('POST /api/v1/blobs:read', {

@@ -38,7 +38,7 @@ export const uploadStateSchema = z
   })
   .meta({ id: 'UploadState' });
 export const blobMissingSchema = z
-  .strictObject({ cids: z.array(z.string()) })
+  .strictObject({ cids: z.array(z.string()), isVerifying: z.boolean().optional() })
   .meta({ id: 'BlobMissing' });
 export const blobPackSchema = z
   .strictObject({ blobs: z.array(blobStoredSchema) })

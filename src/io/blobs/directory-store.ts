@@ -143,6 +143,10 @@ export class DirectoryBlobStore implements BlobStore {
    * fetched from other nodes, which `finish` completes.
    */
   onAdded: (cid: Cid, size: number) => void = () => undefined;
+  /** Called when a stored blob becomes an output without being read. */
+  onReused: (cid: Cid) => void = () => undefined;
+  /** Returns whether a blob's file was hashed recently. */
+  isVerified: (cid: Cid) => boolean = () => true;
   /**
    * Returns whether a blob is being verified. If so, storing the same content again replaces the
    * file.
@@ -641,7 +645,7 @@ export class DirectoryBlobStore implements BlobStore {
     );
   }
 
-  /** Returns whether the blob is stored, is not being removed, and is already synced to disk. */
+  /** Returns whether the blob is stored, is not being removed, and is synced. It may have decayed. */
   isDurable(cid: Cid): boolean {
     return this.#isHere(cid, isSealed);
   }

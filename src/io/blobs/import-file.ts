@@ -5,7 +5,6 @@
 import { hash } from 'node:crypto';
 import fs from 'node:fs';
 import { open, rm, type FileHandle } from 'node:fs/promises';
-import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -30,11 +29,14 @@ import { promised } from './file-operations.ts';
 import { isSealed, isUnsynced, SEAL, UNSYNCED } from './layout.ts';
 import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 import { readSmallFile, SMALL_BYTES_MAX, syncsLater } from './small-io.ts';
+import { hasEqualCopy } from './stored-copy.ts';
 
 /** A file that was written this recently is in the page cache, so reading it does not block. */
 const CACHED_MS = 30_000;
 /** How many small outputs are moved into the store before other work gets a turn. */
 const SMALL_FILES_PER_TURN = 16;
+
+type HashedChunks = AsyncIterable<HashedChunk> | Iterable<HashedChunk>;
 
 const readDescriptor = promisify(fs.read);
 
@@ -54,7 +56,7 @@ export function importFile(
 /** Like `importFile`, for content that is already divided and hashed. */
 export async function importChunks(
   store: DirectoryBlobStore,
-  chunks: AsyncIterable<HashedChunk>,
+  chunks: HashedChunks,
 ): Promise<NamedBlob> {
   const incoming = new IncomingFile(store);
   try {
@@ -66,8 +68,8 @@ export async function importChunks(
 }
 
 /**
- * Stores `bytes` as a blob, unless it is already stored. Every missing optional output is the same
- * empty file list, so writing it each time would cost most of a short module's time.
+ * Stores `bytes` as a blob, unless an equal copy is stored. Every missing optional output is the
+ * same empty file list, so writing it each time would cost most of a short module's time.
  * @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED
  */
 export async function importBytes(
@@ -80,10 +82,13 @@ export async function importBytes(
     if (syncTime === 'now') await syncAll(store, [small]);
     return small;
   }
-  const named = await hashBytes(bytes);
-  if (!store.isDurable(named.cid)) return importFile(store, Readable.from([bytes]));
-  store.onAdded(named.cid, named.size);
-  return named;
+  const chunks = await chunksOfBytes(bytes);
+  const named = await nameChunks(chunks);
+  const isStored = store.isDurable(named.cid) && (await hasEqualCopy(store, named, [bytes]));
+  if (!isStored) return importChunks(store, chunks);
+  const { cid, size } = named;
+  store.onAdded(cid, size);
+  return { cid, size };
 }
 
 /**
@@ -99,7 +104,7 @@ async function putSmall(
   const cid = cidOf('raw', hash('sha256', bytes, 'buffer'));
   if (store.isDoubted(cid)) return undefined;
   try {
-    if (!store.has(cid)) {
+    if (!(await hasEqualCopy(store, { cid, size }, [bytes]))) {
       await store.makeRoom(size, 0);
       await promised((done) => store.write(cid, bytes, done));
     }
@@ -142,7 +147,7 @@ export class IncomingFile {
     return this.takeChunks(chunksOf(source));
   }
 
-  async takeChunks(chunks: AsyncIterable<HashedChunk>): Promise<NamedBlob> {
+  async takeChunks(chunks: HashedChunks): Promise<NamedBlob> {
     const handle = await stored(open(this.#file, this.#exists ? 'r+' : 'wx', 0o600));
     this.#exists = true;
     try {
@@ -163,7 +168,7 @@ export class IncomingFile {
     await rm(this.#file, { force: true });
   }
 
-  async #write(handle: FileHandle, chunks: AsyncIterable<HashedChunk>): Promise<void> {
+  async #write(handle: FileHandle, chunks: HashedChunks): Promise<void> {
     for await (const { chunk, digest } of chunks) {
       // A resumed upload has no data left if everything had arrived before the interruption.
       if (chunk.byteLength === 0 && this.received > 0) continue;
@@ -179,7 +184,7 @@ export class IncomingFile {
 
 /**
  * Imports files by moving them into the store, so they must be on the store's file system. A file
- * is deleted instead if its content is already stored or duplicates another of `files`.
+ * is deleted instead if it equals the stored copy or duplicates another of `files`.
  * @returns The blob for each file, in order.
  * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; MODULE_OUTPUT with `file`
  * if a file is still being written.
@@ -260,9 +265,10 @@ async function renameFilesIn(
   await inParallel([...files.entries()], async ([at, file]) => {
     await stored(sealForHashing(file));
     const named = (read[at] = { ...(await readSealedFile(file)), sealed: true });
+    const isHere =
+      store.isDurable(named.cid) && (await stored(hasEqualCopy(store, named, contentOf(named))));
     const stats = fs.statSync(file, { throwIfNoEntry: false });
     if (stats === undefined || !isSealed(stats)) throw stillWritten(file);
-    const isHere = store.isDurable(named.cid);
     // Mark the blob as used now, so that it is not evicted to make space for the other files.
     if (isHere) store.onAdded(named.cid, named.size);
     if (isHere || taken.has(named.cid)) await stored(rm(file, { force: true }));
@@ -295,11 +301,26 @@ export async function hashFile(file: string): Promise<NamedBlob> {
 
 /** Returns the CID and size of `bytes` without storing them. */
 export async function hashBytes(bytes: Uint8Array): Promise<NamedBlob> {
-  const digests: Uint8Array[] = [];
-  for (let at = 0; at === 0 || at < bytes.byteLength; at += BLOB_CHUNK_BYTES)
-    digests.push(await sha256(bytes.subarray(at, at + BLOB_CHUNK_BYTES)));
-  const { cid } = await nameOf({ size: bytes.byteLength, digests: joined(digests) });
-  return { cid, size: bytes.byteLength };
+  const { cid, size } = await nameChunks(await chunksOfBytes(bytes));
+  return { cid, size };
+}
+
+async function chunksOfBytes(bytes: Uint8Array): Promise<HashedChunk[]> {
+  const chunks: HashedChunk[] = [];
+  for (let at = 0; at === 0 || at < bytes.byteLength; at += BLOB_CHUNK_BYTES) {
+    const chunk = bytes.subarray(at, at + BLOB_CHUNK_BYTES);
+    chunks.push({ chunk, digest: await sha256(chunk) });
+  }
+  return chunks;
+}
+
+async function* contentOf({ file, size }: NamedBlob & HashedFile): AsyncGenerator<Uint8Array> {
+  const handle = await open(file, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
+  try {
+    yield* chunksOfFile(handle, size);
+  } finally {
+    await handle.close();
+  }
 }
 
 /** Hashes a file. Data that is appended after hashing has begun is ignored. */
@@ -349,7 +370,7 @@ async function nameOf({ size, digests }: Written): Promise<Pick<HashedFile, 'cid
 
 /** Returns the CID, size and manifest of the blob that consists of these chunks. */
 export async function nameChunks(
-  chunks: AsyncIterable<HashedChunk>,
+  chunks: HashedChunks,
 ): Promise<NamedBlob & Pick<HashedFile, 'manifest'>> {
   const digests: Uint8Array[] = [];
   let size = 0;

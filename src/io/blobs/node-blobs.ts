@@ -93,6 +93,16 @@ export class NodeBlobs implements BlobPlace {
    */
   readonly offer?: (cids: readonly string[]) => void = (cids) =>
     this.#blobs.offer(cids.map((text) => checkedCid(text).cid));
+  /**
+   * Verifies the stored copies that were not hashed recently, so that the damaged ones count as
+   * missing. It is optional like `bytes`.
+   * @returns False if the checks continue after `waitMs`.
+   * @throws SkeinError BLOB_INVALID
+   */
+  readonly verifyDue?: (cids: readonly string[], waitMs?: number) => Promise<boolean> = (
+    cids,
+    waitMs,
+  ) => this.#verifyDue(cids, waitMs);
 
   constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;
@@ -103,6 +113,8 @@ export class NodeBlobs implements BlobPlace {
     this.pathImport = async (id, signal) =>
       new PathImport(store, firstChunks, await takeRequest(store.path, id), signal);
     store.onAdded = (cid, size) => blobs.added(cid, size);
+    store.onReused = (cid) => blobs.touch(cid);
+    store.isVerified = (cid) => blobs.isVerified(cid);
     store.isDoubted = (cid) => blobs.isVerifying(cid);
     store.makeRoom = (bytes, written) =>
       new Promise((resolve, reject) =>
@@ -205,9 +217,10 @@ export class NodeBlobs implements BlobPlace {
     tell: (done: number) => void,
   ): Promise<readonly (NamedBlob | undefined)[]> {
     const place: UploadTarget = {
-      missing: (cids) => {
+      missing: async (cids) => {
         this.offer!(cids);
-        return Promise.resolve(this.missing(cids));
+        await this.#verifyDue(cids);
+        return this.missing(cids);
       },
       putSmall: async (small) => {
         const writer = new SmallFiles(this.#store);
@@ -229,6 +242,17 @@ export class NodeBlobs implements BlobPlace {
     return cids
       .map((text) => checkedCid(text).cid)
       .filter((cid) => this.#blobs.get(cid) === undefined);
+  }
+
+  async #verifyDue(cids: readonly string[], waitMs?: number): Promise<boolean> {
+    const checks = cids
+      .map((text) => checkedCid(text).cid)
+      .filter((cid) => this.#blobs.get(cid) !== undefined && !this.#blobs.isVerified(cid))
+      .map((cid) => new Promise((done) => this.#blobs.verifyIfDue(cid, done)));
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const timer = waitMs === undefined ? undefined : setTimeout(resolve, waitMs, false);
+    const allChecked = Promise.all(checks).then(() => true);
+    return Promise.race([allChecked, promise]).finally(() => clearTimeout(timer));
   }
 
   /**
@@ -394,6 +418,9 @@ export class NodeBlobs implements BlobPlace {
       const timer = waitMs === Infinity ? undefined : setTimeout(() => end(), waitMs);
       signal?.addEventListener('abort', aborted, { once: true });
     });
+    // The wait may have ended while the stored copy is being verified.
+    if (this.#blobs.isVerifying(cid) && !this.#blobs.isVerified(cid))
+      return { cid, size: this.#blobs.get(cid)?.size ?? 0, bytesHere: 0, whole: false };
     return this.#blobs.progress(cid) === undefined
       ? { cid, size: 0, bytesHere: 0, whole: false }
       : this.progress(cid);

@@ -10,6 +10,7 @@ import { cidOf } from '../../protocol/blobs/cid.ts';
 import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/blobs/pack-codec.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
 import { promised } from './file-operations.ts';
+import { hasEqualCopy } from './stored-copy.ts';
 import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 
 /** The largest file that a pack may contain. Larger files are sent separately. */
@@ -104,7 +105,7 @@ export class SmallFiles {
   }
 
   async #write({ cid, size }: NamedBlob, bytes: Uint8Array): Promise<void> {
-    if (!this.#store.has(cid)) {
+    if (!(await hasEqualCopy(this.#store, { cid, size }, [bytes]))) {
       await this.#store.makeRoom(size, 0);
       await promised((end) => this.#store.write(cid, bytes, end));
     }

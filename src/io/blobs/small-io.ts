@@ -5,6 +5,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { isTransientError } from '../../ports/blobs.ts';
 import { isSealed, isUnsynced, UNSYNCED } from './layout.ts';
 
 /**
@@ -23,7 +24,7 @@ export type SmallJob = {
   | {
       /**
        * Writes each file in the temporary directory `through`, and then moves it to `folder`. An
-       * existing file is kept if it has the same size and is sealed (marked as intact and durable).
+       * existing file is kept if it has the same content and is sealed (marked as durable).
        */
       readonly op: 'write';
       readonly through: string;
@@ -159,8 +160,17 @@ export function placeSmallFile(temporary: string, file: string, bytes: Uint8Arra
 export function keptAs(file: string, bytes: Uint8Array): 'present' | 'written' | undefined {
   const stats = fs.statSync(file, { throwIfNoEntry: false });
   if (stats?.size !== bytes.byteLength) return undefined;
-  if (isSealed(stats)) return 'present';
-  return isUnsynced(stats) && readSmallFile(file).equals(bytes) ? 'written' : undefined;
+  if (!(isSealed(stats) || isUnsynced(stats)) || !hasContent(file, bytes)) return undefined;
+  return isSealed(stats) ? 'present' : 'written';
+}
+
+function hasContent(file: string, bytes: Uint8Array): boolean {
+  try {
+    return bytes.byteLength <= SMALL_BYTES_MAX && readSmallFile(file).equals(bytes);
+  } catch (error) {
+    if (isTransientError(error as Error)) throw error;
+    return false;
+  }
 }
 
 /** Reads a whole file, but at most `bytesMax` bytes, without changing its access time. */

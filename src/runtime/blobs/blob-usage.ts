@@ -72,7 +72,9 @@ export function* blobUsages(
   if (trees instanceof Error) return trees;
   const { pinned, filesUsedAt } = trees;
   // A client is submitting the same content as an input, so it gets the retention of an upload.
-  for (const [cid, { removed }] of needs) if (removed && blobs.isOffered(cid)) needs.delete(cid);
+  for (const [cid, { removed, removedAt = Infinity }] of needs)
+    if (removed && (blobs.isOffered(cid) || blobs.mayHaveBeenOffered(cid, removedAt)))
+      needs.delete(cid);
   const caches = init.caches();
   return list.map((blob) => ({
     blob: pinned.has(blob.cid) ? { ...blob, pinned: true } : blob,
@@ -112,10 +114,20 @@ function* askNeeds(
       );
     const ahead = aheadOf(told, context.ports.clock.wall());
     for (const [cid, need] of told.needs)
-      needs.set(cid, need.live ? need : { ...need, finishedAt: need.finishedAt + ahead });
+      needs.set(cid, need.live ? need : onLocalClock(need, ahead));
     last = told;
   }
   return last ?? NOBODY_ASKED;
+}
+
+function onLocalClock(need: Need, aheadMs: number): Need {
+  const { finishedAt, removedAt } = need;
+  return {
+    ...need,
+    finishedAt: finishedAt + aheadMs,
+    // Log time may have fallen behind only after the deletion, so the earlier reading is the safe one.
+    ...(removedAt !== undefined && { removedAt: removedAt + Math.min(0, aheadMs) }),
+  };
 }
 
 function understood(cids: readonly Cid[], answer: Json): NeedsAnswer | SkeinError {

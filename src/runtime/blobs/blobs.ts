@@ -3,7 +3,7 @@ import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { BlobStore, StoredBlob } from '../../ports/blobs.ts';
+import { VERIFIED_MS, type BlobStore, type StoredBlob } from '../../ports/blobs.ts';
 import type { BlobMessage, TransferMessage } from '../../protocol/blobs/blob-codec.ts';
 import { readCid } from '../../protocol/blobs/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
@@ -23,12 +23,15 @@ import { recentMsOf, type BlobSpace } from './quota.ts';
 import { RateLimit } from './transfer/rate-limit.ts';
 import { RemoteBlobs } from './transfer/remote-blobs.ts';
 import { BlobServer } from './transfer/server.ts';
+import { VerifiedTimes } from './verified-times.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
 import { FetchQueue, type FetchDone, type Memory } from './transfer/fetch-queue.ts';
 
 const TICK_MS = 250;
 /** How many blobs have their last-use time updated per tick after a wall clock change. */
 const TOUCHED_AT_ONCE = 500;
+/** The time of an offer is stored this precisely, because it is compared with that of a deletion. */
+const OFFER_RESOLUTION_MS = 1000;
 
 export class Blobs implements LocalBlobs {
   readonly #context: NodeContext;
@@ -61,6 +64,9 @@ export class Blobs implements LocalBlobs {
   readonly #pushes: Pushes;
   readonly #wishes: FetchQueue;
   readonly #verifier: Verifier;
+  readonly #verified: VerifiedTimes;
+  /** Blobs that are being verified because they may be corrupt, and not as a matter of routine. */
+  readonly #suspects = new Set<Cid>();
   /** Blobs that were stored again while they were being verified. */
   readonly #renewed = new Set<Cid>();
   /**
@@ -114,6 +120,8 @@ export class Blobs implements LocalBlobs {
       },
     });
     this.#verifier = new Verifier(store);
+    const verifiedMs = context.init.storage?.blobVerifiedMs ?? VERIFIED_MS;
+    this.#verified = new VerifiedTimes(context.ports.clock, verifiedMs);
     this.#packs = new Packs({
       context,
       store,
@@ -201,6 +209,22 @@ export class Blobs implements LocalBlobs {
     return this.#verifier.isVerifying(cid);
   }
 
+  /** The total number of stored bytes that have been checked against their digests. */
+  get verifiedBytes(): number {
+    return this.#verifier.checkedBytes;
+  }
+
+  /** Whether the stored file was hashed recently enough to be used without another check. */
+  isVerified(cid: Cid): boolean {
+    return this.#verified.isRecent(cid);
+  }
+
+  /** Records a use of a stored blob whose content was not checked. */
+  touch(cid: Cid): void {
+    const blob = this.#here.get(cid);
+    if (blob !== undefined) this.#used(blob);
+  }
+
   /** Returns copies requested by other nodes that may not be recorded in the log yet. */
   unrecorded(): Iterable<BlobRef> {
     return this.#keeper.unrecorded();
@@ -212,16 +236,25 @@ export class Blobs implements LocalBlobs {
    */
   offer(cids: readonly Cid[]): void {
     for (const cid of cids) {
-      this.#offered.delete(cid);
+      const isRepeated = this.#offered.delete(cid);
       this.#offered.add(cid);
       const blob = this.#here.get(cid);
-      if (blob !== undefined) this.#used(blob);
+      if (blob !== undefined) this.#used(blob, isRepeated ? undefined : OFFER_RESOLUTION_MS);
     }
     trimOldest(this.#offered, OFFERED_BLOBS_MAX);
   }
 
   isOffered(cid: Cid): boolean {
     return this.#offered.has(cid);
+  }
+
+  /**
+   * Whether an earlier process may have been offered the blob after this wall time. Only the time of
+   * the last use survives a restart.
+   */
+  mayHaveBeenOffered(cid: Cid, since: number): boolean {
+    const blob = this.#here.get(cid);
+    return blob !== undefined && Math.min(blob.usedAt, this.#startedWall) > since;
   }
 
   isWanted(cid: Cid): boolean {
@@ -238,6 +271,7 @@ export class Blobs implements LocalBlobs {
   #forget(cid: Cid): void {
     this.#bytes -= this.#here.get(cid)?.size ?? 0;
     this.#here.delete(cid);
+    this.#verified.forget(cid);
   }
 
   get(cid: Cid): StoredBlob | undefined {
@@ -256,7 +290,7 @@ export class Blobs implements LocalBlobs {
     return { size, bytesHere, whole: false };
   }
 
-  /** Registers a blob that has been completely written to the store. */
+  /** Registers a blob whose file has just been written from hashed bytes, or compared with them. */
   added(cid: Cid, size: number): void {
     this.#repairing.delete(cid);
     this.#arrived(cid, size);
@@ -273,11 +307,12 @@ export class Blobs implements LocalBlobs {
       usedAt: this.#context.ports.clock.wall(),
       pinned: before?.pinned === true,
     });
+    this.#verified.record(cid);
     this.#wishes.end(cid, undefined, size);
   }
 
   /**
-   * Ensures that the blob is stored locally. A file that was modified after it was stored is
+   * Ensures that the blob is stored locally. A file that was modified, or not hashed recently, is
    * verified first, and fetched again if it is corrupt.
    * @returns A function that cancels the request. Data already received is kept for the next fetch.
    */
@@ -375,14 +410,25 @@ export class Blobs implements LocalBlobs {
     let giveUp = (): void => {
       over = true;
     };
-    this.#intact(cid, (intact, error) => {
+    const checked: VerifyDone = (intact, error) => {
       if (over) return;
       if (error !== undefined) done(storeFailed(cid, 'read', error), 0);
       else if (intact) done(undefined, blob.size);
       // The blob was corrupt, but may have been stored again in the meantime, so start over.
       else giveUp = this.#fetch(cid, done, options);
-    });
+    };
+    if (options.trustsSeal === true) this.#intact(cid, checked);
+    else this.verifyIfDue(cid, checked);
     return () => giveUp();
+  }
+
+  /** Reports whether a local blob may be read, and hashes it unless that was done recently. */
+  verifyIfDue(cid: Cid, done: VerifyDone): void {
+    this.#intact(cid, (intact, error) => {
+      if (!intact || this.isVerified(cid)) return done(intact, error);
+      // The second look at the seal detects a write during the check.
+      this.scrub(cid, (fits, failure) => (fits ? this.#intact(cid, done) : done(false, failure)));
+    });
   }
 
   #wish(cid: Cid, done: FetchDone, options: FetchOptions): () => void {
@@ -409,8 +455,8 @@ export class Blobs implements LocalBlobs {
       // The file is already being verified. Check its seal again when that finishes, to detect any
       // write made in the meantime.
       else if (comparing !== undefined) comparing.push(again);
+      else if (seal === 'whole' && !this.#suspects.has(cid)) done(true);
       else if (this.isVerifying(cid)) this.verify(cid, (_fits, error) => again(error));
-      else if (seal === 'whole') done(true);
       else if (looks === VERIFY_ATTEMPTS_MAX)
         done(
           false,
@@ -504,11 +550,25 @@ export class Blobs implements LocalBlobs {
     });
   }
 
-  /** Checks a local blob against all its digests, and removes it if it is corrupt. */
+  /** Like `scrub`, for a blob that may be corrupt. Its readers and audits wait for the result. */
   verify(cid: Cid, done: VerifyDone): void {
+    if (this.#here.has(cid)) this.#suspects.add(cid);
+    this.scrub(cid, done);
+  }
+
+  /** Checks a local blob against all its digests, and removes it if it is corrupt. */
+  scrub(cid: Cid, done: VerifyDone): void {
     const blob = this.#here.get(cid);
     if (blob === undefined) return done(false);
-    this.#verifier.verify(blob, done, ({ fits, error, report: tell, again }) => {
+    this.#verifier.verify(blob, done, ({ fits, error, report, again }) => {
+      const tell: VerifyDone = (isIntact, failure) => {
+        this.#suspects.delete(cid);
+        if (isIntact) this.#verified.record(cid);
+        report(isIntact, failure);
+      };
+      // A stopping node closes its files, so a failed read proves nothing.
+      if (this.#context.stopped)
+        return tell(false, new SkeinError('NODE_STOPPING', 'the node is shutting down'));
       const renewed = this.#renewed.delete(cid);
       const now = this.#here.get(cid);
       if (fits || error !== undefined || now === undefined)
@@ -687,10 +747,10 @@ export class Blobs implements LocalBlobs {
     });
   }
 
-  #used(blob: StoredBlob): void {
+  /** @param resolutionMs The default is about a minute, to reduce disk writes. */
+  #used(blob: StoredBlob, resolutionMs = recentMsOf(this.#context) / 10): void {
     const usedAt = this.#context.ports.clock.wall();
-    // Last-use times have a resolution of about a minute, to reduce disk writes.
-    if (usedAt - blob.usedAt < recentMsOf(this.#context) / 10) return;
+    if (usedAt - blob.usedAt < resolutionMs) return;
     this.#here.set(blob.cid, { ...blob, usedAt });
     this.#store.touch(blob.cid);
   }

@@ -20,6 +20,10 @@ import { readTree } from './read-tree.ts';
 
 type Asked = Extract<BlobMessage, { type: 'keep' }>;
 type Asker = NodeId | GroupedReplies;
+type CopiedBlobs = Pick<
+  LocalBlobs,
+  'fetch' | 'get' | 'progress' | 'readWhole' | 'verify' | 'verifiedBytes'
+>;
 
 interface Keeping {
   readonly asked: Asked;
@@ -34,6 +38,8 @@ interface Keeping {
   next: () => void;
   giveUp: () => void;
   bytesDone: number;
+  /** The node's `verifiedBytes` when the request arrived. */
+  readonly verifiedBefore: number;
   /** Whether the blob is a file list that has been fetched and decoded. */
   isListRead: boolean;
   /** Whether the list's files are requested in packs from the start, without a search for each. */
@@ -48,7 +54,7 @@ const SUMMED_MAX = 128;
 
 export class CopyReceiver {
   readonly #context: NodeContext;
-  readonly #blobs: Pick<LocalBlobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>;
+  readonly #blobs: CopiedBlobs;
   /**
    * Copies in progress, by request. Requests with and without verification are tracked separately.
    */
@@ -59,10 +65,7 @@ export class CopyReceiver {
    */
   readonly #recent = new Map<string, { readonly ref: BlobRef; readonly until: number }>();
 
-  constructor(
-    context: NodeContext,
-    blobs: Pick<LocalBlobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>,
-  ) {
+  constructor(context: NodeContext, blobs: CopiedBlobs) {
     this.#context = context;
     this.#blobs = blobs;
   }
@@ -120,6 +123,7 @@ export class CopyReceiver {
       next: nothing,
       giveUp: nothing,
       bytesDone: 0,
+      verifiedBefore: this.#blobs.verifiedBytes,
       isListRead: false,
       isPacked: false,
     };
@@ -252,8 +256,9 @@ export class CopyReceiver {
     for (const asker of askers) this.#answer(asker, asked, state, bytesDone);
   }
 
-  #bytesOf({ open, bytesDone }: Keeping): number {
-    let bytes = bytesDone;
+  #bytesOf({ open, bytesDone, verifiedBefore }: Keeping): number {
+    // Verifying a stored copy is progress too, and so is the queue ahead of it.
+    let bytes = bytesDone + this.#blobs.verifiedBytes - verifiedBefore;
     let summed = 0;
     for (const cid of open) {
       if (summed++ === SUMMED_MAX) break;

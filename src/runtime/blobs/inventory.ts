@@ -198,7 +198,7 @@ export class Inventory {
       job.steps++;
     };
     const holders = source === this.#context.self ? [] : [source];
-    const options = { urgency: 'background', holders, isSmall } as const;
+    const options = { urgency: 'background', holders, isSmall, trustsSeal: true } as const;
     const error = yield* wait<Error | undefined>((done) =>
       fetchAll({ fetch }, cids, options, done, stored),
     );

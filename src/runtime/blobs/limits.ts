@@ -29,6 +29,10 @@ export const FETCHES_QUEUED_AT_ONCE = 1024;
  * verification.
  */
 export const VERIFY_ATTEMPTS_MAX = 3;
+/** How many chunks are verified at once. That leaves half of the thread pool for the Raft log. */
+export const VERIFY_CHUNKS_MAX = 2;
+/** How many small files and manifests are read for verification at once. */
+export const VERIFY_SMALL_FILES_MAX = 64;
 /** The maximum number of blobs queued for fetching. */
 export const FETCHES_WAITING_MAX = 200_000;
 /** The memory limit for chunks in transit, across all fetches. */

@@ -21,6 +21,11 @@ export interface FetchOptions {
    * without a search. @default false
    */
   readonly isSmall?: boolean;
+  /**
+   * Whether an intact seal is enough, however long ago the file was hashed. Only a caller that does
+   * not read the file may set this. @default false
+   */
+  readonly trustsSeal?: boolean;
 }
 
 export interface BlobProgress {
@@ -34,6 +39,7 @@ export interface LocalBlobs {
   readonly room: BlobSpace;
   readonly repairRate: RateLimit;
   readonly removals: number;
+  readonly verifiedBytes: number;
   get(cid: Cid): StoredBlob | undefined;
   progress(cid: Cid): BlobProgress | undefined;
   fetch(cid: Cid, done: FetchDone, options?: FetchOptions): () => void;

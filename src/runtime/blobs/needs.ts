@@ -5,6 +5,7 @@
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/files/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
@@ -32,6 +33,8 @@ export interface Need {
   readonly tree: boolean;
   /** Set if the blob's run was deleted and no other run refers to it, so it need not be kept. */
   readonly removed?: true;
+  /** When the last of those runs was deleted. It is reported from level 8. */
+  readonly removedAt?: number;
   /** Set for a log that lasts as long as its run. It does not expire, and is evicted last. */
   readonly lasting?: true;
   /** Set only in the answer to a `blobOwners` query. */
@@ -71,7 +74,7 @@ export interface NeedsClock {
  * Answers a `blobNeeds` query. For each queried blob that a run refers to, the response has a
  * `[position, live, finishedAt, tree]` tuple, followed by `removed` and `lasting` if either is set.
  * `finishedAt` is corrected for forward jumps of the log's clock, which would otherwise make files
- * expire before their run does.
+ * expire before their run does. `removedAt` has the time of each deletion, by position.
  * @param withOwners Answers a `blobOwners` query, whose tuples have both flags and then the owner.
  */
 export function answerNeeds(
@@ -93,6 +96,7 @@ export function answerNeeds(
   const index = indexOf(state);
   const divergedAt = lastDivergence(state);
   const needs: Json[] = [];
+  const removedAt: Record<number, number> = {};
   for (const [position, cid] of argument.entries()) {
     const need = index.needOf(cid as Cid);
     if (need === undefined) continue;
@@ -106,12 +110,14 @@ export function answerNeeds(
         ? 0
         : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
     const removed = need.removed === true && !isRetained;
+    if (removed && need.removedAt !== undefined) removedAt[position] = need.removedAt;
     const flags = lasting ? [false, true] : removed ? [true] : [];
     const rest = withOwners ? [removed, lasting, index.ownerOf(cid as Cid, divergedAt)] : flags;
     needs.push([position, live, endedAt, tree, ...rest]);
   }
   const { now, leaptMs } = clock;
-  return { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
+  const answer = { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
+  return supports(state.level, 'deletionTimes') ? { ...answer, removedAt } : answer;
 }
 
 /** A run that may be unfinished elsewhere is reported to end this far in the future. */
@@ -128,7 +134,7 @@ function lastDivergence({ lineage, hooks }: CellState): number {
 
 /**
  * Marks the blobs of a deleted run for early removal. The mark is not part of the replicated state,
- * so after a restart they get the normal retention.
+ * so a restart restores it only if the deletion is replayed from the log.
  */
 export function noteRemoved(state: CellState, run: RemovedRun): void {
   madeIndexOf(state).removed(run);
@@ -145,6 +151,7 @@ interface RemovedBlob {
   readonly runId: string;
   /** The earliest submission among the deleted runs that produced the blob. */
   readonly submittedAt: number;
+  readonly removedAt: number;
 }
 
 /** The maximum number of blobs of deleted runs to remember. The oldest are dropped first. */
@@ -208,6 +215,7 @@ class NeedsIndex {
         tree: tree || before?.tree === true,
         runId,
         submittedAt: Math.min(submittedAt, before?.submittedAt ?? Infinity),
+        removedAt: this.#state.now,
       });
     }
     trimOldest(this.#removed, REMOVED_MAX);
@@ -231,9 +239,7 @@ class NeedsIndex {
   }
 
   needOf(cid: Cid): Need | undefined {
-    const tree = wasSegment(this.#state, cid) ? false : this.#removed.get(cid)?.tree;
-    let need: Need | undefined =
-      tree === undefined ? undefined : { live: false, finishedAt: 0, tree, removed: true };
+    let need = this.#removalOf(cid);
     for (const number of this.#byCid.get(cid) ?? []) {
       const run = this.#state.runs.get(number)!;
       const { refs, packs, logs } = this.#runs.get(number)!;
@@ -249,6 +255,13 @@ class NeedsIndex {
     const ofTrigger = triggerBlobs(this.#state).get(cid);
     if (ofTrigger === undefined) return need;
     return mergeNeeds(need, { live: true, finishedAt: 0, tree: ofTrigger.tree });
+  }
+
+  #removalOf(cid: Cid): Need | undefined {
+    const unneeded = { live: false, finishedAt: 0, removed: true } as const;
+    if (wasSegment(this.#state, cid)) return { ...unneeded, tree: false };
+    const mark = this.#removed.get(cid);
+    return mark && { ...unneeded, tree: mark.tree, removedAt: mark.removedAt };
   }
 
   /** Returns the owner of a blob for which `needOf` has a result. */
@@ -306,6 +319,7 @@ class NeedsIndex {
 
 export function mergeNeeds(a: Need | undefined, b: Need): Need {
   const owner = longerOwner(a?.owner, b.owner);
+  const removedAt = Math.max(a?.removedAt ?? Infinity, b.removedAt ?? Infinity);
   return a === undefined
     ? b
     : {
@@ -313,6 +327,7 @@ export function mergeNeeds(a: Need | undefined, b: Need): Need {
         finishedAt: Math.max(a.finishedAt, b.finishedAt),
         tree: a.tree || b.tree,
         ...(a.removed === true && b.removed === true ? { removed: true } : {}),
+        ...(removedAt < Infinity && { removedAt }),
         ...((a.lasting ?? b.lasting) && { lasting: true }),
         ...(owner && { owner }),
       };
@@ -324,7 +339,7 @@ export function mergeNeeds(a: Need | undefined, b: Need): Need {
  */
 export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
   const wrong = new SkeinError('FRAME_INVALID', 'the response to a blobNeeds query is malformed');
-  const { cell, founded, now, leaptMs, needs } = (answer ?? {}) as Readonly<
+  const { cell, founded, now, leaptMs, needs, removedAt } = (answer ?? {}) as Readonly<
     Record<string, Json | undefined>
   >;
   if (
@@ -334,6 +349,7 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
     !Array.isArray(needs)
   )
     throw wrong;
+  const removalTimes = (removedAt ?? {}) as Readonly<Record<number, Json | undefined>>;
   const read = needs.map((item): [Cid, Need] => {
     const [position, live, finishedAt, tree, removed, lasting, named] = Array.isArray(item)
       ? (item as readonly Json[])
@@ -348,7 +364,9 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
       throw wrong;
     const flags = { ...(removed === true && { removed }), ...(lasting === true && { lasting }) };
     const owner = readOwner(named);
-    return [cid, { live, finishedAt, tree, ...flags, ...(owner && { owner }) }];
+    const time = removalTimes[position as number];
+    const removal = typeof time === 'number' && { removedAt: time };
+    return [cid, { live, finishedAt, tree, ...flags, ...removal, ...(owner && { owner }) }];
   });
   return { cell, founded, now: numberOr0(now), leaptMs: numberOr0(leaptMs), needs: read };
 }

@@ -138,7 +138,9 @@ export class RunUploads {
       const lack =
         here.length === 0
           ? undefined
-          : yield* attempt((done) => fetchAll(this.#blobs, here, {}, (error) => done(error)));
+          : yield* attempt((done) =>
+              fetchAll(this.#blobs, here, { trustsSeal: true }, (error) => done(error)),
+            );
       if (lack instanceof Error) return;
       const unseen = new Set(yield* this.#blobs.inventories.unseen(others));
       const gap = part.findIndex((cid, at) => unseen.has(cid) && !failed.has(from + at));

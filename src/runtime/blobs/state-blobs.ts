@@ -67,7 +67,10 @@ export class StateBlobs {
   *write(bytes: Uint8Array): Flow<WrittenBlob | Error> {
     const store = this.#context.ports.blobs;
     const cid = cidOf('raw', yield* wait<Uint8Array>((done) => store.digest(bytes, done)));
-    if (!(yield* wait<boolean>((done) => this.#blobs.confirm(cid, done)))) {
+    const isStored =
+      (yield* wait<boolean>((done) => this.#blobs.scrub(cid, done))) &&
+      (yield* wait<boolean>((done) => this.#blobs.confirm(cid, done)));
+    if (!isStored) {
       const error =
         (yield* attempt((done) => this.#blobs.room.make(bytes.length, 0, done))) ??
         (yield* attempt((done) => store.write(cid, bytes, done))) ??

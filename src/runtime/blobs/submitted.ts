@@ -1,7 +1,8 @@
 /**
  * Fetches the files and large bundles submitted with a run. The node that accepts the run stores
  * them before it responds. The first module can therefore get them even if the node they were
- * uploaded to is gone.
+ * uploaded to is gone. Stored files are verified later, by the nodes that read them, because that
+ * can take longer than a client waits.
  */
 import { bundleBlobs, submittedFiles } from '../../core/cell/spec/files/files.ts';
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
@@ -11,6 +12,7 @@ import { checkedCid } from '../../protocol/blobs/cid.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from './blobs.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
+import type { FetchDone } from './transfer/fetch-queue.ts';
 import { readFiles } from './read-tree.ts';
 
 /** `awaitsFiles` is set if the client has yet to upload some files. */
@@ -71,7 +73,7 @@ function gather(context: NodeContext, blobs: Blobs, brought: Brought, done: Done
   } catch (error) {
     return done(error as Error);
   }
-  blobs.fetch(ref.cid, (error, size) => {
+  const fetched: FetchDone = (error, size) => {
     if (error !== undefined) return done(error);
     if (ref.kind === 'tree') return gatherTree(context, blobs, brought, done);
     done(
@@ -82,7 +84,8 @@ function gather(context: NodeContext, blobs: Blobs, brought: Brought, done: Done
             `the declared size is ${ref.size} bytes, but ${ref.cid} has ${size}`,
           ),
     );
-  });
+  };
+  blobs.fetch(ref.cid, fetched, { trustsSeal: ref.kind !== 'tree' });
 }
 
 function gatherTree(
@@ -98,7 +101,7 @@ function gatherTree(
       const cids = files.map(({ cid }) => cid);
       if (isAwaited === true && cids.some((cid) => blobs.get(cid) === undefined))
         return done(undefined, true);
-      fetchAll(blobs, cids, {}, (lack) => done(lack));
+      fetchAll(blobs, cids, { trustsSeal: true }, (lack) => done(lack));
     });
   });
 }

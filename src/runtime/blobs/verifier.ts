@@ -2,7 +2,12 @@
 import { equalBytes } from '../../core/lib/bytes.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
-import { isTransientError, type BlobStore, type StoredBlob } from '../../ports/blobs.ts';
+import {
+  isTransientError,
+  type BlobDone,
+  type BlobStore,
+  type StoredBlob,
+} from '../../ports/blobs.ts';
 import {
   chunkDigest,
   chunkLength,
@@ -13,6 +18,8 @@ import {
 } from '../../protocol/blobs/blob-manifest.ts';
 import { readCid } from '../../protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
+import { Lanes } from './lanes.ts';
+import { PACK_FILE_BYTES_MAX, VERIFY_CHUNKS_MAX, VERIFY_SMALL_FILES_MAX } from './limits.ts';
 
 /**
  * Receives the result of verifying a blob.
@@ -35,6 +42,11 @@ export class Verifier {
   readonly #store: BlobStore;
   /** Blobs being checked, with the callbacks waiting for each result. */
   readonly #waiting = new Map<Cid, VerifyDone[]>();
+  /** Large files take turns chunk by chunk, and small ones do not wait for them. */
+  readonly #chunkLanes = new Lanes(VERIFY_CHUNKS_MAX);
+  readonly #smallLanes = new Lanes(VERIFY_SMALL_FILES_MAX);
+  /** The total number of bytes that `verify` has checked. */
+  checkedBytes = 0;
 
   constructor(store: BlobStore) {
     this.#store = store;
@@ -62,7 +74,7 @@ export class Verifier {
     const look = (looked: StoredBlob): void => {
       const end: VerifyDone = (fits, error) => settle({ fits, error, report: tell, again: look });
       this.#layoutOf(looked, (layout, error) =>
-        layout === undefined ? end(false, error) : this.#chunk(layout, 0, end),
+        layout === undefined ? end(false, error) : this.#checkFrom(layout, 0, end),
       );
     };
     look(blob);
@@ -98,7 +110,7 @@ export class Verifier {
   ): void {
     if (!needsManifest(size))
       return done(readCid(cid)?.kind === 'raw' ? layoutOfRaw(cid, size) : undefined);
-    this.#store.manifest(cid, (error, bytes) => {
+    this.#readManifest(cid, (error, bytes) => {
       if (error !== undefined || bytes === undefined)
         return done(undefined, error !== undefined && isTransientError(error) ? error : undefined);
       this.#store.digest(bytes, (digest) =>
@@ -107,8 +119,29 @@ export class Verifier {
     });
   }
 
-  #chunk(layout: BlobLayout, chunk: number, done: VerifyDone): void {
+  #readManifest(cid: Cid, done: BlobDone<Uint8Array>): void {
+    this.#smallLanes.enter((leave) =>
+      this.#store.manifest(cid, (error, bytes) => {
+        leave();
+        done(error, bytes);
+      }),
+    );
+  }
+
+  #checkFrom(layout: BlobLayout, chunk: number, done: VerifyDone): void {
     if (chunk === layout.chunkCount) return done(true);
+    const lanes = layout.size > PACK_FILE_BYTES_MAX ? this.#chunkLanes : this.#smallLanes;
+    lanes.enter((leave) =>
+      this.#checkChunk(layout, chunk, (fits, error) => {
+        this.checkedBytes += chunkLength(layout, chunk);
+        leave();
+        if (fits) this.#checkFrom(layout, chunk + 1, done);
+        else done(false, error);
+      }),
+    );
+  }
+
+  #checkChunk(layout: BlobLayout, chunk: number, done: VerifyDone): void {
     // Read one extra byte at the end, because a file that has grown is corrupt too.
     const more = chunk === layout.chunkCount - 1 ? 1 : 0;
     this.#store.read(
@@ -124,9 +157,7 @@ export class Verifier {
         )
           return done(false);
         const expected = chunkDigest(layout, chunk);
-        this.#store.digest(bytes, (digest) =>
-          equalBytes(digest, expected) ? this.#chunk(layout, chunk + 1, done) : done(false),
-        );
+        this.#store.digest(bytes, (digest) => done(equalBytes(digest, expected)));
       },
     );
   }

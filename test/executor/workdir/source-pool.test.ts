@@ -61,6 +61,7 @@ const bounds: readonly (readonly [Partial<SourcePoolLimits>, kept: number])[] = 
   [{ bytesMax: 150_000 }, 1],
   [{ filesMax: 4 }, 1],
   [{ idleMsMax: 50, checkMs: 10 }, 0],
+  [{ ageMsMax: 50, checkMs: 10 }, 0],
   [{ diskMargin: Infinity }, 0],
 ];
 for (const [limits, kept] of bounds)

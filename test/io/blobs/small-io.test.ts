@@ -66,19 +66,21 @@ test('a batch read returns intact files even if others are missing or truncated'
   assert.equal(Buffer.from(bytes).toString('latin1', 0, 14), 'second\0\0\0first');
 });
 
-test('a batch write keeps intact files and replaces those that were modified or have the wrong size', (t) => {
+test('a batch write keeps intact files and replaces those that were modified, decayed or have the wrong size', (t) => {
   const where = folders(t);
-  for (const name of ['sealed', 'written', 'short'])
+  for (const name of ['sealed', 'written', 'short', 'decayed'])
     writeFileSync(join(where.folder, name), 'there');
-  for (const name of ['sealed', 'short']) utimesSync(join(where.folder, name), SEAL, SEAL);
-  assert.deepEqual(write(where, { sealed: 'other', written: 'other', short: 'longer' }), [
-    'present',
-    'written',
-    'written',
-  ]);
+  for (const name of ['sealed', 'short', 'decayed'])
+    utimesSync(join(where.folder, name), SEAL, SEAL);
   assert.deepEqual(
-    ['sealed', 'written', 'short'].map((name) => readFileSync(join(where.folder, name), 'utf8')),
-    ['there', 'other', 'longer'],
+    write(where, { sealed: 'there', written: 'other', short: 'longer', decayed: 'three' }),
+    ['present', 'written', 'written', 'written'],
+  );
+  assert.deepEqual(
+    ['sealed', 'written', 'short', 'decayed'].map((name) =>
+      readFileSync(join(where.folder, name), 'utf8'),
+    ),
+    ['there', 'other', 'longer', 'three'],
   );
   assert.ok(isSealed(statSync(join(where.folder, 'sealed'))));
   assert.deepEqual(readdirSync(where.through), []);

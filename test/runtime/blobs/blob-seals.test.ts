@@ -20,6 +20,35 @@ for (const harm of ['written to', 'taken out of the store'] as const) {
   });
 }
 
+test('refetches a decayed file once its last hash is old, however often it was used', () => {
+  const lab = new Lab('decay', 2, { storage: { blobVerifiedMs: 1000 } });
+  const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
+  const one = file(1000);
+  for (const node of [a, b]) lab.put(node, one);
+  b.blobs.flip(one.cid, 0);
+  for (let use = 0; use < 3; use++) {
+    lab.fetch(b, one.cid);
+    lab.run(400);
+  }
+  assert.equal(b.runtime!.blobs.verifiedBytes, 0);
+  const fetch = lab.fetch(b, one.cid);
+  lab.until('the blob', () => fetch.ended, 5000, 1);
+  lab.assertWhole(b, one);
+});
+
+test('a file that has just been fetched is not hashed again', () => {
+  const lab = new Lab('fetched', 2);
+  const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
+  const one = file(MIB);
+  lab.put(a, one);
+  for (let use = 0; use < 2; use++) {
+    const fetch = lab.fetch(b, one.cid);
+    lab.until('the blob', () => fetch.ended, 5000, 1);
+  }
+  lab.assertWhole(b, one);
+  assert.equal(b.runtime!.blobs.verifiedBytes, 0);
+});
+
 test('a damaged pinned file is refetched and stays pinned', () => {
   const lab = new Lab('pinned', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];

@@ -39,6 +39,7 @@ class Bench {
   constructor() {
     for (const node of [leader, worker]) this.fake.connected.add(node);
     this.keeper = new CopyReceiver(this.fake.context, {
+      verifiedBytes: 0,
       fetch: (of, done, options) => (
         this.fetched.push({ cid: of, done, options: options! }),
         () => void this.taken++

@@ -117,6 +117,22 @@ test('files stay during the grace period, and while a client is submitting them'
   );
 });
 
+test("an upload that equals a deleted run's output outlives a restart and a collection", async () => {
+  const lab = new DiskLab('restart', 1);
+  const node = lab.leader;
+  const [uploaded, other] = [lab.produce('a'), lab.produce('b')];
+  for (const { runId } of [uploaded, other]) await lab.remove(runId);
+  lab.run(100);
+  node.runtime!.blobs.offer([uploaded.cid]);
+  lab.crash(node);
+  lab.run(GRACE_MS);
+  lab.boot(node);
+  lab.run(3 * GRACE_MS);
+  await lab.survey(true);
+  assert.equal(lab.holders(uploaded.cid).length, 1);
+  assert.equal(lab.holders(other.cid).length, 0);
+});
+
 test('keeps the files of a deleted run that the other side of a partition has [full]', async () => {
   const lab = new DiskLab('partition', 3, { takeover: 'always' });
   const shared = lab.produce('a');

@@ -78,7 +78,10 @@ def upload_files(transport: Transport, files: Sequence[Path]) -> list[str]:
     pack_bytes = 0
     for at in range(0, len(unique), _ASKED_CIDS_MAX):
         asked = {"cids": unique[at : at + _ASKED_CIDS_MAX]}
-        for cid in transport.request("POST", "/api/v1/blobs:missing", asked)["cids"]:
+        missing = transport.request("POST", "/api/v1/blobs:missing", asked)
+        while missing.get("isVerifying"):
+            missing = transport.request("POST", "/api/v1/blobs:missing", asked)
+        for cid in missing["cids"]:
             file, size = by_cid[cid]
             if size > _PACKED_FILE_BYTES_MAX:
                 _upload_file(transport, cid, file)

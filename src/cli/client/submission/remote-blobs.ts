@@ -71,7 +71,10 @@ export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient 
     missing: async (cids) => {
       try {
         const input = { body: { cids }, isRepeatable: true };
-        return (await client.call('POST /api/v1/blobs:missing', input)).cids as Cid[];
+        for (;;) {
+          const answer = await client.call('POST /api/v1/blobs:missing', input);
+          if (answer.isVerifying !== true) return answer.cids as Cid[];
+        }
       } catch (error) {
         // An older node does not have this route, so treat every blob as missing.
         if (isSkeinError(error, 'REQUEST_INVALID')) return cids;

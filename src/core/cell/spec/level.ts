@@ -343,6 +343,8 @@ export const featureLevels = {
   pathCosts: 8,
   /** Commands keep a byte order mark at the start of a text, and leaders read them back. */
   oneForm: 8,
+  /** The answers to `blobNeeds` and `blobOwners` say when a blob's run was deleted. */
+  deletionTimes: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -177,7 +177,8 @@ function* storeLog(
   const store = context.ports.blobs;
   const bytes = utf8(cut === 0 ? text : truncationMarker(cut) + text);
   const cid = cidOf('raw', yield* wait<Uint8Array>((done) => store.digest(bytes, done)));
-  if (blobs.get(cid) === undefined) {
+  const isStored = yield* wait<boolean>((done) => blobs.scrub(cid, done));
+  if (!isStored) {
     if ((yield* attempt((done) => store.write(cid, bytes, done))) instanceof Error)
       return undefined;
     if ((yield* attempt((done) => store.sync(cid, done))) instanceof Error) return undefined;

@@ -9,6 +9,7 @@ import { BLOB_BYTES_MAX } from '../../../protocol/limits.ts';
 import { inParallel } from '../../in-parallel.ts';
 import type { DirectoryBlobStore } from '../directory-store.ts';
 import { importChunks, moveFilesIn, nameChunks } from '../import-file.ts';
+import { hasEqualCopy } from '../stored-copy.ts';
 import { chunksOfFile, withDigests, type HashedChunk } from '../upload/chunks.ts';
 import type { FirstChunks, IsFamiliar } from './first-chunks.ts';
 import { fileVersion, type RequestedFile } from './import-request.ts';
@@ -100,14 +101,18 @@ export class PathImport {
     }
   }
 
-  /** A file that seems to be stored already is only hashed, so a second run writes nothing. */
+  /** A file that seems to be stored already is only read, so a second run writes nothing. */
   async #copy(source: OpenFile): Promise<NamedBlob> {
     const rest = this.#chunks(source);
     const first = (await rest.next()).value as HashedChunk;
     const chunks = prepended(first, rest);
     if (!(await this.#seemsStored(source.size, first))) return importChunks(this.#store, chunks);
-    const { cid, size } = await nameChunks(chunks);
-    if (this.#store.isDurable(cid)) {
+    const named = await nameChunks(chunks);
+    const { cid, size } = named;
+    if (
+      this.#store.isDurable(cid) &&
+      (await hasEqualCopy(this.#store, named, this.#content(source)))
+    ) {
       this.#store.onAdded(cid, size);
       return { cid, size };
     }
@@ -121,12 +126,18 @@ export class PathImport {
     return (await this.#isFamiliar)(size, digest);
   }
 
-  /** Fails after the last chunk if the file has changed meanwhile. */
   async *#chunks(source: OpenFile): AsyncGenerator<HashedChunk> {
-    for await (const hashed of withDigests(chunksOfFile(source.handle, source.size))) {
-      this.#signal.throwIfAborted();
+    for await (const hashed of withDigests(this.#content(source))) {
       this.bytes += hashed.chunk.byteLength;
       yield hashed;
+    }
+  }
+
+  /** Fails after the last chunk if the file has changed meanwhile. */
+  async *#content(source: OpenFile): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunksOfFile(source.handle, source.size)) {
+      this.#signal.throwIfAborted();
+      yield chunk;
     }
     await checkVersion(source);
   }
