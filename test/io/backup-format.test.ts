@@ -4,6 +4,8 @@ import { Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import test from 'node:test';
 import { decodeBackup, encodeBackup, recordOf } from '../../src/io/backup/format.ts';
+import { inspectBackup } from '../../src/io/backup/inspect.ts';
+import { hashBytes } from '../../src/io/blobs/import-file.ts';
 
 const file = await buffer(
   encodeBackup([
@@ -30,6 +32,17 @@ test('the backup reader detects truncation, corrupted bytes and trailing data', 
     damaged.push(file.subarray(0, at), file.with(at, byte ^ 1));
   for (const bytes of damaged)
     await assert.rejects(decodeBackup(Readable.from([bytes])), { code: 'BACKUP_INVALID' });
+});
+
+test('an inspection finds a file that was already damaged when it was saved', async () => {
+  const { cid } = await hashBytes(Buffer.from('content'));
+  for (const [content, damaged] of [
+    ['content', 0],
+    ['contemt', 1],
+  ] as const) {
+    const records = [recordOf('cid', cid), recordOf('blob', content), recordOf('summary', '{}')];
+    assert.equal((await inspectBackup(encodeBackup(records))).damagedFiles, damaged);
+  }
 });
 
 test('reading an aborted backup fails with the reason that the node gave', async () => {

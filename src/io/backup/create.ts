@@ -64,8 +64,9 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
   const createdAt = new Date().toISOString();
   for (const section of sections) yield recordOf('section', section);
 
+  const damaged = new Set<Cid>();
   const lists = [...refs.keys()].filter((cid) => refs.get(cid));
-  for await (const list of fetched(source, lists, signal))
+  for await (const list of fetched(source, lists, damaged, signal))
     for (const { cid } of await blobs.files(list, signal)) {
       if (!expired.has(list)) expired.delete(cid);
       else if (!refs.has(cid)) expired.add(cid);
@@ -74,15 +75,17 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
   const unsaved = new Map(segments.map(({ cid, runs: count }) => [cid, count]));
   let files = 0;
   let bytes = 0;
-  for await (const cid of fetched(source, [...refs.keys()], signal)) {
+  for await (const cid of fetched(source, [...refs.keys()], damaged, signal)) {
     yield recordOf('cid', cid);
     const { size, content } = await blobs.open(cid, signal);
     yield { type: 'blob', size, content };
     unsaved.delete(cid);
+    damaged.delete(cid);
     expired.delete(cid);
     files += 1;
     bytes += size;
   }
+  for (const cid of expired) damaged.delete(cid);
   const summary: BackupSummary = {
     clusterName: api.status().clusterName,
     createdAt,
@@ -92,6 +95,7 @@ async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGener
     bytes,
     missingFiles: refs.size - files,
     ...(expired.size > 0 && { expiredFiles: expired.size }),
+    ...(damaged.size > 0 && { damagedFiles: damaged.size }),
     ...(unsaved.size > 0 && { missingSummaries: [...unsaved.values()].reduce((a, b) => a + b) }),
     unreachableNodes: api
       .nodes()
@@ -166,22 +170,40 @@ function captured(
   };
 }
 
-/** Yields each blob once it can be read, and skips those that no reachable node has. */
+/**
+ * Yields each blob once it is verified, and skips those that no reachable node has intact.
+ * @param damaged Receives the blobs of which a copy was damaged or could not be read.
+ */
 async function* fetched(
   { runtime, blobs }: BackupSource,
   cids: readonly Cid[],
+  damaged: Set<Cid>,
   signal: AbortSignal,
 ): AsyncGenerator<Cid> {
   const fetch = (cid: Cid): Promise<Cid[]> =>
     blobs.fetch(cid, { signal }).then(
       () => [cid],
       (error: unknown) => {
-        if (isSkeinError(error, 'BLOB_NOT_FOUND')) return [];
         if (isSkeinError(error, 'BLOB_DISK_FULL')) return [cid];
-        throw error;
+        if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
+        // A node has reported a copy, but could not deliver it.
+        damaged.add(cid);
+        return [];
       },
     );
+  const scrub = (cid: Cid): Promise<void> =>
+    new Promise((resolve) =>
+      runtime.blobs.scrub(cid, (fits) => {
+        if (!fits) damaged.add(cid);
+        resolve();
+      }),
+    );
   for (const asked of batches(cids, BLOBS_PER_QUERY)) {
+    // Even a recently hashed file is checked, because the backup may become its only copy.
+    for (const batch of batches(asked, BLOBS_PER_FETCH)) {
+      signal.throwIfAborted();
+      await Promise.all(batch.filter((cid) => runtime.blobs.get(cid) !== undefined).map(scrub));
+    }
     // Ask first, because a fetch searches for a long time before it gives up on an expired file.
     const unseen = await new Promise<readonly Cid[]>((done) =>
       run(runtime.blobs.inventories.unseen(blobs.missing(asked)), { done }),

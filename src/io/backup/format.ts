@@ -44,6 +44,8 @@ export interface BackupSummary {
   readonly missingFiles: number;
   /** How many of the missing files are past their retention. It is absent if there are none. */
   readonly expiredFiles?: number;
+  /** How many of the missing files had only damaged or unreadable copies. It is absent if none. */
+  readonly damagedFiles?: number;
   /** The number of runs whose summaries are in missing files. It is absent if there are none. */
   readonly missingSummaries?: number;
   /** The names of the nodes that were unreachable, and so may have the missing files. */

@@ -1,6 +1,6 @@
 /**
- * Reads a backup, and finds the triggers whose files it lacks. Its summary cannot tell, because
- * versions before 0.3.0 neither saved nor counted those files.
+ * Reads a backup, checks each file against its CID, and finds the triggers whose files it lacks. Its
+ * summary cannot tell, because versions before 0.3.0 neither saved nor counted those files.
  */
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -12,12 +12,22 @@ import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { decodeTreeInSlices } from '../../protocol/blobs/tree-codec.ts';
 import { rootsOfTrigger } from '../../runtime/blobs/roots.ts';
 import { cellHooks } from '../../runtime/member/snapshot-image.ts';
-import { decodeBackup, type BackupSummary, type BackupVisitor } from './format.ts';
+import { nameChunks } from '../blobs/import-file.ts';
+import { chunksOf } from '../blobs/upload/chunks.ts';
+import { decodeBackup, type BackupSummary } from './format.ts';
 
 export interface Inspected {
   readonly summary: BackupSummary;
   /** The names of the triggers that lack files; undefined if this version cannot read the state. */
   readonly incompleteTriggers: readonly string[] | undefined;
+  /** The number of files in the backup that were already damaged when they were saved. */
+  readonly damagedFiles: number;
+}
+
+interface Receiver {
+  readonly section?: (bytes: Uint8Array) => void;
+  /** Consumes a file, and returns the CID of its actual content. By default, it is only hashed. */
+  readonly blob?: (content: AsyncIterable<Uint8Array>, size: number) => Promise<{ cid: string }>;
 }
 
 interface TriggerRoot extends BlobRef {
@@ -27,33 +37,33 @@ interface TriggerRoot extends BlobRef {
 /** @throws SkeinError BACKUP_INVALID, or the error that aborted the backup */
 export async function inspectBackup(
   source: AsyncIterable<Uint8Array>,
-  visitor: BackupVisitor = {},
+  { section, blob = (content) => nameChunks(chunksOf(content)) }: Receiver = {},
 ): Promise<Inspected> {
   let roots: readonly TriggerRoot[] | undefined;
   let wantedLists: ReadonlySet<string> | undefined;
   const lists = new Map<string, Uint8Array>();
   const saved = new Set<string>();
+  let damagedFiles = 0;
   const summary = await decodeBackup(source, {
     section(bytes) {
-      visitor.section?.(bytes);
+      section?.(bytes);
       if (wantedLists !== undefined) return;
       roots = triggerRoots(bytes);
       wantedLists = new Set(roots?.filter(({ tree }) => tree).map(({ cid }) => cid));
     },
-    blob(cid, size, content) {
-      saved.add(cid);
-      if (wantedLists?.has(cid) !== true) return visitor.blob?.(cid, size, content);
-      return buffer(content).then((bytes) => {
-        lists.set(cid, bytes);
-        return visitor.blob?.(cid, size, Readable.from([bytes]));
-      });
+    async blob(cid, size, content) {
+      const list = wantedLists?.has(cid) === true ? await buffer(content) : undefined;
+      if (list !== undefined) lists.set(cid, list);
+      const actual = await blob(list === undefined ? content : Readable.from([list]), size);
+      if (actual.cid === cid) saved.add(cid);
+      else damagedFiles += 1;
     },
   });
   const lacking = roots?.filter(
     ({ cid, tree }) => !saved.has(cid) || (tree && !hasAllFiles(lists.get(cid), saved)),
   );
   const incompleteTriggers = lacking && [...new Set(lacking.map(({ trigger }) => trigger))].sort();
-  return { summary, incompleteTriggers };
+  return { summary, incompleteTriggers, damagedFiles };
 }
 
 function triggerRoots(header: Uint8Array): TriggerRoot[] | undefined {

@@ -47,8 +47,6 @@ export interface Restored extends Inspected {
   readonly isLevelRaised: boolean;
   /** The names of the file triggers that only a node of the original cluster watches. */
   readonly unwatched: readonly string[];
-  /** The number of files that were already damaged when they were backed up. */
-  readonly damagedFiles: number;
   /** The fingerprints of the cluster keys that its secrets are encrypted with. */
   readonly keyIds: readonly string[];
 }
@@ -113,16 +111,10 @@ async function unpack(
   const sections: Uint8Array[] = [];
   const store = new DirectoryBlobStore(join(directory, 'blobs'));
   const small = new SmallFiles(store);
-  let damagedFiles = 0;
   const inspected = await inspectBackup(source, {
     section: (bytes) => void sections.push(bytes),
-    blob: async (cid, size, content) => {
-      const stored =
-        size > PACKED_BYTES_MAX
-          ? await importFile(store, content)
-          : await small.add(await buffer(content));
-      if (stored.cid !== cid) damagedFiles += 1;
-    },
+    blob: async (content, size) =>
+      size > PACKED_BYTES_MAX ? importFile(store, content) : small.add(await buffer(content)),
   }).finally(() => small.end().finally(() => store.close()));
 
   const state = restoreImage(sections);
@@ -159,7 +151,7 @@ async function unpack(
     hasOneWatcher(files) ? [name] : [],
   );
   const isLevelRaised = state.level > level;
-  return { ...inspected, held, isLevelRaised, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };
+  return { ...inspected, held, isLevelRaised, unwatched, keyIds: keyIdsInUse(state) };
 }
 
 /** If root restores into another user's directory, that user must own the restored files. */

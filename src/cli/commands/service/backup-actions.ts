@@ -77,12 +77,11 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   const file = resolve(io.cwd, name);
   if (flags.check === true) {
     const inspected = await inspectBackup(read(file));
-    const { summary, incompleteTriggers = [] } = inspected;
-    const verdict =
-      incompleteTriggers.length > 0 ? 'is readable, but lacks files of triggers' : 'is intact';
+    const { summary } = inspected;
+    const verdict = verdictOf(inspected);
     line(io.stdout, `The backup of ${summary.createdAt} ${verdict}: ${contents(summary)}.`);
     warn(io, inspected);
-    return exitCodes.ok;
+    return damagedCount(inspected) > 0 ? exitCodes.runFailed : exitCodes.ok;
   }
   const dataDir = dataDirOf(io, flags.dataDir);
   const { restoreBackup } = await import('../../../io/backup/restore.ts');
@@ -95,11 +94,9 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
       throw fileError(error, `Cannot restore into ${dataDir}`);
     },
   );
-  const { summary, damagedFiles, keyIds } = restored;
+  const { summary, keyIds } = restored;
   line(io.stdout, `Restored the backup of ${summary.createdAt}: ${contents(summary)}.`);
   warn(io, restored);
-  if (damagedFiles > 0)
-    line(io.stderr, `Files that were damaged before the backup, and are lost: ${damagedFiles}`);
   if (isRehearsal)
     line(
       io.stdout,
@@ -165,9 +162,22 @@ function contents({ runs, files, bytes }: BackupSummary): string {
   return `${formatCount(runs, 'run')} and ${formatCount(files, 'file')} (${shortSize(bytes)})`;
 }
 
-/** Reports what the backup lacks. Returns a failure if a later backup could be more complete. */
-function warn(io: CliIo, { summary, incompleteTriggers }: Inspected): ExitCode {
+/** Counts the damaged files that the node left out, and those that it saved without noticing. */
+function damagedCount({ summary, damagedFiles }: Inspected): number {
+  return (summary.damagedFiles ?? 0) + damagedFiles;
+}
+
+function verdictOf(inspected: Inspected): string {
+  const { incompleteTriggers = [] } = inspected;
+  if (damagedCount(inspected) > 0) return 'is readable, but some files were damaged';
+  return incompleteTriggers.length > 0 ? 'is readable, but lacks files of triggers' : 'is intact';
+}
+
+/** Reports what the backup lacks. Returns a failure if another backup could be more complete. */
+function warn(io: CliIo, inspected: Inspected): ExitCode {
+  const { summary, incompleteTriggers } = inspected;
   const { stale, missingFiles, expiredFiles = 0, unreachableNodes } = summary;
+  const damaged = damagedCount(inspected);
   const mayExist = missingFiles > expiredFiles && unreachableNodes.length > 0;
   if (stale)
     line(io.stderr, 'The node had no quorum, so the backup may lack the most recent changes.');
@@ -177,6 +187,11 @@ function warn(io: CliIo, { summary, incompleteTriggers }: Inspected): ExitCode {
       : 'They have expired, or no node has them';
     line(io.stderr, `Files that are not in the backup: ${missingFiles}. ${why}.`);
   }
+  if (damaged > 0)
+    line(
+      io.stderr,
+      `Files that were damaged before the backup, and are lost: ${damaged}. Keep your earlier backups, which may have them, and check the nodes' disks.`,
+    );
   if (summary.missingSummaries !== undefined)
     line(io.stderr, `Runs whose history is not in the backup: ${summary.missingSummaries}.`);
   if (incompleteTriggers === undefined)
@@ -189,7 +204,7 @@ function warn(io: CliIo, { summary, incompleteTriggers }: Inspected): ExitCode {
       io.stderr,
       `The backup lacks files of trigger ${trigger}. After a restore, its runs fail until you add it again: skein trigger add FILE`,
     );
-  return stale || mayExist ? exitCodes.runFailed : exitCodes.ok;
+  return stale || mayExist || damaged > 0 ? exitCodes.runFailed : exitCodes.ok;
 }
 
 /** Converts a file system error into an operating error, and returns any other error unchanged. */
