@@ -51,6 +51,8 @@ export interface NodeView {
   /** Feature level of the version that the node runs or last ran. */
   readonly level: number;
   readonly replica: ReplicaView | undefined;
+  /** The running process, with the cell that it works for, even if it does not store the log. */
+  readonly runtime?: { readonly cell: CellId | '' } | undefined;
   /** The blobs on the node's disk. */
   readonly blobs: BlobDisk;
   /** Returns the part of this node's log in the cell that would survive a power loss now. */

@@ -31,7 +31,7 @@ export const exemptions = {
     'expired-copy': 'The retention of a copy that the node stored for another node has passed.',
     'reused-effect': 'The result of an effectful module is reused even if its files are lost.',
     'undetected-rot':
-      'A node cannot detect a flipped bit that leaves the modification time as it was.',
+      'A bit flipped after the running process had hashed the file, and that hash is still recent.',
   },
   S25: {
     'fast-failover':
@@ -49,8 +49,7 @@ export const exemptions = {
   },
   S32: {
     'damaged-copy': 'A node may delete a blob that a fault has damaged.',
-    'several-cells':
-      'The seed has had several cells, and a cell does not know the runs of another.',
+    'several-cells': 'Only another live cell needs the blob, and another node has an intact copy.',
   },
   S35: {
     forced: 'The simulator ended the retention of the run early.',

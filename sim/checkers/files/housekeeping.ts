@@ -10,42 +10,49 @@
  */
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
+import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { FilesRef } from '../../../src/core/cell/spec/types.ts';
-import type { CellId, Cid } from '../../../src/core/lib/ids.ts';
+import type { CellId, Cid, NodeId } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { decodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { BlobDisk } from '../../ports/blob-store.ts';
 import { isCorruptBlob } from '../../workload/files.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { firstThatApplies } from '../exemptions.ts';
+import { LiveCells } from '../live-cells.ts';
 
 type Needed = ReadonlyMap<Cid, readonly string[]>;
 
 export class HousekeepingChecker implements Checker {
   readonly #report: Report;
-  /**
-   * The newest state of each cell, taken from whichever replica was first to apply the cell's
-   * latest entry.
-   */
-  readonly #newest = new Map<CellId, CellState>();
+  readonly #nodeOf: (id: NodeId) => NodeView | undefined;
+  readonly #cells = new LiveCells();
+  /** Every node that has had a session. */
+  readonly #nodes = new Set<NodeId>();
   /** For each node, the blobs needed when its last sweep started and the runs that needed them. */
   readonly #needed = new Map<NodeView, Needed>();
   sweeps = 0;
   /** Number of intact blobs that were deleted. */
   removed = 0;
 
-  constructor(report: Report) {
+  constructor(report: Report, nodeOf: (id: NodeId) => NodeView | undefined) {
+    this.#nodeOf = nodeOf;
     this.#report = report;
   }
 
-  applied({ node, cell, first }: Applied): void {
-    if (first && node.replica !== undefined) this.#newest.set(cell, node.replica.state);
+  applied(applied: Applied): void {
+    const { node, command } = applied;
+    this.#cells.applied(applied);
+    this.#nodes.add(command?.type === 'sessionOpen' ? command.node : node.id);
+  }
+
+  dropping(node: NodeView): void {
+    this.#cells.dropping(node);
   }
 
   sweeping(node: NodeView): void {
     this.sweeps += 1;
-    this.#needed.set(node, this.#neededOn(node.blobs));
+    this.#needed.set(node, this.#neededOn(node.blobs, this.#cells.list()));
   }
 
   removing(node: NodeView, cid: Cid): void {
@@ -60,15 +67,30 @@ export class HousekeepingChecker implements Checker {
       );
     const before = this.#needed.get(node)?.get(cid);
     if (before === undefined) return;
-    const run = this.#neededOn(blobs)
-      .get(cid)
-      ?.find((each) => before.includes(each));
-    if (run !== undefined)
-      this.#report(
-        'S32',
-        `${node.name} deleted the blob ${cid}, which run ${run} needs`,
-        firstThatApplies({ 'damaged-copy': isDamaged, 'several-cells': this.#newest.size > 1 }),
-      );
+    const runIn = (cells: readonly CellId[]): string | undefined =>
+      this.#neededOn(blobs, cells)
+        .get(cid)
+        ?.find((each) => before.includes(each));
+    const cells = this.#cells.list();
+    const run = runIn(cells);
+    if (run === undefined) return;
+    const own = node.runtime?.cell ?? node.replica?.cell;
+    const isNeededHere = runIn(cells.filter((cell) => cell === own)) !== undefined;
+    this.#report(
+      'S32',
+      `${node.name} deleted the blob ${cid}, which run ${run} needs`,
+      firstThatApplies({
+        'damaged-copy': isDamaged,
+        'several-cells': !isNeededHere && this.#hasOtherCopy(node, cid),
+      }),
+    );
+  }
+
+  #hasOtherCopy(node: NodeView, cid: Cid): boolean {
+    const others = [...this.#nodes]
+      .filter((id) => id !== node.id)
+      .flatMap((id) => this.#nodeOf(id) ?? []);
+    return others.some(({ blobs }) => blobs.whole.has(cid) && !isCorruptBlob(blobs, cid));
   }
 
   /**
@@ -77,7 +99,7 @@ export class HousekeepingChecker implements Checker {
    * ended after this time.
    */
   demandSwept({ name, blobs }: NodeView, since: number): void {
-    const young = this.#neededOn(blobs, since);
+    const young = this.#neededOn(blobs, this.#cells.states.keys(), since);
     const pinned = pinnedOn(blobs);
     for (const [cid, { usedAt }] of blobs.whole) {
       if (usedAt < since && !pinned.has(cid) && !young.has(cid))
@@ -89,11 +111,12 @@ export class HousekeepingChecker implements Checker {
    * Returns the blobs that live runs need, each with the IDs of those runs.
    * @param since Runs that ended at or after this wall time also count as live.
    */
-  #neededOn(shelf: BlobDisk, since = Infinity): Needed {
+  #neededOn(shelf: BlobDisk, cells: Iterable<CellId>, since = Infinity): Needed {
     const needed = new Map<Cid, string[]>();
     const add = (cid: Cid, run: string): void =>
       void needed.set(cid, [...(needed.get(cid) ?? []), run]);
-    for (const state of this.#newest.values()) {
+    for (const cell of cells) {
+      const state = this.#cells.states.get(cell)!;
       for (const cid of state.tables.historySegments.rows.keys()) add(cid as Cid, 'history');
       for (const run of state.runs.values()) {
         // A finished run still needs its result packs.

@@ -12,7 +12,10 @@ import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 class Story {
   readonly reports = new Reports();
   readonly node = new FakeNode('a');
-  readonly checker = new HousekeepingChecker(this.reports.report);
+  readonly other = new FakeNode('b');
+  readonly checker = new HousekeepingChecker(this.reports.report, (id) =>
+    [this.node, this.other].find((node) => node.id === id),
+  );
   readonly file = simBlobOf(new TextEncoder().encode('a file'));
   readonly tree = simBlobOf(
     encodeTree([{ path: 'p', cid: this.file.cid, size: 6, executable: false }]),
@@ -23,9 +26,9 @@ class Story {
     this.applied();
   }
 
-  applied(cell = CELL): void {
+  applied(cell = CELL, node = this.node): void {
     this.checker.applied({
-      node: this.node,
+      node,
       cell,
       entry: entry(1, 1),
       command: undefined,
@@ -36,7 +39,7 @@ class Story {
   }
 
   /** It has left the list. */
-  run(number: number, phase: RunPhase, finishedAt = 0): void {
+  run(number: number, phase: RunPhase, finishedAt = 0, node = this.node): void {
     const files: FilesRef = { kind: 'tree', cid: this.tree.cid, name: '', size: 6, count: 1 };
     const run = {
       number,
@@ -46,7 +49,7 @@ class Story {
       spec: { params: {}, bundles: {} },
       modules: [{ outcome: { files: { o: files } }, checkpoint: null, executions: [] }],
     };
-    this.node.state.runs.set(number, run as unknown as RunRecord);
+    node.state.runs.set(number, run as unknown as RunRecord);
   }
 
   removed(): Reports {
@@ -83,11 +86,35 @@ test('S32: a node may delete a blob that is corrupt or was not known to be neede
   damaged.node.blobs.flip(damaged.file.cid, 0);
   damaged.removed().none();
   assert.equal(damaged.checker.removed, 0);
-  const elsewhere = new Story();
-  elsewhere.run(1, 'running');
-  elsewhere.checker.sweeping(elsewhere.node);
-  elsewhere.applied(cellId('d'.repeat(32)));
-  elsewhere.removed().none();
+});
+
+/** Starts a sweep while another cell needs the file. */
+function besideAnotherCell({ hasCopy = false, isNeededHere = false }): Story {
+  const story = new Story();
+  story.applied(cellId('d'.repeat(32)), story.other);
+  story.run(1, 'running', 0, story.other);
+  if (isNeededHere) story.run(2, 'running');
+  if (hasCopy) story.other.blobs.put(story.file.cid, story.file.bytes);
+  story.checker.sweeping(story.node);
+  return story;
+}
+
+test('S32: another cell excuses only the deletion of a spare copy that it alone needs', () => {
+  besideAnotherCell({ hasCopy: true }).removed().none();
+  besideAnotherCell({ hasCopy: false }).removed().only('S32');
+  besideAnotherCell({ hasCopy: true, isNeededHere: true }).removed().only('S32');
+  const decayed = besideAnotherCell({ hasCopy: true });
+  decayed.other.blobs.flip(decayed.file.cid, 0);
+  decayed.removed().only('S32');
+});
+
+test('S32: a cell that has closed or lost all its members needs nothing', () => {
+  const closed = besideAnotherCell({});
+  closed.other.state.closedFor = CELL;
+  closed.removed().none();
+  const abandoned = besideAnotherCell({});
+  abandoned.checker.dropping(abandoned.other);
+  abandoned.removed().none();
 });
 
 test('L11: blobs that have been unused for a long time must be garbage-collected', () => {
