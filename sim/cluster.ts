@@ -343,7 +343,8 @@ export class Cluster {
       timing: mutants === undefined ? timing : mutatedTiming(timing, mutants),
       probe,
       ...(node.elastic && { elastic: node.elastic }),
-      ...(this.init.storage === undefined ? {} : { storage: this.init.storage }),
+      // The messages of a comparison would change the course of the scripts that do not expect them.
+      storage: { comparisonCheckMs: Infinity, ...this.init.storage },
       ...(this.init.blobRetentionMs === undefined
         ? {}
         : { blobRetentionMs: this.init.blobRetentionMs }),
@@ -622,6 +623,7 @@ export class Cluster {
     if (note.event === 'suspended') this.checkers.ages.suspendReported(node);
     if (note.event === 'cell-founded') this.#founded(node);
     if (note.event === 'cell-founded' || note.event === 'cell-joining') this.#hadCell.add(node);
+    this.checkers.states.noted(note);
     this.onNote?.(node, note);
     // The simulated executor already traces every execution.
     if (note.event.startsWith('module-') || note.event === 'modules-summarised') return;

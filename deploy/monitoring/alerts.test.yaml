@@ -44,6 +44,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: skein_state_differs{job="skein",instance="a",node="chen"}
+        values: _x10 1x60
+    alert_rule_test:
+      - { alertname: SkeinStateDiffers, eval_time: 10m }
+      - alertname: SkeinStateDiffers
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: { job: skein, node: chen, severity: critical }
+            exp_annotations:
+              summary: The state of node chen differs from that of other nodes
+              description: Run `skein status`, and see `skein log set-aside --help`.
+
+  - interval: 1m
+    input_series:
       - series: skein_quorum{job="skein",instance="a"}
         values: 0x70
       - series: skein_quorum{job="skein",instance="b"}

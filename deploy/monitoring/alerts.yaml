@@ -20,6 +20,14 @@ groups:
           summary: Node {{ $labels.node }} is offline
           description: Check its power and network. If it will not return, run `skein node remove`.
 
+      - alert: SkeinStateDiffers
+        expr: max by (job, node) (skein_state_differs) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The state of node {{ $labels.node }} differs from that of other nodes
+          description: Run `skein status`, and see `skein log set-aside --help`.
+
       - alert: SkeinNoQuorum
         expr: max by (job) (skein_quorum) == 0
         for: 1m

@@ -2,9 +2,12 @@
  * Compares the states of replicas.
  *
  * @invariant S15 The same log prefix gives the same state hash, also through a snapshot.
+ * @invariant S210 A leader that compares the members' states reports no difference, unless a test
+ * has planted one.
  */
 import { stateHash } from '../../src/core/cell/snapshot/snapshot.ts';
 import type { CellId, LogIndex } from '../../src/core/lib/ids.ts';
+import type { Note } from '../../src/ports/observer.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
 /**
@@ -14,6 +17,10 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 const HASH_EVERY = 256;
 
 export class StateChecker implements Checker {
+  /** The number of comparisons that all members have answered. */
+  comparisons = 0;
+  /** Set by a test for as long as it keeps a replica's state altered. */
+  isDifferencePlanted = false;
   readonly #report: Report;
   readonly #hashes = new Map<string, { readonly hash: string; readonly node: string }>();
 
@@ -23,6 +30,11 @@ export class StateChecker implements Checker {
 
   applied({ node, cell, entry }: Applied): void {
     if (entry.index % HASH_EVERY === 0) this.#compare(node, cell, entry.index);
+  }
+
+  noted({ event, message }: Note): void {
+    if (event === 'states-compared') this.comparisons += 1;
+    if (event === 'state-differs' && !this.isDifferencePlanted) this.#report('S210', message);
   }
 
   /**
@@ -37,7 +49,7 @@ export class StateChecker implements Checker {
 
   #compare(node: NodeView, cell: CellId, index: LogIndex): void {
     const state = node.replica?.state;
-    if (state === undefined) return;
+    if (state === undefined || this.isDifferencePlanted) return;
     const hash = stateHash(state);
     const key = `${cell} ${index}`;
     const known = this.#hashes.get(key);

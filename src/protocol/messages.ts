@@ -425,6 +425,10 @@ export const workMessage = union({
   }),
   /** Tells a node without a log that its cell has merged into `target`. From level 7 on. */
   cellClosed: struct({ cell, target: cell }),
+  /** Requests the digest of a member's state once it has applied entry `index`. From level 8 on. */
+  askDigest: struct({ cell, index: count }),
+  /** See `MemberDigest` in `runtime/comparison/verdict.ts`. */
+  stateDigest: struct({ cell, member, index: count, build: name, digest: name }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

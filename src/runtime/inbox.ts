@@ -15,6 +15,7 @@ import type { Beacons } from './cluster/beacons.ts';
 import type { Roster } from './cluster/roster.ts';
 import type { MergeClient } from './cluster/merge-client.ts';
 import type { Leaver } from './cluster/leaver.ts';
+import type { StateDigests } from './comparison/digest.ts';
 import type { DiskReports } from './disk-usage/disk-reports.ts';
 import type { ClusterImages } from './images/cluster-images.ts';
 import type { NodeContext } from './context.ts';
@@ -31,6 +32,7 @@ export interface InboxParts {
   readonly blobs: Blobs;
   readonly caches: Caches;
   readonly beacons: Beacons;
+  readonly digests: StateDigests;
   readonly elastic: Elastic;
   readonly mergeClient: MergeClient;
   readonly gateway: Gateway;
@@ -180,6 +182,10 @@ export class Inbox {
         return;
       case 'pollVoter':
         return answerPoll(this.#context, parts.host, from, message);
+      case 'askDigest':
+        return parts.digests.receive(from, message);
+      case 'stateDigest':
+        return parts.host.leader?.duties.named.comparison.receive(from, message);
       case 'messagePart':
         return; // `CheckedWork` has joined the parts.
       case 'pinReply':

@@ -252,6 +252,8 @@ export interface StorageTuning {
   readonly stepsPerSlice?: number;
   /** The size at which a new log segment is started. */
   readonly segmentBytes?: number;
+  /** The interval between checks of whether the members' states are due to be compared. */
+  readonly comparisonCheckMs?: number;
   /** The interval between checks for expired blobs. */
   readonly blobSweepMs?: number;
   /**

@@ -34,6 +34,7 @@ import { CellFinder } from './cluster/cell-finder.ts';
 import { MergeClient } from './cluster/merge-client.ts';
 import { MergeSource } from './cluster/merge-source.ts';
 import { CellHost } from './cell-host.ts';
+import { StateDigests } from './comparison/digest.ts';
 import { NodeContext } from './context.ts';
 import { DiskReports } from './disk-usage/disk-reports.ts';
 import { Beacons } from './cluster/beacons.ts';
@@ -145,6 +146,7 @@ export class NodeRuntime {
   readonly mergeSource: MergeSource;
   readonly resealer: Resealer = new Resealer(this);
   readonly #secretWatch: SecretWatch;
+  readonly #digests: StateDigests;
   readonly history = new UsageHistory();
   readonly leaderReport = new LeaderReport();
   /** Receives the revision of the file triggers from each keepalive reply. */
@@ -160,6 +162,7 @@ export class NodeRuntime {
     this.context = new NodeContext(init);
     this.toolSearches = new ToolSearches(this.context);
     this.#secretWatch = new SecretWatch(this.context);
+    this.#digests = new StateDigests(this.context, () => this.replica);
     this.feed = new EventFeed({
       later: (callback) => void this.context.after(0, callback),
       stepsPerTurn: stepsPerTurn(this.context),
@@ -258,6 +261,7 @@ export class NodeRuntime {
       blobs: this.blobs,
       caches: this.caches,
       images: this.images,
+      digests: this.#digests,
       diskReports: this.diskReports,
       receiveShare: (from, message) => this.shareRequests?.receive(from, message),
       beacons: this.beacons,
@@ -829,6 +833,7 @@ export class NodeRuntime {
     if (replica === undefined) return;
     this.#idle.wake();
     this.worker.lease.review();
+    this.#digests.answerIfDue();
     const news = events.length > 0 ? events : memberEvents(replica, index);
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {

@@ -80,7 +80,8 @@ for (const { commit, level, said } of releases) {
         ? ['messagePart', 'started', 'recall', 'roster', 'rosterReply', 'findTools', 'foundTools']
         : [];
     const ofLevel7 = level < 7 ? ['pollVoter', 'voterReport', 'cellClosed'] : [];
-    const newer = [...ofLevel5, ...ofLevel6, ...ofLevel7];
+    const ofLevel8 = level < 8 ? ['askDigest', 'stateDigest'] : [];
+    const newer = [...ofLevel5, ...ofLevel6, ...ofLevel7, ...ofLevel8];
     for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);

@@ -669,6 +669,8 @@ export const workMessages: WorkMessage[] = [
   { type: 'findTools', id: 4, tools: [{ name: 'php', withVersion: true }] },
   { type: 'foundTools', id: 4, found: [{ name: 'php', version: '8.3' }], missing: ['ruby'] },
   { type: 'cellClosed', cell, target: cell },
+  { type: 'askDigest', cell, index: 412 },
+  { type: 'stateDigest', cell, member, index: 412, build: '0.5.0 8', digest: 'c0ffee' },
   { type: 'pollVoter', id: 5, cell },
   {
     type: 'voterReport',

@@ -215,7 +215,7 @@ function describe(log: CheckedLog): string {
  * @param dir A data directory, or a log directory inside one.
  * @throws SkeinError OPTION_INVALID
  */
-function placeOf(io: CliIo, dir: string | undefined): Place {
+export function placeOf(io: CliIo, dir: string | undefined): Place {
   const named = dir ?? io.env['SKEIN_DATA_DIR'];
   if (named !== undefined && named !== '') {
     const path = resolve(io.cwd, named);
@@ -248,7 +248,7 @@ async function nodeOf(dataDir: string): Promise<NodeId> {
     : ('' as NodeId);
 }
 
-async function lockOf(dataDir: string, io: CliIo): ReturnType<typeof acquireDataDir> {
+export async function lockOf(dataDir: string, io: CliIo): ReturnType<typeof acquireDataDir> {
   try {
     return await acquireDataDir({ dataDir, env: io.env });
   } catch (error) {

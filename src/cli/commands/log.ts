@@ -1,5 +1,5 @@
 /**
- * `skein log check|recover`: inspects and repairs the Raft log of a stopped node. The
+ * `skein log check|recover|set-aside`: inspects and repairs the Raft log of a stopped node. The
  * implementation is imported on demand, because it depends on much of the node's code.
  */
 import { outputOption } from '../options.ts';
@@ -43,11 +43,24 @@ const recover = defineCommand({
   run: async ({ io, flags }, dir) => (await actions()).recover(io, dir, flags),
 });
 
+const setAside = defineCommand({
+  usage: 'set-aside [dir]',
+  summary: "Set a node's Raft log aside, so that it gets the leader's",
+  details: [
+    'Use this on a node that reports `state-differs`. First run `skein backup FILE` there, which saves the state that it has in memory. Then stop the node, run this command and start the node again. Keep the other nodes running, and repair one node at a time.',
+    'If no majority shows which state is right, repair a node that is not the leader. If the condition returns, repair the leader. Pause the queue before you stop a leader that differs, and check the runs before you resume it.',
+    'The old log stays in the data directory as `log-set-aside-TIME`. The log of the only voter is refused; a leader hands over its vote when it is stopped normally.',
+  ],
+  arguments: { dir: DIR_ARGUMENT },
+  examples: [['Replace the state of a stopped node', 'skein log set-aside /var/lib/skein']],
+  run: async ({ io }, dir) => (await import('./log-set-aside.ts')).setAside(io, dir),
+});
+
 export const logCommand = defineCommand({
   usage: 'log',
   summary: "Check and recover a node's Raft log",
   details: [
     'The Raft log holds the state of the cluster. For the output of modules, use `skein logs`.',
   ],
-  subcommands: [check, recover],
+  subcommands: [check, recover, setAside],
 });

@@ -134,7 +134,7 @@ export async function renewIdentity(checked: CheckedLog, node: NodeId): Promise<
 /**
  * If root ran the recovery, changes the owner of the new files to the owner of the data directory.
  */
-function giveToOwner(dataDir: string, folder: string): void {
+export function giveToOwner(dataDir: string, folder: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(dataDir);
   for (const file of [folder, ...readdirSync(folder).map((name) => join(folder, name))])

@@ -207,6 +207,14 @@ export class NodeMetrics {
       offline.map(({ name, nodeId }) => [{ node: name, node_id: nodeId }, 1]),
       ['node', 'node_id'],
     );
+    this.#set(
+      'skein_state_differs',
+      "Set to 1 for each node whose copy of the cluster's state differs from that of other nodes",
+      (status.troubles ?? [])
+        .filter(({ code }) => code === 'state-differs')
+        .map(({ name, nodeId }) => [{ node: name, node_id: nodeId }, 1]),
+      ['node', 'node_id'],
+    );
     if (self?.memoryUsed !== undefined)
       this.#set('skein_memory_used_bytes', 'Memory in use on the host of this node', [
         [{}, self.memoryUsed],

@@ -83,9 +83,10 @@ const summary = struct({
 export const occurrence = struct({
   /**
    * `replaced` means that a newer run replaced a run that was waiting behind an approval, and goes
-   * to the subscribers of `approval`. `test` is sent on request.
+   * to the subscribers of `approval`. `test` is sent on request. `state-differs`, from level 8 on,
+   * goes to the subscribers of `stalled`, so that it reaches receivers that were added earlier.
    */
-  event: choice(...eventNames, 'replaced', 'test'),
+  event: choice(...eventNames, 'replaced', 'test', 'state-differs'),
   /** When it happened, in wall-clock ms. */
   at: count,
   run: optional(
@@ -106,7 +107,7 @@ export const occurrence = struct({
   module: detail,
   /** The step that failed. */
   step: detail,
-  /** The node that ran the module, is offline, has a full disk, or reports the stall. */
+  /** The node that ran the module, is offline, has a full disk or a differing state, or reports the stall. */
   node: name,
   /** Why the run failed, the question of an approval, or the details of any other event. */
   reason: detail,

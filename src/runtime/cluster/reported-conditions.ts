@@ -1,6 +1,6 @@
 /**
  * Builds the node conditions for a beacon. Each node reports its own, and the leader also reports
- * nodes on which modules keep failing.
+ * nodes on which modules keep failing, and members whose state differs.
  */
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import { formatCount } from '../../core/text/count.ts';
@@ -14,12 +14,16 @@ import { CONDITION_TEXT_LENGTH_MAX } from '../limits.ts';
 /** @param leader This node's leader component, if it is the leader. */
 export function reportedConditions(
   { self, troubles }: Pick<NodeContext, 'self' | 'troubles'>,
-  leader: Pick<Leader, 'failingNodes' | 'stamp'> | undefined,
+  leader: Pick<Leader, 'failingNodes' | 'stamp' | 'duties'> | undefined,
 ): ReportedCondition[] {
   const own = troubles.list().map((condition): ReportedCondition => ({ node: self, ...condition }));
   if (leader === undefined) return own;
   const now = leader.stamp();
-  return [...own, ...leader.failingNodes().map((node) => failingCondition(node, now))];
+  return [
+    ...own,
+    ...leader.duties.named.comparison.conditions(),
+    ...leader.failingNodes().map((node) => failingCondition(node, now)),
+  ];
 }
 
 function failingCondition(

@@ -251,3 +251,31 @@ test('log recovery refuses to modify the log of a running node', async (t) => {
   assert.deepEqual(machine.stored('log'), image);
   assert.equal((await machine.bed.run(['log', 'check', machine.bed.home])).code, 2);
 });
+
+test('`log set-aside` keeps the log as it was, and `log recover` brings it back', async (t) => {
+  const machine = await Machine.make(t);
+  const image = joinedBy(machine.accepted(4), 'branta', 'voters');
+  machine.store(image);
+  for (const said of [/^Set aside: /, /empty already/])
+    assert.match((await machine.bed.run(['log', 'set-aside'])).stdout, said);
+  assert.deepEqual(
+    machine.aside.map((name) => machine.stored(name)),
+    [image],
+  );
+  assert.deepEqual([...machine.stored('log').keys()], ['works-for']);
+
+  const aside = join(machine.dataDir, machine.aside[0]!);
+  assert.equal((await machine.bed.run(['log', 'set-aside', aside])).code, 2);
+  assert.equal((await machine.bed.run(['log', 'recover', aside, '--yes'])).code, 0);
+  assert.deepEqual(machine.stored('log'), image);
+});
+
+test('`log set-aside` refuses the log of the only voter', async (t) => {
+  const machine = await Machine.make(t);
+  const image = joinedBy(machine.accepted(4), 'branta', 'standbys');
+  machine.store(image);
+  const { code, stderr } = await machine.bed.run(['log', 'set-aside']);
+  assert.equal(code, 2);
+  assert.match(stderr, /lists no other voter/);
+  assert.deepEqual([machine.stored('log'), machine.aside], [image, []]);
+});

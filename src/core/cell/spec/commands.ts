@@ -670,7 +670,7 @@ export const commands = {
     recognisedBy: 'ownId',
     fields: {
       now,
-      event: choice('offline', 'disk-full', 'unplaceable'),
+      event: choice('offline', 'disk-full', 'unplaceable', 'state-differs'),
       occasion: reason,
       run,
       module: reason,

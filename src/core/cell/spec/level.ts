@@ -130,6 +130,7 @@
  * 8: Version 0.5.0.
  *    - The address book, in `peers.json`.
  *    - Text keeps a byte order mark at its start, which is written twice.
+ *    - The messages `askDigest` and `stateDigest`, and the event `state-differs` in `alert`.
  */
 export const LEVEL = 8;
 
@@ -345,6 +346,8 @@ export const featureLevels = {
   oneForm: 8,
   /** The answers to `blobNeeds` and `blobOwners` say when a blob's run was deleted. */
   deletionTimes: 8,
+  /** The leader compares the states of the members. */
+  stateComparison: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

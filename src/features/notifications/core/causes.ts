@@ -134,7 +134,8 @@ export function alert(state: CellState, command: CommandOf<'alert'>): Applied {
   const { event, occasion, module, node, reason } = command;
   const run = state.runs.get(command.run);
   const occurrence = describe(event, state.now, { module, node, reason }, run);
-  if (event !== 'unplaceable') publish(state, undefined, event, `${event} ${occasion}`, occurrence);
+  const topic = event === 'state-differs' ? 'stalled' : event;
+  if (event !== 'unplaceable') publish(state, undefined, topic, `${event} ${occasion}`, occurrence);
   else if (run !== undefined && !isRunFinal(run.phase))
     publish(state, run, event, occasionOf(run, event), occurrence);
   return { reply: ok, events: [] };

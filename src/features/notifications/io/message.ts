@@ -116,6 +116,8 @@ function headline(notification: Notification): [string, ...string[]] {
       return [`Cluster ${cluster} is stalled`, 'skein status'];
     case 'disk-full':
       return [`The disk of node ${node} is full`, `skein node view ${shellQuote(node)}`];
+    case 'state-differs':
+      return [`The state of node ${node} differs from that of other nodes`, 'skein status'];
     case 'test':
       return ['Test notification from Skein', 'skein notify list'];
     default:

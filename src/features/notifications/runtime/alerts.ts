@@ -1,7 +1,7 @@
 /**
- * Watches for the events that no log entry causes: a node that stays offline, a full disk, and a
- * module that no node can run. It runs while this node leads. A new leader reports the same events
- * again, and the outbox recognises them by their IDs.
+ * Watches for the events that no log entry causes: a node that stays offline, a full disk, a member
+ * whose state differs, and a module that no node can run. It runs while this node leads. A new
+ * leader reports the same events again, and the outbox recognises them by their IDs.
  */
 import { hasReceivers, receiversOf } from '../core/receivers.ts';
 import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
@@ -16,6 +16,7 @@ import { keyAdvice } from '../../../core/text/health.ts';
 import type { EventName } from '../../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { isRoaming } from '../../../runtime/cluster/roaming.ts';
+import type { StateComparison } from '../../../runtime/comparison/state-comparison.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
 import type { Duty, Holds, Pause } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership, Unstamped } from '../../../runtime/leader/duties/leadership.ts';
@@ -41,6 +42,7 @@ const GRACE_MS: Readonly<Record<Alert['event'], number>> = {
   offline: 60_000,
   'disk-full': 0,
   unplaceable: 120_000,
+  'state-differs': 0,
 };
 /** Shortages of disk space that begin within the same period of this length are reported once. */
 const DISK_PERIOD_MS = 600_000;
@@ -53,9 +55,11 @@ export class Alerts implements Duty {
   readonly #leadership: Leadership;
   readonly #context: NodeContext;
   readonly #replica: Replica;
+  readonly #comparison: StateComparison;
   #seen: Seen = new Map();
 
-  constructor(leadership: Leadership) {
+  constructor(leadership: Leadership, comparison: StateComparison) {
+    this.#comparison = comparison;
     this.#leadership = leadership;
     this.#context = leadership.context;
     this.#replica = leadership.replica;
@@ -72,6 +76,7 @@ export class Alerts implements Duty {
       !yieldsToPredecessor(state) || mutant(this.#context.init, 'minority-reports-others');
     if (seesAll && this.#isWanted('offline')) this.#count(before, 'offline', this.#offline());
     if (this.#isWanted('disk-full')) this.#count(before, 'disk-full', this.#fullDisks());
+    if (this.#isWanted('stalled')) this.#count(before, 'state-differs', this.#differingStates());
     if (seesAll && state.liveModules > 0) this.#count(before, 'unplaceable', this.#unplaceable());
     return checkIntervalMs(this.#context.timing);
   }
@@ -140,6 +145,16 @@ export class Alerts implements Duty {
       const period = Math.floor((this.#replica.stamp() - full.forMs) / DISK_PERIOD_MS);
       const occasion = `${key} ${period}`;
       yield { key, alert: () => ({ event: 'disk-full', occasion, node: name, reason: full.text }) };
+    }
+  }
+
+  *#differingStates(): Generator<Sighting> {
+    const { sessions, sessionOfNode } = this.#replica.state;
+    for (const { node, text } of this.#comparison.conditions()) {
+      const session = sessions.get(sessionOfNode.get(node) ?? 0);
+      if (session === undefined) continue;
+      const key = `${session.member} ${session.bootId}`;
+      yield { key, alert: () => ({ event: 'state-differs', node: session.name, reason: text }) };
     }
   }
 

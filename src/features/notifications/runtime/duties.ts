@@ -1,5 +1,6 @@
 /** What the leader does for notifications. */
 import { PROBLEMS_SENT_MAX } from '../../../records/automation/notifications.ts';
+import type { StateComparison } from '../../../runtime/comparison/state-comparison.ts';
 import type { Duty } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 import { Alerts } from './alerts.ts';
@@ -9,9 +10,12 @@ import { StatusWatch } from './status-watch.ts';
 import { summaryTimer } from './summary-timer.ts';
 import { deliveryProblems } from './views.ts';
 
-export function notificationDuties(leadership: Leadership): Record<string, Duty> {
+export function notificationDuties(
+  leadership: Leadership,
+  comparison: StateComparison,
+): Record<string, Duty> {
   return {
-    alerts: new Alerts(leadership),
+    alerts: new Alerts(leadership, comparison),
     summaries: summaryTimer(leadership),
     delivery: new Delivery(leadership),
     statusWatch: new StatusWatch(leadership),
