@@ -97,6 +97,8 @@ export interface Violation {
 }
 
 const BEACONS_KEPT_MAX = 10_000;
+/** A node survives these events, but they show that it read something other than was written. */
+const MISREAD_EVENTS: ReadonlySet<string> = new Set(['snapshot-unreadable', 'effects-missed']);
 const latin1 = new TextDecoder('latin1');
 
 export type CrashKind = 'process' | 'power';
@@ -621,6 +623,7 @@ export class Cluster {
 
   #note(node: SimNode, note: Note): void {
     if (note.event === 'suspended') this.checkers.ages.suspendReported(node);
+    if (MISREAD_EVENTS.has(note.event)) this.report('S15', `${node.name}: ${note.message}`);
     if (note.event === 'cell-founded') this.#founded(node);
     if (note.event === 'cell-founded' || note.event === 'cell-joining') this.#hadCell.add(node);
     this.checkers.states.noted(note);

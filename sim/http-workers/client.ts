@@ -16,6 +16,7 @@ import type {
 import type { SentResult } from '../checkers/scheduling/http-workers.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
+import { awkwardOutputs } from '../awkward/runs.ts';
 import { listOutput, sumOf } from '../workload/behaviour.ts';
 import { storeOutputFiles, type BlobAdded } from '../workload/files.ts';
 
@@ -103,6 +104,6 @@ function report(
   const sum = sumOf(execution);
   const added: BlobAdded = (cid, size) => runtime.blobs.added(cid, size);
   const files = storeOutputFiles(blobs, execution.spec, sum, process.wall(), added, true);
-  if (files !== undefined)
-    api.complete(id, { values: { sum, ...listOutput(execution.spec.env, sum) }, files, log }, done);
+  const values = { ...awkwardOutputs(execution.spec), sum, ...listOutput(execution.spec.env, sum) };
+  if (files !== undefined) api.complete(id, { values, files, log }, done);
 }

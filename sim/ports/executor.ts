@@ -26,6 +26,7 @@ import {
   textOutput,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
+import { hasUnstorableOutput, withAwkwardResults } from '../awkward/runs.ts';
 import type { BlobDisk } from './blob-store.ts';
 import {
   isUsableInput,
@@ -419,7 +420,7 @@ export class SimExecutor implements Executor {
     const { spec, memory = 0 } = running.execution;
     const isStarved = memory < Number(spec.env[MEMORY_VARIABLE] ?? 0);
     const ok = isGood && !isStarved;
-    if (!this.#end(running, 'finished', ok)) return;
+    if (!this.#end(running, 'finished', ok && !hasUnstorableOutput(spec))) return;
     if (isStarved)
       return this.#tell(running, {
         ok,
@@ -534,15 +535,16 @@ export class SimExecutor implements Executor {
       memoryUsed?: number;
     },
   ): void {
-    running.record.code = came.error?.code ?? '';
+    const isUnstorable = hasUnstorableOutput(running.execution.spec);
+    running.record.code = came.error?.code ?? (isUnstorable ? 'MODULE_OUTPUT' : '');
     for (const watcher of this.#ledger.watchers) watcher.closed(running.record);
     const durationMs = Math.round(this.#kernel.now - running.record.startedAt);
-    const outcome: Outcome = {
+    const outcome = withAwkwardResults(running.execution.spec, {
       tail: '',
       ...came,
       startedAt: Math.round(this.#process.wall() - durationMs),
       durationMs,
-    };
+    });
     // Defer the callback, because the Executor interface must never call back synchronously.
     this.#kernel.after(0, this.#process, () => running.done(outcome));
   }

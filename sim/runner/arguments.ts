@@ -29,6 +29,7 @@ Random simulations:
   --every-node         Include modules that run on every node, and deadlines of runs
   --file-lists         Include long lists of submitted files, whose copies are spread over nodes
   --triggers           Run only triggers, with drains, hanging jobs and long outages
+  --basic              Omit awkward data and other later additions, as older regression seeds need
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
   --verbose            Print options and statistics for every seed of a range
@@ -102,6 +103,7 @@ export interface MainArguments {
   readonly batches: boolean;
   readonly everyNode: boolean;
   readonly fileLists: boolean;
+  readonly basic: boolean;
   readonly triggers: boolean;
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
@@ -149,6 +151,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--http-workers': { takes: 'nothing', mode: 'seeds' },
   '--batches': { takes: 'nothing', mode: 'seeds' },
   '--every-node': { takes: 'nothing', mode: 'seeds' },
+  '--basic': { takes: 'nothing', mode: 'seeds' },
   '--file-lists': { takes: 'nothing', mode: 'seeds' },
   '--triggers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
@@ -217,6 +220,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     httpWorkers: given.has('--http-workers'),
     batches: given.has('--batches'),
     everyNode: given.has('--every-node'),
+    basic: given.has('--basic'),
     fileLists: given.has('--file-lists'),
     triggers: given.has('--triggers'),
     mutants: readMutants(one('--mutant')),

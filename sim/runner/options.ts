@@ -1,6 +1,7 @@
 /**
  * Draws all settings of a simulation from its seed. They are printed before the simulation starts.
  */
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
 import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
 import { CHECKPOINTED_MS } from '../workload/checkpoints.ts';
@@ -68,6 +69,12 @@ export interface SimArguments {
    */
   readonly triggers?: boolean;
   /**
+   * Whether to leave out what was added after most regression seeds were recorded, such as awkward
+   * data, so that they keep their histories.
+   * @default false
+   */
+  readonly basic?: boolean;
+  /**
    * The largest cluster with a full mesh. A low value tests the sparse mesh with few nodes.
    * @default the production limit
    */
@@ -95,6 +102,8 @@ export interface SimOptions {
   readonly blobRetentionMs: number | undefined;
   readonly faults: FaultMix;
   readonly parting: PartingMix | undefined;
+  /** The level at which nodes start if there are upgrades. `parting` has its own. */
+  readonly oldLevel: number;
   readonly workload: WorkloadMix;
   /** Set with `--triggers`, which leaves `workload` unused. */
   readonly unattended?: UnattendedMix;
@@ -122,6 +131,9 @@ const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1
  * for a single node to keep up.
  */
 const OVERHEAD_MS = 300;
+const AWKWARD_RATES = [0.3, 1];
+/** Most users upgrade from the previous level. */
+const OLD_LEVELS = [0, LEVEL - 2, LEVEL - 1, LEVEL - 1];
 
 export function drawOptions(args: SimArguments): SimOptions {
   if (args.triggers !== true) return drawCommon(args);
@@ -153,6 +165,8 @@ function drawCommon(args: SimArguments): SimOptions {
   const checkpointRate = checkpoints.chance(0.3) ? checkpoints.pick([0.1, 0.4]) : 0;
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
   const drawn = parting ? withoutPartingConflicts(all, parting) : all;
+  const isBasic = args.basic === true;
+  const oldLevel = isBasic ? 0 : random.fork('old-level').pick(OLD_LEVELS);
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
   const hasLongLists = args.batches === true || args.fileLists === true;
   const submitEveryMs = Math.max(
@@ -170,6 +184,7 @@ function drawCommon(args: SimArguments): SimOptions {
     blobRetentionMs,
     faults: drawn,
     parting,
+    oldLevel,
     workload: {
       submitEveryMs,
       cancelRate: random.pick([0, parting ? 0.3 : 0.1]),
@@ -180,12 +195,13 @@ function drawCommon(args: SimArguments): SimOptions {
         durationMeanMs,
         cpuMax: slots,
         // The first release rejects these pipeline keys.
-        ...(drawn.upgradeEveryMs > 0 && (parting?.extras?.oldLevel ?? 0) === 0
+        ...(drawn.upgradeEveryMs > 0 && (parting?.extras?.oldLevel ?? oldLevel) === 0
           ? { conditionRate: 0, graceRate: 0, hungryRate: 0 }
           : {}),
       },
       curiosity: CLIENT_ACTIVITY,
       checkpointRate,
+      ...(!isBasic && { awkwardRate: random.fork('awkward').pick(AWKWARD_RATES) }),
       ...(parting?.extras && { partitioned: parting.extras.clients }),
       ...(policies === undefined ? {} : { policies }),
       ...(secrets && { secrets }),
@@ -257,6 +273,9 @@ export function describeOptions(options: SimOptions): string {
     `durationMeanMs=${workload.pipelines.durationMeanMs}`,
   );
   if (workload.checkpointRate !== 0) parts.push(`checkpointRate=${workload.checkpointRate}`);
+  if (workload.awkwardRate !== undefined) parts.push(`awkwardRate=${workload.awkwardRate}`);
+  if (faults.upgradeEveryMs > 0 && options.parting === undefined)
+    parts.push(`oldLevel=${options.oldLevel}`);
   if (options.blobRetentionMs !== undefined)
     parts.push(`blobRetentionMs=${options.blobRetentionMs}`);
   if (workload.policies !== undefined) parts.push(`policies=${shortJson(workload.policies)}`);

@@ -157,7 +157,8 @@ export class Simulation {
       ...(print === undefined ? {} : { print }),
     });
     if (faults.upgradeEveryMs > 0)
-      for (const node of this.#cluster.nodes) node.level = options.parting?.extras?.oldLevel ?? 0;
+      for (const node of this.#cluster.nodes)
+        node.level = options.parting?.extras?.oldLevel ?? options.oldLevel;
     if (workload.gpus !== undefined) {
       const random = this.#cluster.random.fork('devices');
       for (const node of this.#cluster.nodes) node.capabilities = drawNodeGpus(random, slots);
@@ -250,7 +251,7 @@ export class Simulation {
     this.#cellsFormed = cluster.newCells;
     cluster.line('world', 'faults begin');
     cluster.network.options = faults.network;
-    const triggering = new Triggering(cluster);
+    const triggering = new Triggering(cluster, this.#options.workload.awkwardRate);
     triggering.start();
     this.#injector.start(faultMs, this.#options.parting);
     changeFenceTimeouts(cluster, faultMs);

@@ -10,7 +10,7 @@ export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
   const { nodes, minutes, faults, parting, mutants } = args;
-  const { httpWorkers, batches, everyNode, fileLists, triggers } = args;
+  const { httpWorkers, batches, everyNode, fileLists, triggers, basic } = args;
   return {
     seed,
     nodes,
@@ -22,13 +22,14 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
     everyNode,
     fileLists,
     triggers,
+    basic,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
   };
 }
 
 export function replayCommand(args: MainArguments, seed: string): string {
   const { nodes, minutes, faults, parting, mutants } = args;
-  const { httpWorkers, batches, everyNode, fileLists, triggers } = args;
+  const { httpWorkers, batches, everyNode, fileLists, triggers, basic } = args;
   const rest = [
     ...(faults ? [] : ['--no-faults']),
     ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
@@ -37,6 +38,7 @@ export function replayCommand(args: MainArguments, seed: string): string {
     ...(everyNode ? ['--every-node'] : []),
     ...(fileLists ? ['--file-lists'] : []),
     ...(triggers ? ['--triggers'] : []),
+    ...(basic ? ['--basic'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),
   ];
   return ['npm run sim --', `--seed ${seed} --nodes ${nodes} --minutes ${minutes}`, ...rest].join(

@@ -8,6 +8,7 @@ import { triggerValueOf } from '../../src/core/cell/occasions/rows.ts';
 import { encodeStoredRun } from '../../src/core/cell/occasions/stored-run.ts';
 import type { ClientRequest } from '../../src/protocol/messages.ts';
 import type { TriggerSettings, Withheld } from '../../src/records/automation/trigger.ts';
+import { withAwkwardData } from '../awkward/runs.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { every } from '../ports/schedule.ts';
@@ -112,13 +113,18 @@ function send({ incarnation }: SimNode, request: ClientRequest): void {
 export class Triggering {
   readonly #cluster: Cluster;
   readonly #random: Prng;
+  readonly #awkward: Prng;
+  readonly #awkwardRate: number;
   readonly #client = new TriggerClient();
   #serial = 0;
   #state: 'off' | 'on' | 'stopped' = 'off';
 
-  constructor(cluster: Cluster) {
+  /** @param awkwardRate Probability that the run of a trigger has awkward data. */
+  constructor(cluster: Cluster, awkwardRate = 0) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork('triggers');
+    this.#awkward = this.#random.fork('awkward');
+    this.#awkwardRate = awkwardRate;
   }
 
   start(): void {
@@ -185,7 +191,9 @@ export class Triggering {
   #put(node: SimNode, name: string): void {
     const random = this.#random;
     const schedule = [every(random.pick([3000, 6000]), String(++this.#serial))];
-    const spec = scheduledRun(random.pick([20, 500, 4000]));
+    const run = scheduledRun(random.pick([20, 500, 4000]));
+    const isAwkward = this.#awkward.chance(this.#awkwardRate);
+    const spec = isAwkward ? withAwkwardData(this.#awkward, run) : run;
     this.#client.put(node, name, { schedule, overlap: random.pick(OVERLAPS) }, spec);
   }
 

@@ -12,6 +12,8 @@ import { answerQuery } from '../../src/runtime/client/queries.ts';
 import { withAffinities } from './affinity.ts';
 import { uploadRunFiles, reuploadBundles } from './bundles.ts';
 import { withCheckpoints } from './checkpoints.ts';
+import { withAwkwardData } from '../awkward/runs.ts';
+import { ValueChecker } from '../checkers/values.ts';
 import type { Cluster } from '../cluster.ts';
 import { checkHistory, type HistoryVerdict } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
@@ -75,6 +77,8 @@ export interface WorkloadMix {
   readonly everyNode?: boolean;
   /** Long lists of submitted files. @default false */
   readonly fileLists?: boolean;
+  /** Probability that a run has awkward data. @default 0 */
+  readonly awkwardRate?: number;
   /** How clients behave during long partitions. @default they pick any node, and never hang up */
   readonly partitioned?: PartitionedClientMix;
 }
@@ -159,6 +163,8 @@ export class Workload {
   readonly #fileLists: Prng;
   readonly #affinities: Prng;
   readonly #failedValues: Prng;
+  readonly #awkward: Prng;
+  readonly #values: ValueChecker;
   readonly #answering: Answering;
   readonly #containers: Containers | undefined;
   readonly #gpus: Prng;
@@ -204,6 +210,10 @@ export class Workload {
     this.#steps = random.fork('steps');
     this.#affinities = random.fork('affinities');
     this.#failedValues = random.fork('failed-values');
+    this.#awkward = random.fork('awkward');
+    this.#values = new ValueChecker((...violation) => cluster.report(...violation));
+    cluster.checkers.watch(this.#values);
+    cluster.ledger.watchers.push(this.#values);
     this.#answering = new Answering(cluster, random.fork('waits'));
     this.#containers =
       mix.containers && new Containers(cluster, mix.containers, random.fork('containers'));
@@ -353,7 +363,10 @@ export class Workload {
     const placed = isUpgraded && gpus !== undefined ? withGpus(this.#gpus, gpus, spec) : spec;
     const named = this.#secrets?.name(placed) ?? placed;
     const enclosed = (isUpgraded ? this.#containers?.enclose(named) : undefined) ?? named;
-    const whole = this.#repeating?.instead(enclosed) ?? enclosed;
+    const isAwkward = this.#awkward.chance(this.#mix.awkwardRate ?? 0);
+    const filled = isAwkward ? withAwkwardData(this.#awkward, enclosed) : enclosed;
+    if (isAwkward && isUpgraded) this.#values.expect(filled);
+    const whole = this.#repeating?.instead(filled) ?? filled;
     const shared = (isUpgraded ? this.#fleet?.assign(whole) : undefined) ?? whole;
     const gated = isUpgraded ? this.#answering.withWaits(shared) : whole;
     const hasLists = isUpgraded && this.#mix.everyNode === true;

@@ -349,7 +349,7 @@ export const workMessage = union({
     id: count,
     cell,
     run: count,
-    after: whole(-1, Number.MAX_SAFE_INTEGER),
+    after: whole(-1, Number.MAX_SAFE_INTEGER - 1),
     /** Whether to include cluster events too. */
     everything: added(2, flag, false),
   }),
@@ -476,7 +476,7 @@ export const bulkMessage = union({
      * The next offset that the receiver needs: the total size once complete, or -1 to decline the
      * snapshot.
      */
-    next: whole(-1, Number.MAX_SAFE_INTEGER),
+    next: whole(-1, Number.MAX_SAFE_INTEGER - 1),
   }),
 });
 

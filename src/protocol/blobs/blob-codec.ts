@@ -108,7 +108,7 @@ const holding = struct({
  * All blob messages encoded as CBOR. Add new messages at the end, and send them only to nodes whose
  * level supports them.
  */
-const listed = union({
+export const listedBlobMessage = union({
   /**
    * Asks whether the recipient has a blob that the sender is fetching. As the sender receives
    * chunks, it announces them to the nodes that replied.
@@ -125,7 +125,13 @@ const listed = union({
    * Requests a chunk, or the manifest if `chunk` is -1. The reply is a sequence of pieces or
    * `refuse`. With `zstd`, the pieces may be compressed.
    */
-  want: struct({ id: count, cid, chunk: whole(-1, Number.MAX_SAFE_INTEGER), zstd: flag, repair }),
+  want: struct({
+    id: count,
+    cid,
+    chunk: whole(-1, Number.MAX_SAFE_INTEGER - 1),
+    zstd: flag,
+    repair,
+  }),
   /** Rejects a request. `gone`: the node does not have the blob. `busy`: retry later. */
   refuse: struct({ id: count, reason: choice('gone', 'busy') }),
   stop: struct({ id: count }),
@@ -327,7 +333,7 @@ const listed = union({
   }),
 });
 
-export type BlobMessage = Infer<typeof listed> | Piece;
+export type BlobMessage = Infer<typeof listedBlobMessage> | Piece;
 export type CacheMessage = Extract<
   BlobMessage,
   { readonly type: 'findCaches' | 'dropCaches' | 'caches' }
@@ -362,7 +368,7 @@ export type TransferMessage = Exclude<
 >;
 export type KeptState = Extract<BlobMessage, { type: 'kept' }>['state'];
 
-const codec = messageCodecOf(listed);
+const codec = messageCodecOf(listedBlobMessage);
 
 export function encodeBlob(message: BlobMessage): Uint8Array {
   return message.type === 'piece' ? encodePiece(message) : encodeWire(codec.fields(message));

@@ -4,10 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { SEED_OUTPUT, withAwkwardData } from '../../../sim/awkward/runs.ts';
 import { RepositoryChecker } from '../../../sim/checkers/automation/repositories.ts';
 import { TriggerChecker } from '../../../sim/checkers/automation/triggers.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
 import { Logs } from '../../../sim/checkers/consensus/logs.ts';
+import { ValueChecker } from '../../../sim/checkers/values.ts';
 import { WriteChecker } from '../../../sim/checkers/writes.ts';
 import {
   ScriptedWorker,
@@ -79,6 +81,25 @@ test('S46: reports a resent write that has an effect or gets another reply', () 
   assertDetects(/^S46: .* caused 0 events/, ONE_NODE, (scene, isPlanted) =>
     play(scene, isPlanted ? { reply: { type: 'results', verdicts: [] } } : {}),
   );
+});
+
+test('S215: reports an output that is recorded with another value', () => {
+  assertDetects(/^S215: n1 recorded .* but the module reported/, ONE_NODE, (scene, isPlanted) => {
+    const { cluster } = scene;
+    const spec = withAwkwardData(cluster.random.fork('awkward'), scheduledRun(10));
+    const checker = new ValueChecker(cluster.report.bind(cluster));
+    checker.expect(spec);
+    const key = scene.submit(spec.modules);
+    cluster.checkers.watch({
+      applied(applied) {
+        const values: Record<string, unknown> = scene.runOf(key)?.modules[0]!.outcome?.values ?? {};
+        for (const name in values)
+          if (isPlanted && name !== SEED_OUTPUT && name !== 'sum') values[name] = 'other';
+        checker.applied(applied);
+      },
+    });
+    scene.demandSuccess(key, 5000);
+  });
 });
 
 test('S81: reports more runs than there are files [full]', () => {

@@ -211,6 +211,12 @@ test('the mesh is full while an older node is a member, and keeps older workers 
 });
 
 test('a sparse mesh keeps every invariant under random faults [full]', () => {
-  const { violation } = simulate({ seed: '8', nodes: 20, minutes: 0.5, fullMeshNodesMax: 8 });
+  const { violation } = simulate({
+    seed: '8',
+    nodes: 20,
+    minutes: 0.5,
+    fullMeshNodesMax: 8,
+    basic: true,
+  });
   assert.equal(violation, undefined);
 });

@@ -26,7 +26,7 @@ const NO_EXTRAS: PartingExtras = {
 
 /** Runs a whole seed with only these faults, and with modules that succeed by themselves. */
 function under(given: Partial<PartingExtras>, seconds = 12, nodes = 3) {
-  const args = { seed: 'extras', nodes, minutes: seconds / 60, parting: true };
+  const args = { seed: 'extras', nodes, minutes: seconds / 60, parting: true, basic: true };
   const extras = { ...NO_EXTRAS, ...given };
   const simulation = new Simulation(args, {
     ...drawOptions(args),

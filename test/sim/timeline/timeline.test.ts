@@ -12,7 +12,7 @@ import { formatEvent, LastEvents } from '../../../sim/timeline/format.ts';
 import { Timeline } from '../../../sim/timeline/timeline.ts';
 
 test("enabling the timeline and recording does not change a simulation's history [full]", () => {
-  const args: SimArguments = { seed: '11', nodes: 5, minutes: 0.2 };
+  const args: SimArguments = { seed: '11', nodes: 5, minutes: 0.2, basic: true };
   const plain = simulate(args);
   const told = new Simulation(args, drawOptions(args));
   const recording = new Recording(told.cluster, new Timeline(told.cluster));

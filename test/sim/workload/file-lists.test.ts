@@ -8,7 +8,7 @@ import { decodeBlob } from '../../../src/protocol/blobs/blob-codec.ts';
 test('spread lists keep their invariants through partitions, merges and other faults [full]', () => {
   const counts = { stripeRequests: 0, merges: 0 };
   for (const seed of ['2', '10']) {
-    const args = { seed, nodes: 4, minutes: 0.75, parting: true, fileLists: true };
+    const args = { seed, nodes: 4, minutes: 0.75, parting: true, fileLists: true, basic: true };
     const simulation = new Simulation(args, drawOptions(args));
     const { network } = simulation.cluster;
     const { onSend } = network;

@@ -10,7 +10,8 @@ export const NO_PERIOD: HistoryPeriod = { runs: 0, from: 0, to: 0 };
 export function joinPeriods(a: HistoryPeriod, b: HistoryPeriod): HistoryPeriod {
   const { from, to } = a.runs === 0 ? b : a;
   if (b.runs === 0) return a;
-  return { runs: a.runs + b.runs, from: Math.min(from, b.from), to: Math.max(to, b.to) };
+  const runs = Math.min(a.runs + b.runs, Number.MAX_SAFE_INTEGER);
+  return { runs, from: Math.min(from, b.from), to: Math.max(to, b.to) };
 }
 
 export function periodAt(submittedAt: number): HistoryPeriod {

@@ -20,7 +20,7 @@ export interface Wanted {
 }
 
 export function recordSeed({ seed, minutes, violatedAtMs, nodes = 5 }: Wanted): Recorded {
-  const args = { seed, nodes, minutes };
+  const args = { seed, nodes, minutes, basic: true };
   const simulation = new Simulation(args, drawOptions(args));
   const recording = new Recording(simulation.cluster, new Timeline(simulation.cluster));
   if (violatedAtMs !== undefined)
