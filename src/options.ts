@@ -7,6 +7,7 @@ import { optionError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
 import { BLOB_QUOTA, BLOB_RETENTION_MS, type BlobQuota } from './runtime/blobs/quota.ts';
 import type { Takeover, Timing } from './runtime/init.ts';
+import type { Discover } from './ports/discover.ts';
 import type { ConfigFile } from './options/config-values.ts';
 import {
   definitions,
@@ -58,6 +59,12 @@ export interface NodeOptions extends ElasticOptions, IsolationOptions {
    * @default []
    */
   readonly bootstrap: readonly string[];
+  /**
+   * A function or shell command that registers this node's addresses and returns those of other
+   * nodes. It is called at startup and about once a minute. See `--discover`.
+   * @default none
+   */
+  readonly discover?: Discover | string;
   /**
    * The node's display name. '' uses the host name, a dash and 6 characters of the peer ID.
    * @default ''
@@ -379,9 +386,11 @@ export function resolveOptions(
     throw optionError('hook-host', '--hook-host needs --hook-port');
   const exitWhenIdleMs = one<number | undefined>('exit-when-idle', parseTimeout, undefined);
   const scratchDir = one<string | undefined>('scratch-dir', parsePath, undefined);
+  const discover = one('discover', (text) => text, '');
   const shares = many('share', parseShare);
   const options: NodeOptions = {
     bootstrap: [...new Set(many('bootstrap', parseAddress))],
+    ...(discover !== '' && { discover }),
     name: one('name', parseName, fallback.name),
     labels: Object.fromEntries(many('label', parseLabel)),
     slots: one('slots', (text, origin) => parseInteger(text, origin, 0, SLOTS_MAX), fallback.slots),

@@ -148,8 +148,18 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'none',
     meaning:
-      'Join the cluster through the node at this address: a multiaddr, host:port, a DNS name (port 9000), an SRV name such as _skein._tcp.example.org, or a wss:// or ws:// URL. Required where mDNS is not available.',
+      'Join the cluster through the node at this address: a multiaddr, host:port, a DNS name (port 9000), an SRV name such as _skein._tcp.example.org, or a wss:// or ws:// URL. Use it where mDNS is not available.',
     reference: 'src/options/reference/bootstrap.md',
+  },
+  {
+    flag: 'discover',
+    env: 'SKEIN_DISCOVER',
+    value: 'COMMAND',
+    group: 'Network',
+    fallback: 'none',
+    meaning:
+      "Find other nodes by running this command from time to time. It receives this node's addresses in $SKEIN_DISCOVER_ADDRESSES, and prints those of others.",
+    reference: 'src/options/reference/discover.md',
   },
   {
     flag: 'p2p-host',
@@ -682,6 +692,9 @@ export const otherVariables: readonly string[] = [
   'SKEIN_MODULE',
   'SKEIN_ATTEMPT',
   'SKEIN_FENCE',
+  'SKEIN_DISCOVER_ID',
+  'SKEIN_DISCOVER_CLUSTER',
+  'SKEIN_DISCOVER_ADDRESSES',
   'SKEIN_BACKLOG_MODULES',
   'SKEIN_BACKLOG_CPU',
   'SKEIN_BACKLOG_SECONDS',

@@ -36,6 +36,10 @@ const word = (...words: readonly string[]): Kind => [
 
 const kinds = {
   bootstrap: texts,
+  discover: [
+    'a function or a shell command',
+    (value) => typeof value === 'function' || isText(value),
+  ],
   name: text,
   labels: textsByName,
   shares: textsByName,
@@ -112,7 +116,13 @@ const kinds = {
   http: flag,
 } satisfies Readonly<Record<string, Kind>>;
 
-const secrets: ReadonlySet<string> = new Set(['key', 'httpToken', 'notifyStalled', 'heartbeatUrl']);
+const secrets: ReadonlySet<string> = new Set([
+  'key',
+  'httpToken',
+  'discover',
+  'notifyStalled',
+  'heartbeatUrl',
+]);
 
 /**
  * Validates the options and returns them without the undefined ones.

@@ -102,6 +102,8 @@ export interface NodePorts {
   readonly isRejectedBy?: (node: NodeId) => boolean;
   /** Whether this node has no peers, and some address rejects the handshake. */
   readonly isLockedOut?: () => boolean;
+  /** Whether the first call of `--discover` may yet find a cell, so that none is founded. */
+  readonly isDiscovering?: () => boolean;
   /** Returns the nodes that were recently found to have another cluster key. */
   readonly neighbours?: () => readonly Neighbour[];
   readonly observer: Observer;

@@ -46,6 +46,8 @@ export type ConditionCode =
   | 'key-unconfirmed'
   /** The node's data directory was written by `skein restore --rehearse`. */
   | 'rehearsal'
+  /** The last call of `--discover` failed, timed out or returned an invalid address. */
+  | 'discover-failed'
   /** The node's clock differs from the majority's. */
   | 'clock-differs'
   /** Other nodes run a version that is incompatible with this one. */

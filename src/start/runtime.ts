@@ -21,10 +21,11 @@ import type { Basis } from './basis.ts';
 import type { Ports } from './ports.ts';
 import type { NodeExit } from './running-node.ts';
 
-/** The ports of the features that need the runtime, and so start after it has been created. */
+/** The ports of the parts that need the runtime, and so start after it has been created. */
 export interface LatePorts {
   readonly compileTrigger: CompileTrigger;
   readonly repositories: Repositories;
+  readonly isDiscovering: () => boolean;
 }
 
 /** @param exited Called when the node has to stop by itself. */
@@ -46,7 +47,7 @@ export function createRuntime(
     shares,
   }: Basis,
   { transport, blobStore, executor, disk, addressStore }: Ports,
-  { compileTrigger, repositories }: LatePorts,
+  { compileTrigger, repositories, isDiscovering }: LatePorts,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
   // After a disk failure, the node must not acknowledge any more writes. Stop the runtime
@@ -81,6 +82,7 @@ export function createRuntime(
       sealer: new KeyringSealer(keyring),
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
       isRejectedBy: (node) => transport.isRejectedBy(node),
+      isDiscovering,
       isLockedOut: () => transport.isLockedOut(),
       neighbours: () => transport.neighbours(),
       leftOutAt: (node) => keyring.leftOutAt(node),

@@ -27,6 +27,7 @@ import { NodeRuntime } from '../runtime/node-runtime.ts';
 import { everyNodeView } from '../runtime/client/views/node-views.ts';
 import { ClusterSecrets } from '../runtime/secrets/cluster-secrets.ts';
 import { settle, type Basis, type StartExtras } from './basis.ts';
+import { createRegistryDiscovery } from './discover.ts';
 import { serveHttp, type NodeServices } from './http.ts';
 import { joinLines } from './join-lines.ts';
 import { openPorts, type Ports } from './ports.ts';
@@ -130,8 +131,9 @@ async function startServices(
   exited: (exit: NodeExit) => void,
 ): Promise<NodeServices> {
   const { options, extras, dataDir, opened } = basis;
-  // The runtime calls these only after it has started, and by then both features have.
+  // The runtime calls these only after it has started, and by then their parts exist.
   const latePorts: LatePorts = {
+    isDiscovering: () => discovery?.isFirstSearch === true,
     compileTrigger: (trigger, done) => triggers.compile(trigger, done),
     repositories: {
       list: (repository, done) => repositories.port.list(repository, done),
@@ -140,6 +142,8 @@ async function startServices(
   };
   const runtime = createRuntime(basis, ports, latePorts, exited);
   opened.push(() => runtime.stop());
+  const discovery = createRegistryDiscovery(basis, ports.transport, runtime);
+  void started.then(() => discovery?.start());
   ports.blobStore.mayJournal = () => supports(runtime.cellLevel, 'blobJournal');
   ports.blobStore.mayUseListTable = () => supports(runtime.cellLevel, 'listTable');
   const api = createNodeApi(runtime);

@@ -21,6 +21,7 @@ export async function createSolitaryTransport({
     isConnected: () => false,
     levelOf: () => 0,
     learn: ignore,
+    dialOnce: () => Promise.resolve(undefined),
     forget: ignore,
     setSeeking: ignore,
     addresses: () => [],

@@ -129,6 +129,12 @@ export interface Libp2pTransport extends Transport {
    * queries restart at their shortest interval. This has no effect without mDNS.
    */
   setSeeking(on: boolean): void;
+  /**
+   * Dials the addresses until one connects, without remembering those that fail.
+   * @param peer The expected peer, or '' to accept any.
+   * @returns The node that answered, which may be this one.
+   */
+  dialOnce(peer: NodeId | '', addresses: readonly string[]): Promise<NodeId | undefined>;
   /** Returns the addresses for join commands, best first. */
   joinAddresses(): string[];
   /**
@@ -442,6 +448,13 @@ class TransportOnLibp2p implements Libp2pTransport {
     } else if (this.#running !== undefined) this.#running.dialer.learn(peer, addresses, 'learned');
     else if (this.#stopped === undefined && this.#early.size < KNOWN_PEERS_MAX)
       this.#early.set(peer, addresses);
+  }
+
+  async dialOnce(peer: NodeId | '', addresses: readonly string[]): Promise<NodeId | undefined> {
+    const order = dialOrder(inZones(addresses, zonesToTry()), this.addresses());
+    const result = await this.#connector.dialAny(order, peer);
+    if ('connection' in result) return nodeId(result.connection.remotePeer.toString());
+    return result.failure === 'self' ? this.self : undefined;
   }
 
   forget(peer: NodeId): void {

@@ -170,7 +170,7 @@ export class CellFinder {
 
   // ── Phases ──
 
-  /** Any phase → seeking: the node has started, or has left its cell. */
+  /** Any phase → seeking: the node has started, has left its cell, or awaits `--discover`. */
   #becomeSeeking(): void {
     this.#phase = { name: 'seeking', cell: '', since: this.#context.now() };
   }
@@ -618,6 +618,8 @@ export class CellFinder {
       return;
     const { seekMs, seekStepMs, stalledMs } = this.#context.timing;
     if (this.#seesIncompatiblePeer(now)) return;
+    // The search counts from the registry's first answer, so that beacons have time to arrive.
+    if (this.#context.ports.isDiscovering?.() === true) return this.#becomeSeeking();
     // Wait longer if a beacon names a leaderless cell, which is probably holding an election, or if
     // this node worked for a cell before it restarted and has not found it yet.
     const searchMs = beacons.seesCell() || this.#knownCell.hadCell() ? stalledMs : seekMs;

@@ -152,7 +152,7 @@ function optionsOf(env: Environment, cwd: string): Record<string, string> {
         `${name} is set, but a service cannot keep it secret: other users can read its settings`,
         `Write the value to a file that only you can read, and set ${name}_FILE to that file instead.`,
       );
-    if (['fence', 'notify-stalled', 'heartbeat-url'].includes(flag))
+    if (['discover', 'fence', 'notify-stalled', 'heartbeat-url'].includes(flag))
       throw usageError(
         `${name} is set, but it may contain a password, and other users can read a service's settings`,
         `Save it with \`skein config set ${flag} ${definition.value}\`, and unset ${name}.`,

@@ -45,7 +45,13 @@ test(
   async (t) => {
     const bed = new TestBed(t);
     const secret = 'a-secret-of-sufficient-length';
-    for (const name of ['SKEIN_KEY', 'SKEIN_HTTP_TOKEN', 'SKEIN_FENCE_COMMAND', 'SKEIN_SLOTS']) {
+    for (const name of [
+      'SKEIN_KEY',
+      'SKEIN_HTTP_TOKEN',
+      'SKEIN_FENCE_COMMAND',
+      'SKEIN_DISCOVER',
+      'SKEIN_SLOTS',
+    ]) {
       const result = await bed.run(['service', 'install', '--print'], { env: { [name]: secret } });
       assert.deepEqual([result.code, result.stdout], [2, '']);
       assert.match(result.stderr, new RegExp(name));
