@@ -84,7 +84,11 @@ export const exemptions = {
     'resized-list': 'The items of a `foreach` list cannot be matched once its length has changed.',
     rebuilt: 'The module had to run again, because its files or those of a dependency were lost.',
   },
-  S51: { 'older-node': 'A node of an older version computes the key in the old way.' },
+  S51: {
+    'older-node': 'A node of an older version computes the key in the old way.',
+    'edited-trigger':
+      'One side of a partition changed the parameters of a trigger, so its run is other work.',
+  },
   S61: {
     'partitioned-success': 'The cell that recorded the success was waiting for another cell.',
     'confirmed-off': 'A node was confirmed to be off, and the success has not reached the cell.',

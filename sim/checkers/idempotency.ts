@@ -9,16 +9,24 @@ import { supports } from '../../src/core/cell/spec/level.ts';
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import { originsOf } from '../../src/core/cell/state/lineage/lineage.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
+import { jsonText } from '../../src/core/lib/json-text.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
+interface TrackedRun {
+  readonly requestKey: string;
+  readonly isLegacy: boolean;
+  /** The parameters as JSON if a trigger started the run, and otherwise ''. */
+  readonly triggerParams: string;
+}
+
 export class IdempotencyChecker implements Checker {
   readonly #report: Report;
-  readonly #runs = new Map<string, { readonly requestKey: string; readonly isLegacy: boolean }>();
+  readonly #runs = new Map<string, TrackedRun>();
   /** Every ID that each run has had. A takeover may rename a run, which keeps its keys. */
   readonly #ids = new Map<string, Set<string>>();
-  readonly #keyOfWork = new Map<string, string>();
+  readonly #keyOfWork = new Map<string, { readonly key: string; readonly run: TrackedRun }>();
   readonly #moduleOfKey = new Map<string, string>();
 
   constructor(report: Report, ledger: Ledger, nodeOf: (id: NodeId) => NodeView | undefined) {
@@ -32,9 +40,13 @@ export class IdempotencyChecker implements Checker {
     const submitted = events.flatMap((event) =>
       event.type === 'runSubmitted' ? (state.runs.get(event.run) ?? []) : [],
     );
-    for (const { number, runId, requestKey, legacyKeyPrefix } of [...submitted, ...inherited]) {
+    for (const { number, runId, requestKey, legacyKeyPrefix, spec } of [
+      ...submitted,
+      ...inherited,
+    ]) {
       const isLegacy = !supports(state.level, 'requestIdempotency') || legacyKeyPrefix !== '';
-      if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy });
+      const triggerParams = spec.trigger === undefined ? '' : jsonText(spec.params);
+      if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy, triggerParams });
       const ids = this.#ids.get(runId) ?? new Set<string>([runId]);
       for (const origin of originsOf(state, number)) ids.add(runIdOf(origin.cell, origin.number));
       this.#ids.set(runId, ids);
@@ -51,7 +63,7 @@ export class IdempotencyChecker implements Checker {
         : spec.name;
     const module = `${run.requestKey} ${name}`;
     const work = `${module} ${JSON.stringify(item?.value)}`;
-    const before = this.#keyOfWork.get(work) ?? key;
+    const { key: before, run: earlier } = this.#keyOfWork.get(work) ?? { key, run };
     const change = `the idempotency key of ${work} changed from ${before} to ${key}`;
     // The key of an older node that joins in the middle of a run is not remembered.
     if (!run.isLegacy && !supports(nodeLevel, 'requestIdempotency')) {
@@ -72,7 +84,8 @@ export class IdempotencyChecker implements Checker {
     // Skip `foreach` items that are files. The checker cannot tell which file an item is, and
     // different files may get different keys.
     if (item?.value === null) return;
-    if (before !== key) this.#report('S51', change);
-    this.#keyOfWork.set(work, key);
+    const isEdited = earlier.triggerParams !== run.triggerParams;
+    if (before !== key) this.#report('S51', change, isEdited ? 'edited-trigger' : undefined);
+    this.#keyOfWork.set(work, { key, run });
   }
 }

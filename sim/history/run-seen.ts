@@ -1,6 +1,7 @@
 /** Extracts from a run's view the facts that later views must never contradict. */
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
+import { jsonText } from '../../src/core/lib/json-text.ts';
 import type { ObservedRun } from './events.ts';
 
 /**
@@ -52,6 +53,7 @@ function resultOf({ phase, fence, values }: ObservableRun['moduleList'][number])
   const names = Object.keys(values).sort();
   if (names.length === 0) return `${phase} ${fence}`;
   const hasher = new Hasher();
-  for (const name of names) hasher.text(name).text(JSON.stringify(values[name]));
+  // Maps have no fixed order below level 7. S215 checks their order in an upgraded cluster.
+  for (const name of names) hasher.text(name).text(jsonText(values[name]));
   return `${phase} ${fence} ${hasher.digest()[0].toString(16)}`;
 }

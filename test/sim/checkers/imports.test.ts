@@ -9,7 +9,7 @@ const directory = path.join(import.meta.dirname, '../../../sim/checkers');
 /** The product's functions that checkers may call. Do not add one that decides what may happen. */
 const ALLOWED = {
   encodings: `Hasher beginsAs valuesIn keyIdOf openText parseKey specAtLevel stateHash valueOf
-    decodeStoredRun decodeValue plainValues triggerValueOf isSkeinError`,
+    decodeStoredRun decodeValue jsonText plainValues triggerValueOf isSkeinError`,
   ids: 'holderOf isFired isWorkerHolder nodeOfMember originsOf runIdOf triggerIdOf writeIdOf',
   records: `ancestorsOf cancelledFor countOf findRun isBackfilled isFinal isRejected isRunFinal
     moduleName producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf`,
