@@ -56,8 +56,7 @@ export { errorCodes, isSkeinError, SkeinError, type ErrorCode } from './errors.t
 export { createNode, type CreateNodeOptions } from './start/create-node.ts';
 export type { Followed, FollowRequest } from './features/repositories/io/follow-types.ts';
 export type { NodeExit, RunningNode, StopMode } from './start/running-node.ts';
-export type { Discover, DiscoverRequest } from './ports/discover.ts';
-export type { NodeOptions } from './options.ts';
+export type { Discover, DiscoverRequest, NodeOptions } from './options.ts';
 export type {
   ClusterStatus,
   DryRun,

@@ -7,7 +7,7 @@ import { optionError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
 import { BLOB_QUOTA, BLOB_RETENTION_MS, type BlobQuota } from './runtime/blobs/quota.ts';
 import type { Takeover, Timing } from './runtime/init.ts';
-import type { Discover } from './ports/discover.ts';
+import type { Discover } from './options/discover.ts';
 import type { ConfigFile } from './options/config-values.ts';
 import {
   definitions,
@@ -49,6 +49,8 @@ import {
 import { resolveElastic, type ElasticOptions } from './options/elastic.ts';
 import { resolveIsolation, type IsolationOptions } from './options/isolation.ts';
 import { parseShare, sharesByName } from './options/shares.ts';
+
+export type { Discover, DiscoverRequest } from './options/discover.ts';
 
 type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 type LogFormat = 'pretty' | 'json';

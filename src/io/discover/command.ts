@@ -1,5 +1,5 @@
 /** Runs `--discover COMMAND` in the system's shell. */
-import type { Discover } from '../../ports/discover.ts';
+import type { Discover } from '../../options.ts';
 import { failureText, lastLine, runProgram } from '../../process/run-program.ts';
 
 const OUTPUT_LENGTH_MAX = 2 * 2 ** 20;

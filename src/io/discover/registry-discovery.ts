@@ -5,7 +5,7 @@
 import { inspect } from 'node:util';
 import { backoffMs } from '../../core/lib/backoff.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
-import type { Discover } from '../../ports/discover.ts';
+import type { Discover } from '../../options.ts';
 import type { NodeConditions } from '../../runtime/node-conditions.ts';
 import { hostOf, isLoopback } from '../libp2p/addresses.ts';
 import { DIAL_TIMEOUT_MS } from '../libp2p/limits.ts';

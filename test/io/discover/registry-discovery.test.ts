@@ -19,7 +19,7 @@ import {
   type RegistryDiscoveryInit,
 } from '../../../src/io/discover/registry-discovery.ts';
 import { DIAL_TIMEOUT_MS } from '../../../src/io/libp2p/limits.ts';
-import type { Discover, DiscoverRequest } from '../../../src/ports/discover.ts';
+import type { Discover, DiscoverRequest } from '../../../src/options.ts';
 import { NodeConditions } from '../../../src/runtime/node-conditions.ts';
 
 const newId = async (): Promise<NodeId> =>
