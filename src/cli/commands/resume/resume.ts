@@ -216,7 +216,7 @@ export class Resumption {
   #plan(now: ComparedRun, earlier: EarlierRun): Verdict[] {
     const verdicts = planResume(now, earlier, this.#overrides);
     const { moduleList } = this.#view;
-    const renewed = withRenewedApprovals(now.spec.modules, verdicts, moduleList, this.#overrides);
+    const renewed = withRenewedApprovals(now.spec, verdicts, moduleList, this.#overrides);
     return renewed === undefined ? verdicts : planResume(now, earlier, renewed);
   }
 

@@ -61,6 +61,37 @@ for (const [kind, Node] of Object.entries({ current: FakeNode, older: OlderNode 
     }
   });
 
+test('a resume keeps no result that a new answer can outdate', async (t) => {
+  const pipeline = `name: release
+modules:
+  gate: { wait: approval }
+  deploy: { needs: gate, run: echo deployed }
+  plain: { needs: gate, run: echo plain }
+  invoice: { needs: gate, effectful: true, run: 'echo \${{ needs.gate.outputs.by }}' }
+  label: { needs: gate, run: 'echo \${{ needs.gate.outputs.comment }}' }
+  pack: { needs: [gate, label], run: echo packed }
+  scan: { needs: gate, wait: { event: scanned } }
+  report: { needs: [gate, scan], run: echo reported }
+  extra: { needs: gate, if: "needs.gate.outputs.comment == 'all'", run: echo extra }
+  sum: { needs: [gate, extra], if: always(), run: echo summed }
+  verify: { needs: deploy, run: echo verified }
+`;
+  const [api, bed] = [new FakeNode(), new TestBed(t)];
+  await bed.serve(api);
+  const first = await bed.run(['run', '-', '--detach'], { stdin: pipeline });
+  assert.equal(first.code, 0, first.stderr);
+  const phases: Record<string, 'skipped' | 'failed'> = { extra: 'skipped', verify: 'failed' };
+  for (const { name } of api.submitted[0]!.modules)
+    api.module('7f01', name, phases[name] ?? 'succeeded');
+  api.finish('7f01', 'failed');
+  const stdin = pipeline.replace('deployed', 'edited');
+  const { code, stderr } = await bed.run(['run', '-', '--detach', '--resume', '7f01'], { stdin });
+  assert.equal(code, 0, stderr);
+  const { modules, resumes } = api.submitted.at(-1)!;
+  const kept = resumes!.modules.filter(({ forced }) => forced);
+  assert.deepEqual(kept.map(({ module }) => modules[module]!.name).sort(), ['invoice', 'plain']);
+});
+
 test('a node warns an older client whose resume repeats an approved module', async (t) => {
   const api = new FakeNode();
   const resume = await failedRun(t, api);
