@@ -1,6 +1,6 @@
 /** Tests that a node with a corrupt log stays up but does not vote with that log. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readOfflineLog } from '../../../src/io/offline-log.ts';
 import { scanSegment } from '../../../src/runtime/storage/scan.ts';
@@ -40,7 +40,8 @@ scenario(
     await step(
       'an isolated node reports the damage, and neither votes nor creates a cell',
       async () => {
-        // Elsewhere, where the others do not look for it.
+        // The node has no address of the others, and they do not know its new port.
+        rmSync(join(victim.dataDir, 'peers.json'), { force: true });
         const alone = await cluster.launch(victim.name, {
           bootstrap: [],
           args: ['--p2p-port', '0'],
