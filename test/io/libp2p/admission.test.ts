@@ -9,6 +9,7 @@ import type { Stream } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { encode } from 'cborg';
 import { createLibp2p, type Libp2p } from 'libp2p';
+import type { NodeId } from '../../../src/core/lib/ids.ts';
 import { encodeFrame } from '../../../src/io/libp2p/channels/frame.ts';
 import { encodeHello } from '../../../src/io/libp2p/channels/hello.ts';
 import { Connector } from '../../../src/io/libp2p/connect.ts';
@@ -232,4 +233,15 @@ test("rejects a peer that presents another node's ID", async (t) => {
   await until(() => notes.some((note) => note.event === 'hello-invalid'), 'it is told');
   await until(() => liar.getConnections().length === 0, 'the connection is closed');
   assert.deepEqual(a.peers(), []);
+});
+
+test('damaged IDs and addresses from an address book do not stop other dials', async (t) => {
+  const notes: Note[] = [];
+  const [a, b] = [await makeTransport({}, notes), await makeTransport()];
+  t.after(() => stopAll([a, b]));
+  for (const transport of [a, b]) transport.start(silence);
+  a.learn(`${b.self.slice(1)}!` as NodeId, b.addresses());
+  await until(() => notes.some(({ event }) => event === 'dial-failed'), 'the dial fails');
+  a.learn(b.self, ['', '/ip4/127.0.0/tcp/1', '/ip4/127.0.0.1/tcp/99999', ...b.addresses()]);
+  await until(() => a.isConnected(b.self), 'they are connected');
 });
