@@ -31,7 +31,8 @@ export function withRenewedApprovals(
     if (verdict === undefined || verdict.hasOnlyNewItems || overrides.rerun.has(name)) continue;
     const followsChange =
       verdict.dependsOn !== undefined && needs.some((need) => changed.has(need));
-    if (verdict.entry === undefined || followsChange) repeated.set(at, name);
+    if (verdict.entry === undefined || verdict.hasMovedItems || followsChange)
+      repeated.set(at, name);
   }
   if (repeated.size === 0) return undefined;
   const renewed = new Map<string, string>();

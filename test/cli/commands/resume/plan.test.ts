@@ -8,6 +8,7 @@ import {
   staleResults,
   type Verdict,
 } from '../../../../src/pipeline/compile/partial-runs/resume-plan.ts';
+import { withRenewedApprovals } from '../../../../src/pipeline/compile/partial-runs/renewed-approvals.ts';
 import { checkEffects, reportLines } from '../../../../src/cli/commands/resume/report.ts';
 import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
@@ -183,4 +184,27 @@ test('resuming detects that a file parameter has become executable', () => {
   };
   assert.equal(verdict({ TOOL: '${{ params.tool }}' }).change, 'parameter tool has changed');
   assert.deepEqual(verdict({}).ignored.map(subjectOf), ['parameter tool']);
+});
+
+test('approved items that repeat at another index need a new approval, and new items do not', async () => {
+  const compared = async (items: string) => {
+    const text = `modules:
+      gate: { wait: approval }
+      send: { needs: gate, foreach: [${items}], run: 'echo \${{ item.index }}' }`;
+    return {
+      spec: await compileRun(await loadPipeline({ text, directory: null })),
+      files: new Map(),
+    };
+  };
+  const successes = new Map(Object.entries({ gate: new Set([0]), send: new Set([0]) }));
+  const then = { ...(await compared('a')), successes, finished: new Set(successes.keys()) };
+  for (const [items, cause] of [
+    ['b, a', 'send'],
+    ['a, b', undefined],
+    ['b', undefined],
+  ] as const) {
+    const now = await compared(items);
+    const overrides = withRenewedApprovals(now.spec, planResume(now, then, none), [], none);
+    assert.equal(overrides?.renewed?.get('gate'), cause, items);
+  }
 });
