@@ -141,7 +141,7 @@ export function drawOptions(args: SimArguments): SimOptions {
   return {
     ...drawCommon({ seed, nodes, minutes, faults: false }),
     timing: UNATTENDED_TIMING,
-    storage: drawStorage(new Prng(`${seed}/storage`)),
+    storage: { ...drawStorage(new Prng(`${seed}/storage`)), ...drawComparisons(args) },
     blobRetentionMs: undefined,
     unattended: drawUnattended(new Prng(`${seed}/triggers`)),
   };
@@ -180,7 +180,7 @@ function drawCommon(args: SimArguments): SimOptions {
     profile,
     timing: timingProfiles[profile],
     slots,
-    storage: { ...drawStorage(random.fork('storage')), ...sweeps },
+    storage: { ...drawStorage(random.fork('storage')), ...drawComparisons(args), ...sweeps },
     blobRetentionMs,
     faults: drawn,
     parting,
@@ -216,6 +216,13 @@ function drawCommon(args: SimArguments): SimOptions {
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
+}
+
+/** Makes the members compare their states every few seconds, or as in production with `--triggers`. */
+function drawComparisons({ seed, basic, triggers }: SimArguments): StorageTuning {
+  if (basic === true) return {};
+  const choicesMs = triggers === true ? [30_000] : [100, 500];
+  return { comparisonCheckMs: new Prng(`${seed}/comparisons`).pick(choicesMs) };
 }
 
 function drawStorage(random: Prng): StorageTuning {

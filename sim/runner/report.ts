@@ -39,6 +39,7 @@ export class Totals {
   workerResults = 0;
   staleResults = 0;
   elections = 0;
+  comparisons = 0;
   claimsAhead = 0;
   unstarted = 0;
   cornered = 0;
@@ -62,6 +63,7 @@ export class Totals {
     this.workerResults += figures.workerResults;
     this.staleResults += figures.staleResults;
     this.elections += figures.elections;
+    this.comparisons += figures.comparisons;
     this.cornered += figures.cornered;
     if (figures.cells > 1) this.split += 1;
     for (const [name, count] of Object.entries(figures.faults))
@@ -99,7 +101,7 @@ export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string 
   const list = violations.map(({ seed, invariant }) => `${seed} (${invariant})`).join(', ');
   return [
     `seeds ${seeds}, virtual ${(virtualMs / 3_600_000).toFixed(2)} h, wall ${(elapsedMs / 1000).toFixed(1)} s, ${Math.round(virtualMs / elapsedMs)} virtual s per wall s`,
-    `runs ${runs}, results ${results}, foreach items ${items}, claims ahead ${claimsAhead} (${unstarted} ended unstarted), reused ${reused}, reruns ${reruns}, results of HTTP workers ${workerResults} (and ${staleResults} stale), client pauses ${clientPauses}, elections ${elections}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
+    `runs ${runs}, results ${results}, foreach items ${items}, claims ahead ${claimsAhead} (${unstarted} ended unstarted), reused ${reused}, reruns ${reruns}, results of HTTP workers ${workerResults} (and ${staleResults} stale), client pauses ${clientPauses}, elections ${elections}, state comparisons ${totals.comparisons}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
     formatExemptionTotals(totals.exemptions),
     violations.length === 0 ? 'violations none' : `violations ${violations.length}: ${list}`,
   ].join('\n');

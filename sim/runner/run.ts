@@ -49,6 +49,8 @@ export interface SimFigures {
   readonly messages: number;
   readonly bytes: number;
   readonly elections: number;
+  /** The number of times that the members compared their states. */
+  readonly comparisons: number;
   readonly configChanges: number;
   readonly snapshotMessages: number;
   readonly runs: number;
@@ -443,6 +445,7 @@ export class Simulation {
         messages: network.figures.messages,
         bytes: network.figures.bytes,
         elections: checkers.elections.elections,
+        comparisons: checkers.states.comparisons,
         configChanges: checkers.membership.changes,
         snapshotMessages: cluster.snapshotMessages,
         runs: this.#workload.answered,
