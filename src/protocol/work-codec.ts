@@ -69,6 +69,8 @@ export function decodeOlderWork(bytes: Uint8Array): WorkMessage {
     return decodeWorkUnchecked(bytes);
   } catch (error) {
     const message = readEntireList(codec, decodeLeniently(bytes));
+    // Encoding the message again clamps the times of its files.
+    if (message.type === 'checkpoint') return decodeWorkUnchecked(encodeWork(message, LEVEL));
     if (message.type !== 'results') throw error;
     const items = message.items.map(storableResult);
     return decodeWorkUnchecked(encodeWork({ ...message, items }, LEVEL));

@@ -18,6 +18,7 @@ import { decodeSnapshot, snapshotSlices } from '../../../src/runtime/storage/sna
 import { module, spec } from '../../core/cell/support/cells.ts';
 import {
   acceptedRuns,
+  DiskNode,
   filesOf,
   flipped,
   framesOf,
@@ -278,4 +279,22 @@ test('`log set-aside` refuses the log of the only voter', async (t) => {
   assert.equal(code, 2);
   assert.match(stderr, /lists no other voter/);
   assert.deepEqual([machine.stored('log'), machine.aside], [image, []]);
+});
+
+test('the node, `log check` and `log recover` agree about an entry that cannot be read', async (t) => {
+  const machine = await Machine.make(t);
+  const pause = { type: 'queuePause', now: 1, on: true, reason: '' } as const;
+  const unreadable = withCommand(machine.accepted(3), { ...pause, on: 'yes' as never });
+  const image = withCommand(unreadable, pause);
+  const { reason } = new DiskNode(image, {}, machine.nodeId).start().host.damaged!;
+  assert.match(reason, /^entry \d+ cannot be read: field 2 is not true or false$/);
+
+  machine.store(image);
+  const checked = await machine.bed.run(['log', 'check', '-o', 'json']);
+  const data = JSON.parse(checked.stdout);
+  assert.deepEqual([checked.code, data.state, data.lost.entries], [1, 'damaged', 1]);
+  assert.ok(data.damage.endsWith(reason));
+
+  assert.equal((await machine.bed.run(['log', 'recover', '--yes'])).code, 0);
+  assert.equal(new DiskNode(machine.stored('log'), {}, machine.nodeId).start().runs, 3);
 });

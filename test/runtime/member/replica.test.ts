@@ -1,0 +1,45 @@
+/** Tests that a leader applies what a restart reads. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { Reply } from '../../../src/core/cell/spec/types.ts';
+import { acceptedRuns, DiskNode, filesOf, withCommand } from '../storage/accepted-runs.ts';
+
+function pauseQueue({ host, fake }: DiskNode, reason: string): Reply | undefined {
+  let reply: Reply | undefined;
+  host.replica!.propose({ type: 'queuePause', now: 1, on: true, reason }, (answer) => {
+    reply = answer?.reply;
+  });
+  fake.pass(1000);
+  return reply;
+}
+
+test('a leader and its restart agree on text with a mark and a lone surrogate', () => {
+  const node = new DiskNode(acceptedRuns(1, Infinity)).start();
+  pauseQueue(node, '\uFEFFa\uD800');
+  for (const { host } of [node, new DiskNode(node.image).start()])
+    assert.equal(host.replica!.state.queuePaused?.reason, '\uFEFFa\uFFFD');
+});
+
+test('a command that cannot be read back stays out of the log', () => {
+  const node = new DiskNode(acceptedRuns(1, Infinity)).start();
+  const reply = pauseQueue(node, 'x'.repeat(5000));
+  assert.ok(reply?.type === 'error');
+  assert.match(reply.message, /^`reason` of the queuePause request cannot be stored/);
+  assert.equal(new DiskNode(node.image).start().host.replica!.state.queuePaused, null);
+});
+
+test('such a command from an older leader is applied as that leader applied it', () => {
+  const command = { type: 'queuePause', now: 1, on: true, reason: 'x'.repeat(5000) } as const;
+  const node = new DiskNode(withCommand(acceptedRuns(1, Infinity), command)).start();
+  assert.match(node.host.replica!.state.queuePaused!.reason, /^x+$/);
+});
+
+test('a snapshot that cannot be read back does not replace the log', () => {
+  const node = new DiskNode(acceptedRuns(1, Infinity), { snapshotEntries: 20 }).start();
+  const [run] = node.host.replica!.state.runs.values();
+  Object.assign(run!, { submittedAt: NaN });
+  for (let count = 0; count < 20; count++) pauseQueue(node, '');
+  assert.ok(node.fake.notes.some(({ event }) => event === 'snapshot-unreadable'));
+  assert.deepEqual(filesOf(node.image).snapshots, []);
+  assert.equal(new DiskNode(node.image).start().runs, 1);
+});
