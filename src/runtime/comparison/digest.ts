@@ -1,9 +1,17 @@
 /** Computes the digests of a member's state that its leader requests. */
+import { RUN_SOURCE_POSITION } from '../../core/cell/snapshot/snapshot.ts';
+import { containsMarkBytes } from '../../core/lib/byte-order-mark.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { wholeBytesReader, type Bytes } from '../../core/lib/patched-bytes.ts';
 import type { Slice } from '../../core/lib/slice.ts';
+import { isSkeinError } from '../../errors.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
+import {
+  decodeSnapshotValueInSlices,
+  encodeSnapshotValueInSlices,
+} from '../../protocol/snapshot-value-codec.ts';
+import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { inTurns } from '../turns.ts';
@@ -23,7 +31,7 @@ export function* digestOfSections(
   const hasher = new Hasher();
   const read = wholeBytesReader();
   for (const section of sections) {
-    const bytes = read(section);
+    const bytes = yield* withCanonicalSpec(read(section), slice);
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
       const chunk = bytes.subarray(at, at + CHUNK_BYTES);
       hasher.bytes(chunk);
@@ -31,6 +39,25 @@ export function* digestOfSections(
     }
   }
   return hasher.hex();
+}
+
+/**
+ * Encodes a run's stored spec again if it has a byte order mark. Up to level 7, a member kept the
+ * submitted bytes, with marks that decoding drops. A replay stores the same spec without them.
+ */
+function* withCanonicalSpec(section: Uint8Array, slice: Slice): Generator<undefined, Uint8Array> {
+  if (!containsMarkBytes(section)) return section;
+  try {
+    const fields = yield* decodeSnapshotValueInSlices(section, slice);
+    if (!Array.isArray(fields)) return section;
+    const source: unknown = fields[RUN_SOURCE_POSITION];
+    if (!(source instanceof Uint8Array) || !containsMarkBytes(source)) return section;
+    const canonical = yield* encodeSpecInSlices(yield* decodeSpecInSlices(source, slice), slice);
+    return yield* encodeSnapshotValueInSlices(fields.with(RUN_SOURCE_POSITION, canonical), slice);
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    return section;
+  }
 }
 
 export class StateDigests {

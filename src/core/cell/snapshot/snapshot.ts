@@ -156,6 +156,9 @@ function pausePlain(pause: Pause | null): EncodedValue {
 /** Encoding one module costs this many `Slice` steps. */
 const MODULE_STEPS = 10;
 
+/** The position of the stored spec, `run.source`, in a run's section. */
+export const RUN_SOURCE_POSITION = 14;
+
 function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedValue> {
   const spec = yield* encodeSpecInSlices(run.spec, run.summary, slice);
   const modules: EncodedValue[] = [];
