@@ -10,7 +10,12 @@ import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 import { EncodedReader, type EncodedValue } from '../../core/lib/encoded-value.ts';
-import { readRun, fromSectionsInSlices, headerOf } from '../../core/cell/snapshot/restore.ts';
+import {
+  readRun,
+  fromSectionsInSlices,
+  headerInSlices,
+  headerOf,
+} from '../../core/cell/snapshot/restore.ts';
 import { toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
@@ -97,7 +102,7 @@ export class SnapshotImage {
   *readBack([header, ...runs]: readonly Bytes[], slice: Slice): Generator<undefined, string> {
     try {
       const plain = yield* decodeSnapshotValueInSlices(wholeBytes(header!), slice);
-      const state = headerOf(plain, cellHooks);
+      const state = yield* headerInSlices(plain, cellHooks, slice);
       for (const section of runs) {
         if (this.#readable.has(section)) continue;
         const run = yield* decodeSnapshotValueInSlices(wholeBytes(section), slice);

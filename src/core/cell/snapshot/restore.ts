@@ -71,7 +71,7 @@ import {
 } from '../state/state.ts';
 import { runPhases, modulePhases } from '../spec/events.ts';
 import { addAuditEntry, readAuditEntries } from '../state/audit.ts';
-import { readTables } from '../tables/snapshot.ts';
+import { readTablesInSlices } from '../tables/snapshot.ts';
 import type { Capabilities, EarlierExecution } from '../spec/types.ts';
 import { readWrites } from '../state/requests/writes.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
@@ -115,7 +115,11 @@ export function* fromSectionsInSlices(
 ): Generator<undefined, CellState> {
   const state = createCell(hooks);
   try {
-    const { runs: expected, requests } = readHeader(state, new EncodedReader(header, 'header'));
+    const { runs: expected, requests } = yield* readHeader(
+      state,
+      new EncodedReader(header, 'header'),
+      slice,
+    );
     yield* readRequests(state, requests, slice);
     const records: RunRecord[] = [];
     for (const plain of runs) {
@@ -147,8 +151,17 @@ export function* fromSectionsInSlices(
  * @throws SkeinError LOG_DAMAGED or LOG_NEWER.
  */
 export function headerOf(header: EncodedValue, hooks: CellHooks): CellState {
+  return runToCompletion((slice) => headerInSlices(header, hooks, slice));
+}
+
+/** Like `headerOf`, in slices. */
+export function* headerInSlices(
+  header: EncodedValue,
+  hooks: CellHooks,
+  slice: Slice,
+): Generator<undefined, CellState> {
   const state = createCell(hooks);
-  readHeader(state, new EncodedReader(header, 'header'), 'pieces');
+  yield* readHeader(state, new EncodedReader(header, 'header'), slice, 'pieces');
   return state;
 }
 
@@ -164,7 +177,9 @@ export function fromPieces(
 ): CellState {
   const attempt = (some: readonly EncodedValue[]): CellState => {
     const state = createCell(hooks);
-    const { requests } = readHeader(state, new EncodedReader(header, 'header'), 'pieces');
+    const { requests } = runToCompletion((slice) =>
+      readHeader(state, new EncodedReader(header, 'header'), slice, 'pieces'),
+    );
     runToCompletion((slice) => readRequests(state, requests, slice));
     for (const plain of some) {
       const run = runToCompletion((slice) =>
@@ -225,11 +240,12 @@ function* each(list: readonly EncodedValue[], what: string): Generator<EncodedRe
  * to may be lost.
  * @returns The number of runs in the snapshot, and the request keys for `readRequests`.
  */
-function readHeader(
+function* readHeader(
   state: CellState,
   reader: EncodedReader,
+  slice: Slice,
   of: 'whole' | 'pieces' = 'whole',
-): { readonly runs: number; readonly requests: readonly EncodedValue[] } {
+): Generator<undefined, { readonly runs: number; readonly requests: readonly EncodedValue[] }> {
   const format = readFormat(reader);
   state.cellId = reader.text() as CellId;
   state.clusterName = reader.text();
@@ -267,7 +283,7 @@ function readHeader(
   if (lineage !== null) readLineage(state, lineage);
   if (reader.remaining > 0) {
     state.sharedRevision = reader.count();
-    Object.assign(state.tables, readTables(reader.list()));
+    Object.assign(state.tables, yield* readTablesInSlices(reader.list(), slice));
     for (const [write, reply] of readWrites(reader.list())) state.writes.set(write, reply);
     for (const entry of readAuditEntries(reader)) addAuditEntry(state.audit, entry);
   }

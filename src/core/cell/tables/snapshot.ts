@@ -1,9 +1,14 @@
 /** The encoded form of replicated tables, which snapshots, state hashes and merges share. */
 import { isTableName, tableNames, type TableName } from '../../../records/tables.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { textsOf } from '../spec/encoding/record-encoding.ts';
 import { emptyTable, isEmpty, type Row, type Table, type Version } from './table.ts';
 import { decodeValue } from './values.ts';
+
+/** Checking a value costs this many `Slice` steps, plus one per LENGTH_PER_STEP characters. */
+const VALUE_STEPS = 50;
+const LENGTH_PER_STEP = 8;
 
 export type Tables = Readonly<Record<TableName, Table>>;
 
@@ -31,12 +36,20 @@ function rowPlain({ id, at, versions }: Row): EncodedValue {
 
 /** @throws SkeinError LOG_DAMAGED */
 export function readTables(list: readonly EncodedValue[]): Tables {
+  return runToCompletion((slice) => readTablesInSlices(list, slice));
+}
+
+/** @throws SkeinError LOG_DAMAGED, in any slice. */
+export function* readTablesInSlices(
+  list: readonly EncodedValue[],
+  slice: Slice,
+): Generator<undefined, Tables> {
   const tables = { ...emptyTables() };
   for (const item of list) {
     const reader = new EncodedReader(item, 'table');
     const name = reader.text();
     if (!isTableName(name)) throw damaged(`unknown table ${name}`);
-    tables[name] = readTable(name, reader.list());
+    tables[name] = yield* readTableInSlices(name, reader.list(), slice);
     reader.end();
   }
   return tables;
@@ -44,6 +57,14 @@ export function readTables(list: readonly EncodedValue[]): Tables {
 
 /** @throws SkeinError LOG_DAMAGED */
 export function readTable(name: TableName, plain: readonly EncodedValue[]): Table {
+  return runToCompletion((slice) => readTableInSlices(name, plain, slice));
+}
+
+function* readTableInSlices(
+  name: TableName,
+  plain: readonly EncodedValue[],
+  slice: Slice,
+): Generator<undefined, Table> {
   const reader = new EncodedReader(plain, `table ${name}`);
   const rows = new Map<string, readonly Row[]>();
   for (const item of reader.list()) {
@@ -52,6 +73,9 @@ export function readTable(name: TableName, plain: readonly EncodedValue[]): Tabl
     const all = entry.list().map((row) => readRow(name, new EncodedReader(row, `row in ${name}`)));
     if (all.length === 0) throw damaged(`a key in ${name} has no row`);
     rows.set(key, all);
+    for (const { versions } of all)
+      for (const { value } of versions)
+        if (slice.spent(VALUE_STEPS + value.length / LENGTH_PER_STEP)) yield undefined;
   }
   const tombstones = new Set(textsOf(reader.list()));
   reader.end();
