@@ -134,7 +134,9 @@ export class Checkers {
     this.packs = new PackChecker(report);
     this.history = new HistoryChecker(report, (runId) => this.ages.expired.has(runId));
     this.groups = new GroupChecker(report, ledger);
-    this.housekeeping = new HousekeepingChecker(report, nodeOf);
+    this.housekeeping = new HousekeepingChecker(report, nodeOf, (node) =>
+      confirmations.isConfirmedOff(node),
+    );
     this.conditions = new ConditionChecker(report);
     this.policies = new PolicyChecker(report, ledger, conditions);
     this.logRetention = new LogRetentionChecker(report, conditions, (runId) =>

@@ -1,4 +1,4 @@
-/** Tracks which cells still exist: those that have not closed, and that a member has not left. */
+/** Tracks which cells still exist: those that have not closed, and that still have a member. */
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Applied, NodeView } from './checker.ts';
@@ -21,8 +21,10 @@ export class LiveCells {
     this.#cellOf.delete(node);
   }
 
-  list(): CellId[] {
-    const stored = new Set(this.#cellOf.values());
+  /** @param counts Whether a member keeps its cell alive. */
+  list(counts: (node: NodeView, cell: CellId) => boolean): CellId[] {
+    const members = [...this.#cellOf].filter(([node, cell]) => counts(node, cell));
+    const stored = new Set(members.map(([, cell]) => cell));
     return [...stored].filter((cell) => this.states.get(cell)?.closedFor === '');
   }
 }

@@ -26,6 +26,7 @@ type Needed = ReadonlyMap<Cid, readonly string[]>;
 export class HousekeepingChecker implements Checker {
   readonly #report: Report;
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
+  readonly #isConfirmedOff: (node: NodeView) => boolean;
   readonly #cells = new LiveCells();
   /** Every node that has had a session. */
   readonly #nodes = new Set<NodeId>();
@@ -35,7 +36,12 @@ export class HousekeepingChecker implements Checker {
   /** Number of intact blobs that were deleted. */
   removed = 0;
 
-  constructor(report: Report, nodeOf: (id: NodeId) => NodeView | undefined) {
+  constructor(
+    report: Report,
+    nodeOf: (id: NodeId) => NodeView | undefined,
+    isConfirmedOff: (node: NodeView) => boolean,
+  ) {
+    this.#isConfirmedOff = isConfirmedOff;
     this.#nodeOf = nodeOf;
     this.#report = report;
   }
@@ -52,7 +58,7 @@ export class HousekeepingChecker implements Checker {
 
   sweeping(node: NodeView): void {
     this.sweeps += 1;
-    this.#needed.set(node, this.#neededOn(node.blobs, this.#cells.list()));
+    this.#needed.set(node, this.#neededOn(node.blobs, this.#liveCellsFor(node)));
   }
 
   removing(node: NodeView, cid: Cid): void {
@@ -71,11 +77,10 @@ export class HousekeepingChecker implements Checker {
       this.#neededOn(blobs, cells)
         .get(cid)
         ?.find((each) => before.includes(each));
-    const cells = this.#cells.list();
+    const cells = this.#liveCellsFor(node);
     const run = runIn(cells);
     if (run === undefined) return;
-    const own = node.runtime?.cell ?? node.replica?.cell;
-    const isNeededHere = runIn(cells.filter((cell) => cell === own)) !== undefined;
+    const isNeededHere = runIn(cells.filter((cell) => cell === cellOf(node))) !== undefined;
     this.#report(
       'S32',
       `${node.name} deleted the blob ${cid}, which run ${run} needs`,
@@ -83,6 +88,13 @@ export class HousekeepingChecker implements Checker {
         'damaged-copy': isDamaged,
         'several-cells': !isNeededHere && this.#hasOtherCopy(node, cid),
       }),
+    );
+  }
+
+  /** An operator gives up another cell by confirming that all its members are off. */
+  #liveCellsFor(node: NodeView): CellId[] {
+    return this.#cells.list(
+      (member, cell) => cell === cellOf(node) || !this.#isConfirmedOff(member),
     );
   }
 
@@ -130,6 +142,10 @@ export class HousekeepingChecker implements Checker {
     }
     return needed;
   }
+}
+
+function cellOf({ runtime, replica }: NodeView): CellId | '' {
+  return runtime?.cell ?? replica?.cell ?? '';
 }
 
 /** Returns the pinned blobs, including the files of pinned trees. */

@@ -61,6 +61,11 @@ export class Confirmations implements Checker {
         one.backAt = Math.min(one.backAt, this.#now());
   }
 
+  /** Whether a cell has recorded that this node is off, and the node is not back yet. */
+  isConfirmedOff(node: NodeView): boolean {
+    return [...this.#recorded.values()].some((one) => one.node === node && one.backAt === Infinity);
+  }
+
   /** Returns the cell that granted a claim, or undefined if only a takeover has committed it. */
   cellOf({ node, fence }: ExecutionRecord): CellId | undefined {
     return this.#grants.get(`${node} ${fence}`);

@@ -12,9 +12,12 @@ import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 class Story {
   readonly reports = new Reports();
   readonly node = new FakeNode('a');
+  areAllOff = false;
   readonly other = new FakeNode('b');
-  readonly checker = new HousekeepingChecker(this.reports.report, (id) =>
-    [this.node, this.other].find((node) => node.id === id),
+  readonly checker = new HousekeepingChecker(
+    this.reports.report,
+    (id) => [this.node, this.other].find((node) => node.id === id),
+    () => this.areAllOff,
   );
   readonly file = simBlobOf(new TextEncoder().encode('a file'));
   readonly tree = simBlobOf(
@@ -115,6 +118,13 @@ test('S32: a cell that has closed or lost all its members needs nothing', () => 
   const abandoned = besideAnotherCell({});
   abandoned.checker.dropping(abandoned.other);
   abandoned.removed().none();
+});
+
+test("S32: confirming that nodes are off gives up another cell's needs, but not the own cell's", () => {
+  const [other, own] = [besideAnotherCell({}), besideAnotherCell({ isNeededHere: true })];
+  other.areAllOff = own.areAllOff = true;
+  other.removed().none();
+  own.removed().only('S32');
 });
 
 test('L11: blobs that have been unused for a long time must be garbage-collected', () => {
