@@ -13,7 +13,9 @@ import type { NodeContext } from '../context.ts';
 import { attempt, type Flow } from '../flow.ts';
 import type { Blobs } from './blobs.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
-import { mergeNeeds, readNeeds, type Need, type NeedsAnswer } from './needs.ts';
+import { DIVERGED_AHEAD_MS, mergeNeeds, readNeeds, type Need, type NeedsAnswer } from './needs.ts';
+import { withoutRun } from './owners.ts';
+import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 import type { BlobUsage } from './eviction.ts';
 
@@ -76,6 +78,17 @@ export function* blobUsages(
     if (removed && (blobs.isOffered(cid) || blobs.mayHaveBeenOffered(cid, removedAt)))
       needs.delete(cid);
   const caches = init.caches();
+  // A diverged cell may have recorded a result that this cell never received, and count on this copy.
+  const splitAt = (answered.divergedAt ?? -Infinity) + Math.max(0, ahead) + recentMsOf(context);
+  const neededElsewhere: Need = {
+    live: false,
+    finishedAt: context.ports.clock.wall() + DIVERGED_AHEAD_MS,
+    tree: false,
+    assumed: true,
+    owner: withoutRun('partition'),
+  };
+  for (const { cid, usedAt } of list)
+    if (usedAt <= splitAt && !needs.has(cid) && !caches.has(cid)) needs.set(cid, neededElsewhere);
   return list.map((blob) => ({
     blob: pinned.has(blob.cid) ? { ...blob, pinned: true } : blob,
     need: needs.get(blob.cid),

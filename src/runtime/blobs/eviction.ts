@@ -77,7 +77,8 @@ export function expiresAt(standing: BlobUsage, { retentionMs, recentMs }: Retent
  * evicted.
  */
 function isLeftover({ blob, need, founded }: BlobUsage, now: number): boolean {
-  return need === undefined && blob.usedAt < founded && now < founded + LEFTOVERS_KEPT_MS;
+  const isUnknown = need === undefined || need.assumed === true;
+  return isUnknown && blob.usedAt < founded && now < founded + LEFTOVERS_KEPT_MS;
 }
 
 function byWorth(a: BlobUsage, b: BlobUsage): number {

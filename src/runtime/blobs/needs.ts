@@ -37,6 +37,8 @@ export interface Need {
   readonly removedAt?: number;
   /** Set for a log that lasts as long as its run. It does not expire, and is evicted last. */
   readonly lasting?: true;
+  /** Set if no run of this cell refers to the blob, but one of a diverged cell may. It is never sent. */
+  readonly assumed?: true;
   /** Set only in the answer to a `blobOwners` query. */
   readonly owner?: Owner;
 }
@@ -58,6 +60,8 @@ export interface NeedsAnswer {
    * `run-ages.ts`.
    */
   readonly leaptMs: number;
+  /** When the latest diverged cell split off, if there is one. It is reported from level 8. */
+  readonly divergedAt?: number;
   readonly needs: readonly (readonly [Cid, Need])[];
 }
 
@@ -117,11 +121,12 @@ export function answerNeeds(
   }
   const { now, leaptMs } = clock;
   const answer = { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
-  return supports(state.level, 'deletionTimes') ? { ...answer, removedAt } : answer;
+  if (!supports(state.level, 'sweepTimes')) return answer;
+  return { ...answer, removedAt, ...(divergedAt > -Infinity && { divergedAt }) };
 }
 
 /** A run that may be unfinished elsewhere is reported to end this far in the future. */
-const DIVERGED_AHEAD_MS = 60_000;
+export const DIVERGED_AHEAD_MS = 60_000;
 
 /**
  * Returns when the latest diverged cell split off. An earlier run may still be unfinished there and
@@ -339,7 +344,7 @@ export function mergeNeeds(a: Need | undefined, b: Need): Need {
  */
 export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
   const wrong = new SkeinError('FRAME_INVALID', 'the response to a blobNeeds query is malformed');
-  const { cell, founded, now, leaptMs, needs, removedAt } = (answer ?? {}) as Readonly<
+  const { cell, founded, now, leaptMs, needs, removedAt, divergedAt } = (answer ?? {}) as Readonly<
     Record<string, Json | undefined>
   >;
   if (
@@ -368,7 +373,14 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
     const removal = typeof time === 'number' && { removedAt: time };
     return [cid, { live, finishedAt, tree, ...flags, ...removal, ...(owner && { owner }) }];
   });
-  return { cell, founded, now: numberOr0(now), leaptMs: numberOr0(leaptMs), needs: read };
+  return {
+    cell,
+    founded,
+    now: numberOr0(now),
+    leaptMs: numberOr0(leaptMs),
+    needs: read,
+    ...(typeof divergedAt === 'number' && { divergedAt }),
+  };
 }
 
 function numberOr0(value: Json | undefined): number {

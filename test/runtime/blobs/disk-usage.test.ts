@@ -10,7 +10,7 @@ import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { modulesOf, type StageSetup } from '../../../sim/runner/stage.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { within } from '../within.ts';
-import { Lab } from './blob-lab.ts';
+import { file, Lab } from './blob-lab.ts';
 
 const GRACE_MS = 10_000;
 
@@ -131,6 +131,21 @@ test("an upload that equals a deleted run's output outlives a restart and a coll
   await lab.survey(true);
   assert.equal(lab.holders(uploaded.cid).length, 1);
   assert.equal(lab.holders(other.cid).length, 0);
+});
+
+test('keeps a copy that only the other side of a partition may have recorded [full]', async () => {
+  const lab = new DiskLab('unrecorded', 3, { takeover: 'always', blobRetentionMs: 0 });
+  const alone = lab.cluster.nodes.find((node) => node !== lab.leader)!;
+  const [before, after] = [file(100), file(200)];
+  lab.put(alone, before);
+  lab.produce('a');
+  lab.isolate(alone);
+  lab.run(60_000);
+  lab.produce('b', alone);
+  lab.put(alone, after);
+  lab.run(3 * GRACE_MS);
+  await lab.survey(true, alone);
+  assert.deepEqual([lab.holders(before.cid).length, lab.holders(after.cid).length], [1, 0]);
 });
 
 test('keeps the files of a deleted run that the other side of a partition has [full]', async () => {

@@ -344,8 +344,8 @@ export const featureLevels = {
   pathCosts: 8,
   /** Commands keep a byte order mark at the start of a text, and leaders read them back. */
   oneForm: 8,
-  /** The answers to `blobNeeds` and `blobOwners` say when a blob's run was deleted. */
-  deletionTimes: 8,
+  /** The answers to `blobNeeds` and `blobOwners` have the times of deletions and divergence. */
+  sweepTimes: 8,
   /** The leader compares the states of the members. */
   stateComparison: 8,
 };
