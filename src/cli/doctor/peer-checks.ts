@@ -36,10 +36,10 @@ export async function peerChecks(init: PeerChecksInit): Promise<Check[]> {
   );
   const checks: Check[] = [];
   const measured = new Set<string>();
-  for (const { address, result, isBootstrap = false } of probes) {
+  for (const { address, result, nodeId, isBootstrap = false } of probes) {
     const peer = shownAddress(address);
-    if (isBootstrap && 'failure' in result && result.failure === 'self') {
-      checks.push({ ...skip('dial', "this bootstrap address is the node's own"), peer });
+    if (nodeId === undefined && 'failure' in result && result.failure === 'self') {
+      checks.push({ ...ownAddressCheck(address, isBootstrap), peer });
       continue;
     }
     if ('hello' in result) {
@@ -75,6 +75,13 @@ async function probeAny(
 
 function isWrongNode(result: ProbeResult): boolean {
   return 'failure' in result && (result.failure === 'self' || result.failure === 'other-node');
+}
+
+/** This is no failure, because all hosts may check one list, or a host may check its own proxy. */
+function ownAddressCheck(address: string, isBootstrap: boolean): Check {
+  if (isBootstrap) return skip('dial', "this bootstrap address is the node's own");
+  const { detail, advice } = explainFailure('self', address);
+  return { ...warn('dial', detail, advice), cause: 'self' };
 }
 
 function checksOf(address: string, result: ProbeResult, init: PeerChecksInit): Check[] {

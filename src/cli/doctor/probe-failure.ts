@@ -98,7 +98,7 @@ export function explainFailure(
     ],
     self: [
       "the address leads back to this host's own node",
-      `Use an address that only the other host has; ${compare}.`,
+      `To reach another host, use an address that only that host has; ${compare}.`,
     ],
     version: [
       'the key is correct, but the node uses another protocol version',

@@ -18,15 +18,16 @@ test('`doctor` ignores an answer from the wrong node [full]', async (t) => {
       clusterName: 'test',
       heartbeatMs: 100,
     });
-    return check?.status === 'pass' ? check.peer : (check?.cause ?? check?.status);
+    return check?.status === 'pass' ? check.peer : [check?.status, check?.cause].join(' ').trim();
   };
 
   assert.equal(
     await dial([own, other, wanted], { nodeId: wanted.self }),
     `127.0.0.1:${wanted.port}`,
   );
-  assert.equal(await dial([other], { nodeId: wanted.self }), 'other-node');
+  assert.equal(await dial([other], { nodeId: wanted.self }), 'fail other-node');
+  assert.equal(await dial([own], { nodeId: wanted.self }), 'fail self');
   assert.equal(await dial([own, other]), `127.0.0.1:${other.port}`);
-  assert.equal(await dial([own]), 'self');
+  assert.equal(await dial([own]), 'warn self');
   assert.equal(await dial([own], { isBootstrap: true }), 'skip');
 });

@@ -20,7 +20,7 @@ homeTest('`skein doctor` beside Docker', async (home, t) => {
   });
 
   await t.test('does not accept its own node as a peer', async () => {
-    assert.deepEqual(await dials(`--peer ${DOCKER_ADDRESS}`), [`${DOCKER_ADDRESS}:9000 fail`]);
+    assert.deepEqual(await dials(`--peer ${DOCKER_ADDRESS}`), [`${DOCKER_ADDRESS}:9000 warn`]);
   });
 
   await t.test('fails a peer that is unplugged', async () => {
