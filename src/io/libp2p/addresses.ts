@@ -3,6 +3,8 @@ import { isIP } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { ADDRESSES_PER_PEER_MAX } from './limits.ts';
 
+const LINK_LOCAL_IP6 = /^fe[89ab][\da-f]:/i;
+
 /** The IP addresses and port on which a node listens. */
 export interface Listening {
   readonly hosts: readonly string[];
@@ -118,7 +120,7 @@ export function addressAt({ host, port }: HostPort): string {
 }
 
 export function isLinkLocalIp6(address: string): boolean {
-  return /^fe[89ab]/i.test(hostOf(address));
+  return LINK_LOCAL_IP6.test(hostOf(address));
 }
 
 /**
@@ -186,7 +188,7 @@ export function isLoopback(host: string): boolean {
 }
 
 export function isLinkLocal(host: string): boolean {
-  return host.startsWith('169.254.') || /^fe[89ab]/i.test(host);
+  return host.startsWith('169.254.') || LINK_LOCAL_IP6.test(host);
 }
 
 export function hostOf(address: string): string {

@@ -304,7 +304,7 @@ class TransportOnLibp2p implements Libp2pTransport {
     });
     this.#betterPath = new BetterPath({
       networks: localNetworks,
-      costOf: (peer) => this.#running?.table.primary(peer)?.cost,
+      linkTo: (peer) => this.#running?.table.primary(peer),
       listensAt: (address) => listensAt([address]),
       dial: (address, peer) => quiet.dial(address, peer, { force: true }),
     });
@@ -352,7 +352,8 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#node.addEventListener('peer:identify', (event: CustomEvent<IdentifyResult>) => {
       dialer.learn(
         nodeId(event.detail.peerId.toString()),
-        event.detail.listenAddrs.map(String),
+        // Only the first few are kept, and a host may list many container bridges before its VPN.
+        rankAddresses(event.detail.listenAddrs.map(String)),
         'seen',
       );
     });

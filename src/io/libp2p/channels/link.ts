@@ -61,6 +61,8 @@ export class Link {
   readonly peer: NodeId;
   readonly order: number;
   readonly openedAt: number;
+  /** This node's rating of the path. */
+  readonly ownCost: number;
   /** The cost of the path. Once the hello has arrived, it is the higher of both ends' ratings. */
   cost: number;
   /** The peer's handshake message. It is undefined until the message has been accepted. */
@@ -77,6 +79,7 @@ export class Link {
     this.connection = init.connection;
     this.peer = nodeId(init.connection.remotePeer.toString());
     this.order = init.order;
+    this.ownCost = init.cost;
     this.cost = init.cost;
     this.openedAt = init.clock.now();
     this.#clock = init.clock;

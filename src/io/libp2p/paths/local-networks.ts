@@ -14,7 +14,9 @@ export interface LocalNetwork {
 
 /** `br0`, `br-lan` and `vmbr0` are not listed, because such a bridge usually is the host's LAN. */
 const BRIDGE_NAME =
-  /^(docker|br-(?!lan|wan|ex$)|podman|cni|virbr|lx[cd]br|incusbr|vboxnet|vmnet|bridge1\d\d|vEthernet \((WSL|Default Switch|nat))/i;
+  /^(docker|br-[\da-f]{12}$|podman|cni|virbr|lx[cd]br|incusbr|vboxnet|vmnet|bridge1\d\d|vEthernet \((WSL|Default Switch|nat))/i;
+/** Such a name may be given to a Docker network, or to a LAN, as in `br-vlan10`. */
+const CUSTOM_BRIDGE_NAME = /^br-(?!lan|wan|ex$)/i;
 const TUNNEL_NAME =
   /^(wg|u?tun|tap|zt|feth|nebula|ipsec|flannel)|tailscale|zerotier|wireguard|vpn/i;
 /** An IP tunnel has no hardware address, whatever its name is. */
@@ -24,7 +26,9 @@ const NO_MAC = '00:00:00:00:00:00';
 export function localNetworks(interfaces = networkInterfaces()): LocalNetwork[] {
   return Object.entries(interfaces)
     .flatMap(([name, addresses = []]) =>
-      addresses.filter(({ internal }) => !internal).map((info) => localNetwork(name, info)),
+      addresses
+        .filter(({ internal }) => !internal)
+        .map((info) => localNetwork(name, interfaceKind(name, addresses), info)),
     )
     .toSorted((a, b) => b.prefixLength - a.prefixLength);
 }
@@ -38,11 +42,15 @@ export function subnet(address: string, prefixLength: number): (host: string) =>
   return (host) => isIP(host) === version && list.check(host, family);
 }
 
-function localNetwork(name: string, info: NetworkInterfaceInfo): LocalNetwork {
+function localNetwork(
+  name: string,
+  kind: LocalNetwork['kind'],
+  info: NetworkInterfaceInfo,
+): LocalNetwork {
   const address = info.address.replace(/%.*$/, '');
   const prefixLength = Number(info.cidr?.split('/')[1] ?? (info.family === 'IPv4' ? 32 : 128));
   return {
-    kind: interfaceKind(name, info.mac),
+    kind,
     address,
     zones: [name, String(info.scopeid ?? name)],
     prefixLength,
@@ -50,7 +58,11 @@ function localNetwork(name: string, info: NetworkInterfaceInfo): LocalNetwork {
   };
 }
 
-function interfaceKind(name: string, mac: string): LocalNetwork['kind'] {
-  if (BRIDGE_NAME.test(name)) return 'bridge';
-  return TUNNEL_NAME.test(name) || mac === NO_MAC ? 'tunnel' : 'lan';
+function interfaceKind(
+  name: string,
+  addresses: readonly NetworkInterfaceInfo[],
+): LocalNetwork['kind'] {
+  const isGateway = addresses.some(({ address }) => address.endsWith('.1'));
+  if (BRIDGE_NAME.test(name) || (CUSTOM_BRIDGE_NAME.test(name) && isGateway)) return 'bridge';
+  return TUNNEL_NAME.test(name) || addresses[0]?.mac === NO_MAC ? 'tunnel' : 'lan';
 }

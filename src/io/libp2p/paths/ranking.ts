@@ -29,16 +29,29 @@ const DEFAULT_BRIDGE = /^(172\.(1[7-9]|2\d|3[01])\.0|10\.88\.0|192\.168\.122)\.1
 /** @param address A multiaddr of this host or of another. */
 export function pathKind(address: string, networks: readonly LocalNetwork[]): PathKind {
   if (isRelayed(address)) return 'relay';
-  const [host = '', zone] = socketAddress(address)?.host.split('%') ?? [];
+  const host = hostOf(address);
   if (isLoopback(host)) return 'loopback';
-  // Every interface has the link-local subnet, so only a zone says which one is meant.
-  if (isLinkLocal(host) && zone === undefined) return 'routed';
-  const network =
-    networks.find((one) => one.address === host) ??
-    networks.find((one) => one.contains(host) && (zone === undefined || one.zones.includes(zone)));
+  const network = networkOf(address, networks);
+  // To a container, the bridge looks like a LAN. Its gateway is still an address that many hosts have.
+  if (network?.kind === 'lan' && network.address !== host && DEFAULT_BRIDGE.test(host))
+    return 'bridge';
   if (network !== undefined) return network.kind;
   if (VPN_RANGES.some((contains) => contains(host))) return 'tunnel';
   return DEFAULT_BRIDGE.test(host) ? 'bridge' : 'routed';
+}
+
+/** Returns the local network that contains a multiaddr. */
+export function networkOf(
+  address: string,
+  networks: readonly LocalNetwork[],
+): LocalNetwork | undefined {
+  const [host = '', zone] = socketAddress(address)?.host.split('%') ?? [];
+  // Every interface has the link-local subnet of IPv6, so only a zone says which one is meant.
+  if (isIP(host) === 6 && isLinkLocal(host) && zone === undefined) return undefined;
+  return (
+    networks.find((one) => one.address === host) ??
+    networks.find((one) => one.contains(host) && (zone === undefined || one.zones.includes(zone)))
+  );
 }
 
 /**
