@@ -9,7 +9,8 @@ import { requestProblem, storableResult } from '../../src/protocol/read-back.ts'
 import { decodeSpec, encodeSpec, encodeStoredSpec } from '../../src/protocol/spec-codec.ts';
 import { decodeOlderWork, decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { specBytesAt } from '../../src/runtime/client/spec-bytes.ts';
-import { cellName, failed, module, spec, succeeded } from '../core/cell/support/cells.ts';
+import { TestCell, cellName, failed, module, spec, succeeded } from '../core/cell/support/cells.ts';
+import { restoreImage, SnapshotImage } from '../../src/runtime/member/snapshot-image.ts';
 
 const deep = JSON.parse('['.repeat(40) + ']'.repeat(40)) as Json;
 
@@ -83,4 +84,19 @@ test('a request that the leader could not read is refused with the name of its f
     requestProblem({ type: 'cancel', run: 1, reason: 'x'.repeat(5000) }),
     /^`reason` of the cancel request cannot be stored: .*at most 4096/,
   );
+});
+
+test('items get the same names whether their list comes from the log or a snapshot', () => {
+  const source = { type: 'list', values: [{ arch: 'x64', os: 'linux' }] } as const;
+  const foreach = { source, failFast: true, parallelMax: 0 };
+  const { modules } = decodeSpec(encodeSpec(spec([module('test', [], { foreach })])));
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: 8 });
+  const run = cell.submit(modules);
+  const sections = runToCompletion((slice) => new SnapshotImage().encode(cell.state, slice));
+  for (const state of [cell.state, restoreImage(sections)]) {
+    cell.state = state;
+    cell.apply({ type: 'cancel', run, reason: '' });
+    assert.deepEqual(state.runs.get(run)!.spec.modules[0]!.itemNames, ['linux, x64']);
+  }
 });

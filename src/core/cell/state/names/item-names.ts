@@ -29,6 +29,7 @@ import { mapInSlices, runToCompletion, type Slice } from '../../../lib/slice.ts'
 import { own as ownField } from '../../../lib/own.ts';
 import { mayHoldMap } from '../../../lib/values/output-values.ts';
 import { inUserTerms } from './exec-names.ts';
+import { inLogOrder, needsLogOrder } from './unlisted-keys.ts';
 
 /** One pass over one name costs this many `Slice` steps. */
 const NAME_STEPS = 10;
@@ -117,7 +118,9 @@ export function namesOf(
   level: number,
   cellLevel = level,
 ): readonly string[] {
-  const values = namedValues(run, template);
+  const given = namedValues(run, template);
+  const isReordered = needsLogOrder(run.spec.modules[template]!.foreach!, cellLevel);
+  const values = isReordered ? given.map(inLogOrder) : given;
   const order = fieldOrderOf(run, template, cellLevel);
   return runToCompletion((slice) =>
     namesFrom(run.spec.modules[template]!, values, order, level, slice),
@@ -170,6 +173,8 @@ const lastNames = new WeakMap<
   ForeachSpec,
   { values: readonly Json[]; isSorted: boolean; names: readonly string[] }
 >();
+/** The same for the lists that `needsLogOrder` selects. */
+const lastReorderedNames: typeof lastNames = new WeakMap();
 /** The results of `distinctNamesOf` in which no name repeats. */
 const areDistinct = new WeakSet<readonly string[]>();
 
@@ -213,10 +218,13 @@ function* memoisedNames(
   slice: Slice,
 ): Generator<undefined, readonly string[]> {
   const foreach = run.spec.modules[template]!.foreach!;
-  const last = lastNames.get(foreach);
+  const isReordered = needsLogOrder(foreach, level);
+  const memo = isReordered ? lastReorderedNames : lastNames;
+  const last = memo.get(foreach);
   // The values of a literal list cannot change.
   if (last !== undefined && foreach.source.type === 'list') return last.names;
-  const values = namedValues(run, template);
+  const given = namedValues(run, template);
+  const values = isReordered ? yield* mapInSlices(given, inLogOrder, NAME_STEPS, slice) : given;
   if (slice.spent(values.length)) yield undefined;
   const order = fieldOrderOf(run, template, level);
   const isSorted = order === 'sorted';
@@ -229,7 +237,7 @@ function* memoisedNames(
   const plain = yield* namesFrom(run.spec.modules[template]!, values, order, level, slice);
   const names = yield* distinctInSlices(plain, slice);
   if (names.every((name, at) => name === plain[at])) areDistinct.add(names);
-  lastNames.set(foreach, { values, isSorted, names });
+  memo.set(foreach, { values, isSorted, names });
   return names;
 }
 
