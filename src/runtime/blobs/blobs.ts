@@ -3,7 +3,12 @@ import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { VERIFIED_MS, type BlobStore, type StoredBlob } from '../../ports/blobs.ts';
+import {
+  isTransientError,
+  VERIFIED_MS,
+  type BlobStore,
+  type StoredBlob,
+} from '../../ports/blobs.ts';
 import type { BlobMessage, TransferMessage } from '../../protocol/blobs/blob-codec.ts';
 import { readCid } from '../../protocol/blobs/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
@@ -15,7 +20,12 @@ import { Fetch } from './transfer/fetch.ts';
 import { InventoryRequests } from './inventory-requests.ts';
 import { Inventory } from './inventory.ts';
 import { CopyReceiver } from './copy-receiver.ts';
-import { VERIFY_ATTEMPTS_MAX, REPAIR_BYTES_PER_SECOND, OFFERED_BLOBS_MAX } from './limits.ts';
+import {
+  VERIFY_ATTEMPTS_MAX,
+  VERIFY_READS_MAX,
+  REPAIR_BYTES_PER_SECOND,
+  OFFERED_BLOBS_MAX,
+} from './limits.ts';
 import type { BlobProgress, FetchOptions, LocalBlobs } from './local-blobs.ts';
 import { Packs } from './transfer/packs.ts';
 import { Pushes } from './transfer/pushes.ts';
@@ -560,6 +570,7 @@ export class Blobs implements LocalBlobs {
   scrub(cid: Cid, done: VerifyDone): void {
     const blob = this.#here.get(cid);
     if (blob === undefined) return done(false);
+    let failedReads = 0;
     this.#verifier.verify(blob, done, ({ fits, error, report, again }) => {
       const tell: VerifyDone = (isIntact, failure) => {
         this.#suspects.delete(cid);
@@ -571,10 +582,16 @@ export class Blobs implements LocalBlobs {
         return tell(false, new SkeinError('NODE_STOPPING', 'the node is shutting down'));
       const renewed = this.#renewed.delete(cid);
       const now = this.#here.get(cid);
-      if (fits || error !== undefined || now === undefined)
-        return tell(fits && now !== undefined, error);
+      if (now === undefined) return tell(false);
+      if (fits || (error !== undefined && isTransientError(error))) return tell(fits, error);
       // The file was replaced during the check, so the mismatch may have come from the old file.
       if (renewed) return again(now);
+      if (error !== undefined) {
+        failedReads++;
+        if (failedReads < VERIFY_READS_MAX) return again(now);
+        this.#withdraw(now, error);
+        return tell(false);
+      }
       this.#context.note(
         'error',
         'blob-damaged',
@@ -583,6 +600,24 @@ export class Blobs implements LocalBlobs {
       );
       this.discard(now, () => tell(false));
     });
+  }
+
+  /**
+   * Treats an unreadable blob as missing, so that another copy replaces it. Its file may be intact
+   * and the only copy, so it stays on disk, where the next start finds it.
+   */
+  #withdraw({ cid, pinned }: StoredBlob, error: Error): void {
+    this.#context.note(
+      'error',
+      'blob-damaged',
+      `blob ${cid} cannot be read, and counts as missing: ${error.message}. Its file was kept; check the disk and the file's permissions, then restart the node`,
+      { cid },
+    );
+    this.removals++;
+    this.losses++;
+    this.#forget(cid);
+    this.lost.add(cid);
+    if (pinned) this.#bringBack(cid);
   }
 
   /** Drops a blob whose file is corrupt or missing. A pinned blob is fetched again. */

@@ -29,6 +29,8 @@ export const FETCHES_QUEUED_AT_ONCE = 1024;
  * verification.
  */
 export const VERIFY_ATTEMPTS_MAX = 3;
+/** How often a verification tries to read a file before it counts as unreadable. */
+export const VERIFY_READS_MAX = 2;
 /** How many chunks are verified at once. That leaves half of the thread pool for the Raft log. */
 export const VERIFY_CHUNKS_MAX = 2;
 /** How many small files and manifests are read for verification at once. */

@@ -24,7 +24,7 @@ import { PACK_FILE_BYTES_MAX, VERIFY_CHUNKS_MAX, VERIFY_SMALL_FILES_MAX } from '
 /**
  * Receives the result of verifying a blob.
  * @param fits Whether the content matches its digests.
- * @param error Set if the blob is temporarily unreadable, which does not imply that it is corrupt.
+ * @param error Set if the blob could not be read, which does not imply that it is corrupt.
  */
 export type VerifyDone = (fits: boolean, error?: Error) => void;
 
@@ -111,8 +111,7 @@ export class Verifier {
     if (!needsManifest(size))
       return done(readCid(cid)?.kind === 'raw' ? layoutOfRaw(cid, size) : undefined);
     this.#readManifest(cid, (error, bytes) => {
-      if (error !== undefined || bytes === undefined)
-        return done(undefined, error !== undefined && isTransientError(error) ? error : undefined);
+      if (error !== undefined || bytes === undefined) return done(undefined, unlessAbsent(error));
       this.#store.digest(bytes, (digest) =>
         done(equalBytes(digest, readCid(cid)!.digest) ? layoutOfSize(cid, bytes, size) : undefined),
       );
@@ -149,18 +148,18 @@ export class Verifier {
       chunk * BLOB_CHUNK_BYTES,
       chunkLength(layout, chunk) + more,
       (error, bytes) => {
-        if (error !== undefined && isTransientError(error)) return done(false, error);
-        if (
-          error !== undefined ||
-          bytes === undefined ||
-          bytes.byteLength !== chunkLength(layout, chunk)
-        )
-          return done(false);
+        if (error !== undefined) return done(false, unlessAbsent(error));
+        if (bytes?.byteLength !== chunkLength(layout, chunk)) return done(false);
         const expected = chunkDigest(layout, chunk);
         this.#store.digest(bytes, (digest) => done(equalBytes(digest, expected)));
       },
     );
   }
+}
+
+/** An absent file fails its check. Any other read error says nothing about the content. */
+function unlessAbsent(error: (Error & { readonly code?: unknown }) | undefined): Error | undefined {
+  return error?.code === 'ENOENT' ? undefined : error;
 }
 
 /**

@@ -184,3 +184,39 @@ test('slow verifications are bounded, and delay neither polls, audits nor small 
   assert.equal(await node.verifyDue!(cids), true);
   assert.deepEqual(node.missing(cids), []);
 });
+
+/** Makes the next `count` calls of a store's method fail. */
+function failReads({ store }: TestBlobs, method: 'read' | 'manifest', count: number): void {
+  const error = Object.assign(new Error('i/o error'), { code: 'EIO' });
+  const original = store[method].bind(store) as (...call: unknown[]) => void;
+  let left = count;
+  store[method] = (...call: unknown[]): void => {
+    if (left-- > 0) setImmediate(call.at(-1) as (failure: Error) => void, error);
+    else original(...call);
+  };
+}
+
+for (const method of ['read', 'manifest'] as const) {
+  test(`a file stays available after one failed ${method} call`, async (t) => {
+    const start = starter(t);
+    const { cid } = await start().node.putBytes(randomBytes(LARGE));
+    const lab = start();
+    failReads(lab, method, 1);
+    await lab.node.verifyDue!([cid]);
+    assert.ok(lab.blobs.isVerified(cid));
+  });
+
+  test(`a file whose ${method} calls keep failing counts as missing, but is not deleted`, async (t) => {
+    const start = starter(t);
+    const bytes = randomBytes(LARGE);
+    const { cid } = await start().node.putBytes(bytes);
+    const lab = start();
+    failReads(lab, method, Infinity);
+    await lab.node.verifyDue!([cid]);
+    assert.deepEqual(lab.node.missing([cid]), [cid]);
+
+    const { node } = start();
+    assert.deepEqual(node.missing([cid]), []);
+    assert.ok(bytes.equals(await buffer((await node.open(cid)).content)));
+  });
+}
