@@ -12,6 +12,7 @@ import { wholeFile } from '../../../../src/io/blobs/layout.ts';
 import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
 import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from '../../../../src/executor/shared/limits.ts';
 import { SentBundles } from '../../../../src/executor/drivers/function/sent-bundles.ts';
+import { VERIFIED_MS } from '../../../../src/ports/blobs.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
 import { testBlobs, type TestBlobs } from '../../../support/node-blobs.ts';
 import { bench, bundled, execution, temporaryFolder, type Bench } from '../../harness.ts';
@@ -168,6 +169,18 @@ test('sends each code bundle once, and resends it only if it goes missing', () =
   bundles.clear();
   ensure('b');
   assert.deepEqual(said.slice(2), ['bundle a', 'bundle b']);
+});
+
+test('replaces an old copy of a code bundle, even if it is in constant use', (t) => {
+  let now = 0;
+  t.mock.method(performance, 'now', () => now);
+  const { said, ensure } = sent(['a']);
+  const counts = [0, VERIFIED_MS - 1, VERIFIED_MS, VERIFIED_MS + 1].map((time) => {
+    now = time;
+    ensure('a', 7);
+    return said.length;
+  });
+  assert.deepEqual(counts, [1, 1, 2, 2]);
 });
 
 test('evicts the least recently used code bundles when the count or size limit is exceeded', () => {
