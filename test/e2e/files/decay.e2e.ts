@@ -1,6 +1,6 @@
 /** Tests three nodes whose stored files decay without a change of their timestamps. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashBytes } from '../../../src/io/blobs/import-file.ts';
 import { decay } from '../../io/blobs/decay.ts';
@@ -81,9 +81,10 @@ scenario(
 
     await step('a backup and its check fail if every copy has decayed', async () => {
       for (const node of cluster.alive) decay(copyOn(node, report.cid));
-      const saved = await skein(await cluster.leader(), 'backup', pathOf('partial.backup'));
-      assert.ok(existsSync(pathOf('partial.backup')));
-      const checked = await runCli(cluster, ['restore', '--check', pathOf('partial.backup')]);
+      const file = pathOf('whole.backup');
+      const saved = await skein(await cluster.leader(), 'backup', '--force', file);
+      assert.ok(readFileSync(`${file}.~1~`).includes(report.text), 'the earlier backup is kept');
+      const checked = await runCli(cluster, ['restore', '--check', file]);
       for (const { code, stderr } of [saved, checked]) {
         assert.match(stderr, /damaged before the backup, and are lost: 1\./);
         assert.equal(code, 1);

@@ -11,7 +11,7 @@ import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
 import type { Restored } from '../../../io/backup/restore.ts';
 import { syncDirectory } from '../../../io/blobs/file-operations.ts';
 import { clientFor } from '../../client/connect.ts';
-import { pathExists } from '../../download/backup-file.ts';
+import { backUpExisting, pathExists } from '../../download/backup-file.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { printOne } from '../../output/output.ts';
@@ -33,7 +33,7 @@ export async function backup(io: CliIo, name: string, flags: BackupFlags): Promi
   const download = () =>
     clientFor(io, flags).download('/api/v1/cluster:backup', { body: {}, signal });
   try {
-    const saved = await save(download, file);
+    const saved = await save(io, download, file);
     const { summary } = saved;
     printOne(io, flags.output, { file, ...summary }, file, () => `Saved ${contents(summary)}.`);
     return warn(io, saved);
@@ -49,6 +49,7 @@ export async function backup(io: CliIo, name: string, flags: BackupFlags): Promi
 
 /** Verifies the backup while writing it. The file gets its name only if the backup is complete. */
 async function save(
+  io: CliIo,
   download: () => Promise<AsyncIterable<Uint8Array>>,
   file: string,
 ): Promise<Inspected> {
@@ -64,6 +65,8 @@ async function save(
     const inspected = await inspectBackup(written());
     await handle.sync();
     await handle.close();
+    // The backup that --force would replace may have the last intact copy of a damaged file.
+    if (damagedCount(inspected) > 0) await backUpExisting(io, partial, file);
     await rename(partial, file);
     await syncDirectory(dirname(file));
     return inspected;
