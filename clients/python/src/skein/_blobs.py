@@ -63,6 +63,14 @@ def _file_pieces(file: Path) -> Iterator[bytes]:
         raise LocalFileError(f"{file} cannot be read: {error.strerror}") from error
 
 
+def missing_blobs(transport: Transport, cids: list[str]) -> list[str]:
+    """Returns the blobs that the node lacks, once it has verified its copies of the others."""
+    while True:
+        answer = transport.request("POST", "/api/v1/blobs:missing", {"cids": cids})
+        if not answer.get("isVerifying"):
+            return list(answer["cids"])
+
+
 def upload_files(transport: Transport, files: Sequence[Path]) -> list[str]:
     """Returns the CIDs of the files, after sending those that the node does not have."""
     cids: list[str] = []
@@ -77,11 +85,7 @@ def upload_files(transport: Transport, files: Sequence[Path]) -> list[str]:
     pack: dict[str, Path] = {}
     pack_bytes = 0
     for at in range(0, len(unique), _ASKED_CIDS_MAX):
-        asked = {"cids": unique[at : at + _ASKED_CIDS_MAX]}
-        missing = transport.request("POST", "/api/v1/blobs:missing", asked)
-        while missing.get("isVerifying"):
-            missing = transport.request("POST", "/api/v1/blobs:missing", asked)
-        for cid in missing["cids"]:
+        for cid in missing_blobs(transport, unique[at : at + _ASKED_CIDS_MAX]):
             file, size = by_cid[cid]
             if size > _PACKED_FILE_BYTES_MAX:
                 _upload_file(transport, cid, file)

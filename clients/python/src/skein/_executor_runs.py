@@ -9,7 +9,7 @@ import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from ._blobs import wait_for_blob
+from ._blobs import missing_blobs, wait_for_blob
 from ._errors import ApiError, NotFoundError, SkeinError
 from ._events import _parse_events, _stream_lines
 from ._executor_batch import Batch, Template, batch_spec
@@ -83,8 +83,7 @@ class BatchRuns:
     def restore_files(self, batch: Batch) -> None:
         """Uploads the files that the current node lacks, since a lost node may have had them."""
         files = batch.files
-        missing = self.transport.request("POST", "/api/v1/blobs:missing", {"cids": list(files)})
-        for cid in missing["cids"]:
+        for cid in missing_blobs(self.transport, list(files)):
             self._upload(files[cid])
 
     def _upload(self, payload: Payload) -> str:
