@@ -27,6 +27,8 @@ export class IdempotencyChecker implements Checker {
   /** Every ID that each run has had. A takeover may rename a run, which keeps its keys. */
   readonly #ids = new Map<string, Set<string>>();
   readonly #keyOfWork = new Map<string, { readonly key: string; readonly run: TrackedRun }>();
+  /** The key of each work and its trigger's parameters. No edit excuses a change of this one. */
+  readonly #keyOfVariant = new Map<string, string>();
   readonly #moduleOfKey = new Map<string, string>();
 
   constructor(report: Report, ledger: Ledger, nodeOf: (id: NodeId) => NodeView | undefined) {
@@ -87,5 +89,10 @@ export class IdempotencyChecker implements Checker {
     const isEdited = earlier.triggerParams !== run.triggerParams;
     if (before !== key) this.#report('S51', change, isEdited ? 'edited-trigger' : undefined);
     this.#keyOfWork.set(work, { key, run });
+    const variant = `${work} ${run.triggerParams}`;
+    const own = this.#keyOfVariant.get(variant) ?? key;
+    if (isEdited && own !== key)
+      this.#report('S51', `the idempotency key of ${variant} changed from ${own} to ${key}`);
+    this.#keyOfVariant.set(variant, key);
   }
 }
