@@ -173,7 +173,22 @@ function damagedCount({ summary, damagedFiles }: Inspected): number {
 function verdictOf(inspected: Inspected): string {
   const { incompleteTriggers = [] } = inspected;
   if (damagedCount(inspected) > 0) return 'is readable, but some files were damaged';
-  return incompleteTriggers.length > 0 ? 'is readable, but lacks files of triggers' : 'is intact';
+  if (incompleteTriggers.length > 0) return 'is readable, but lacks files of triggers';
+  return unexplainedCount(inspected.summary) > 0
+    ? 'is readable, but lacks some files'
+    : 'is intact';
+}
+
+/** Counts the missing files that have not expired, and that this backup did not find damaged. */
+function unexplainedCount(summary: BackupSummary): number {
+  const { missingFiles, expiredFiles = 0, damagedFiles = 0 } = summary;
+  return missingFiles - expiredFiles - damagedFiles;
+}
+
+function whyMissing(summary: BackupSummary): string {
+  const count = unexplainedCount(summary);
+  if (count === 0) return 'They have expired';
+  return `No node has them, and ${count} of them may have been evicted, lost with a node or removed as damaged. Keep your earlier backups if you need them`;
 }
 
 /** Reports what the backup lacks. Returns a failure if another backup could be more complete. */
@@ -184,11 +199,13 @@ function warn(io: CliIo, inspected: Inspected): ExitCode {
   const mayExist = missingFiles > expiredFiles && unreachableNodes.length > 0;
   if (stale)
     line(io.stderr, 'The node had no quorum, so the backup may lack the most recent changes.');
-  if (missingFiles > 0) {
+  // A damaged file has its own line, and is counted here only if another node may have a copy.
+  const absent = mayExist ? missingFiles : missingFiles - (summary.damagedFiles ?? 0);
+  if (absent > 0) {
     const why = mayExist
       ? `They may be on the unreachable nodes: ${unreachableNodes.join(', ')}`
-      : 'They have expired, or no node has them';
-    line(io.stderr, `Files that are not in the backup: ${missingFiles}. ${why}.`);
+      : whyMissing(summary);
+    line(io.stderr, `Files that are not in the backup: ${absent}. ${why}.`);
   }
   if (damaged > 0)
     line(
