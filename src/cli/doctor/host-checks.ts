@@ -108,7 +108,7 @@ export async function firewallCheck(port: number, path: string): Promise<Check> 
 /** @param self The ID of the running node, or ''. */
 export function mdnsCheck({ problem, nodes }: MdnsScan, self: string, hasPeers: boolean): Check {
   const advice =
-    'mDNS needs UDP port 5353, and does not cross routers, VPNs or container bridges. Nodes added with `skein invite` do not need it.';
+    'mDNS needs UDP port 5353, and does not cross routers, VPNs or container bridges. Nodes added with `skein invite` or --discover do not need it.';
   if (problem !== '') return warn('mdns', problem, advice);
   const others = [...nodes]
     .filter(([id]) => id !== self)
