@@ -52,7 +52,8 @@ interface Call {
 function callOf(text: string): Call | undefined {
   const found = program.exec(text);
   if (found === null) return undefined;
-  const words = (part: string): string[] => part.split(/\s+/).filter((word) => word !== '');
+  const words = (part: string): string[] =>
+    Array.from(part.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
   const env = Object.fromEntries(
     words(found[1] ?? '').map((word) => [
       word.slice(0, word.indexOf('=')),
