@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Reply } from '../../../src/core/cell/spec/types.ts';
+import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { acceptedRuns, DiskNode, filesOf, withCommand } from '../storage/accepted-runs.ts';
 
 function pauseQueue({ host, fake }: DiskNode, reason: string): Reply | undefined {
@@ -34,12 +35,19 @@ test('such a command from an older leader is applied as that leader applied it',
   assert.match(node.host.replica!.state.queuePaused!.reason, /^x+$/);
 });
 
-test('a snapshot that cannot be read back does not replace the log', () => {
-  const node = new DiskNode(acceptedRuns(1, Infinity), { snapshotEntries: 20 }).start();
-  const [run] = node.host.replica!.state.runs.values();
-  Object.assign(run!, { submittedAt: NaN });
-  for (let count = 0; count < 20; count++) pauseQueue(node, '');
-  assert.ok(node.fake.notes.some(({ event }) => event === 'snapshot-unreadable'));
-  assert.deepEqual(filesOf(node.image).snapshots, []);
-  assert.equal(new DiskNode(node.image).start().runs, 1);
-});
+const corruptions: Record<string, (state: CellState) => void> = {
+  run: ({ runs }) => void Object.assign([...runs.values()][0]!, { submittedAt: NaN }),
+  'request key': ({ requests }) => void Object.assign(requests.get('key-1')!, { run: -1 }),
+  'ending claim': ({ ending }) =>
+    void ending.set(1, { run: 1, module: 0, fence: 1, session: 1, keys: [] }),
+};
+
+for (const [part, corrupt] of Object.entries(corruptions))
+  test(`a snapshot whose ${part} cannot be read back does not replace the log`, () => {
+    const node = new DiskNode(acceptedRuns(1, Infinity), { snapshotEntries: 20 }).start();
+    corrupt(node.host.replica!.state);
+    for (let count = 0; count < 20; count++) pauseQueue(node, '');
+    assert.ok(node.fake.notes.some(({ event }) => event === 'snapshot-unreadable'));
+    assert.deepEqual(filesOf(node.image).snapshots, []);
+    assert.equal(new DiskNode(node.image).start().runs, 1);
+  });

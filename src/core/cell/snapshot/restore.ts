@@ -151,17 +151,22 @@ export function* fromSectionsInSlices(
  * @throws SkeinError LOG_DAMAGED or LOG_NEWER.
  */
 export function headerOf(header: EncodedValue, hooks: CellHooks): CellState {
-  return runToCompletion((slice) => headerInSlices(header, hooks, slice));
+  const state = createCell(hooks);
+  runToCompletion((slice) =>
+    readHeader(state, new EncodedReader(header, 'header'), slice, 'pieces'),
+  );
+  return state;
 }
 
-/** Like `headerOf`, in slices. */
+/** Like `headerOf`, but in slices, and with the request keys and the ending claims. */
 export function* headerInSlices(
   header: EncodedValue,
   hooks: CellHooks,
   slice: Slice,
 ): Generator<undefined, CellState> {
   const state = createCell(hooks);
-  yield* readHeader(state, new EncodedReader(header, 'header'), slice, 'pieces');
+  const { requests } = yield* readHeader(state, new EncodedReader(header, 'header'), slice);
+  yield* readRequests(state, requests, slice);
   return state;
 }
 
