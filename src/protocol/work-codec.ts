@@ -18,7 +18,7 @@ import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeLeniently, decodeMessage } from './encoding/reader.ts';
 import { messageCodecOf } from './record-codec.ts';
 import { readEntireList } from '../records/positional.ts';
-import { checked } from './values-check.ts';
+import { checked, opaqueValuesIn } from './values-check.ts';
 import { storableResult } from './read-back.ts';
 
 const codec = messageCodecOf(workMessage);
@@ -44,6 +44,26 @@ export function encodeWork(given: WorkMessage, level: number): Uint8Array {
   const hasValues = said.type === 'results' || said.type === 'assign';
   const options = hasValues && supports(level, 'keyOrder') ? inKeyOrder : undefined;
   return encodeMessage(codec.fields(known[level]?.(said) ?? said), options);
+}
+
+/** The messages of a worker whose texts or file details can reach the log. */
+const RECORDED: ReadonlySet<WorkMessage['type']> = new Set([
+  'sessionOpen',
+  'results',
+  'checkpoint',
+  'pin',
+]);
+
+/** Returns a message that a node sends to itself, as another node would decode it. */
+export function readBackOwnWork(message: WorkMessage): WorkMessage {
+  // Scanning large values again would lengthen the turn. Their command is decoded in any case.
+  if (!RECORDED.has(message.type) || opaqueValuesIn(message).length > 0) return message;
+  try {
+    return decodeWork(encodeWork(message, LEVEL));
+  } catch {
+    // The leader refuses what cannot be stored, and names the field. A dropped message would not.
+    return message;
+  }
 }
 
 /** @throws SkeinError FRAME_INVALID */

@@ -8,7 +8,7 @@ import type { Timer } from '../ports/clock.ts';
 import { encodeBlob, type BlobMessage } from '../protocol/blobs/blob-codec.ts';
 import { MESSAGE_BYTES_MAX } from '../protocol/limits.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
-import { encodeWork } from '../protocol/work-codec.ts';
+import { encodeWork, readBackOwnWork } from '../protocol/work-codec.ts';
 import { FULL_MESH, type Connections } from './cluster/connections.ts';
 import { KeyWait } from './cluster/key-wait.ts';
 import { MergeReports } from './cluster/merge-reports.ts';
@@ -133,7 +133,7 @@ export class NodeContext {
   sendWork(to: NodeId, message: WorkMessage): boolean {
     const { transport } = this.ports;
     if (to === this.self) {
-      this.defer(() => this.receiveWork(this.self, message));
+      this.defer(() => this.receiveWork(this.self, readBackOwnWork(message)));
       return true;
     }
     const level = Math.min(this.level, transport.levelOf(to));
