@@ -82,7 +82,7 @@ export function stopForRehearsal(state: CellState, now: number): void {
 }
 
 /** Pauses those of the runs that are neither finished nor paused, and returns their short IDs. */
-function pauseRuns(
+export function pauseRuns(
   state: CellState,
   runs: readonly RunRecord[],
   reason: string,

@@ -10,13 +10,14 @@ import { randomBytes } from 'node:crypto';
 import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { skip } from '../../core/cell/cell.ts';
-import { holdEffects, type HeldEffects } from '../../core/cell/lost-history.ts';
+import { holdEffects, pauseRuns, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { toSections } from '../../core/cell/snapshot/snapshot.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { isMemberOf, memberId, type CellId, type NodeId } from '../../core/lib/ids.ts';
 import { membersOf } from '../../core/raft/config.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
+import { MISSED_EFFECTS_REASON } from '../../runtime/member/missed-effects.ts';
 import { DiskGuard } from '../../runtime/storage/disk-guard.ts';
 import { writeIdentity } from '../../runtime/storage/identity.ts';
 import { LogStore } from '../../runtime/storage/log-store.ts';
@@ -53,8 +54,9 @@ export async function rebuildLog(
   const { state, config } = salvaged;
   const lostBytes = salvaged.losses.reduce((sum, { bytes }) => sum + bytes, 0);
   const isComplete = lostBytes + salvaged.missing === 0;
+  const missed = salvaged.runsToPause.map((run) => state.runs.get(run)!);
   const held = isComplete
-    ? { runs: [], triggers: [], webhooks: [] }
+    ? { runs: pauseRuns(state, missed, MISSED_EFFECTS_REASON, now), triggers: [], webhooks: [] }
     : holdEffects(state, 'recovery', now);
   skip(
     state,

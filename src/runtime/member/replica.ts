@@ -52,6 +52,7 @@ import { isDivisible } from '../../core/cell/packs/parts.ts';
 import type { VoterReport } from '../../core/raft/leader-poll.ts';
 import { describeUnstorable } from '../../protocol/read-back.ts';
 import { commandIfReadable, commandOfEntry } from '../../protocol/logged-command.ts';
+import { writeEvidence, type Evidence } from './missed-effects-file.ts';
 import { MissedEffects } from './missed-effects.ts';
 import { inTurns } from '../turns.ts';
 
@@ -103,6 +104,7 @@ export class Replica {
   #timer: Timer | undefined;
   #timerAt = Infinity;
   #isSnapshotting = false;
+  #isWritingEvidence = false;
   readonly #pace: SnapshotPace;
   #stopped = false;
   #installing = false;
@@ -169,7 +171,7 @@ export class Replica {
         leads: () => this.leads,
       },
     );
-    this.missedEffects.restored(this.state);
+    this.missedEffects.load(this.state, context.ports.disk);
     this.#image = new SnapshotImage();
     this.#pace = new SnapshotPace(storage);
     this.#pace.taken(recovered.snapshot?.sections ?? []);
@@ -531,7 +533,7 @@ export class Replica {
 
   /** Whether the replica has no writes in flight, so that its files can be removed after `stop`. */
   get quiet(): boolean {
-    return this.#log.quiet && this.commitMark.quiet;
+    return this.#log.quiet && this.commitMark.quiet && !this.#isWritingEvidence;
   }
 
   get waitsForSpace(): boolean {
@@ -727,27 +729,46 @@ export class Replica {
     this.#pace.begun();
     this.capture(({ meta, sections }) => {
       this.#pace.taken(sections);
+      const evidence = this.missedEffects.evidence(this.state);
       inTurns(
         this.#context,
         (slice) => this.#image.readBack(sections, slice),
-        (problem) => this.#saveSnapshot({ meta, sections }, problem),
+        (problem) => this.#snapshotChecked({ meta, sections }, evidence, problem),
       );
     });
   }
 
   /** @param problem Why the snapshot cannot be read back, or ''. The log is then kept instead. */
-  #saveSnapshot({ meta, sections }: Snapshot<Bytes>, problem: string): void {
+  #snapshotChecked(snapshot: Snapshot<Bytes>, evidence: Evidence, problem: string): void {
+    const { meta } = snapshot;
     if (problem !== '') {
       const message = `a new snapshot cannot be read back, so the log is kept and will grow: ${problem}. Please report this as a bug`;
       this.#context.note('error', 'snapshot-unreadable', message, { index: meta.index });
     }
-    if (problem !== '' || this.#stopped || meta.index <= this.raft.snapshot.index) {
+    if (problem !== '' || !this.#wantsSnapshot(meta)) {
       this.#isSnapshotting = false;
       return;
     }
+    this.#isWritingEvidence = true;
+    writeEvidence(this.#context.ports.disk, evidence, (error) => {
+      this.#isWritingEvidence = false;
+      if (error !== undefined) {
+        const message = `a snapshot is postponed, because a file beside the log cannot be written: ${error.message}`;
+        this.#context.note('warn', 'snapshot-postponed', message, { index: meta.index });
+      }
+      if (error === undefined && this.#wantsSnapshot(meta)) this.#saveSnapshot(snapshot);
+      else this.#isSnapshotting = false;
+    });
+  }
+
+  #wantsSnapshot({ index }: SnapshotMeta): boolean {
+    return !this.#stopped && index > this.raft.snapshot.index;
+  }
+
+  #saveSnapshot({ meta, sections }: Snapshot<Bytes>): void {
     this.#log.saveSnapshot(meta, sections, () => {
       this.#isSnapshotting = false;
-      if (this.#stopped || meta.index <= this.raft.snapshot.index) return;
+      if (!this.#wantsSnapshot(meta)) return;
       this.#step({ type: 'compacted', now: this.#context.now(), meta });
       this.#log.dropBefore(meta.index);
     });

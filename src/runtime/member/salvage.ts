@@ -6,11 +6,12 @@
 import { apply, skip } from '../../core/cell/cell.ts';
 import { fromPieces, toSections } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellState } from '../../core/cell/state/state.ts';
-import type { CellId, LogIndex, NodeId, Term } from '../../core/lib/ids.ts';
+import type { CellId, LogIndex, NodeId, RunNumber, Term } from '../../core/lib/ids.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
 import type { Config, Entry, SnapshotMeta } from '../../core/raft/types.ts';
 import { errorMessage, isSkeinError } from '../../errors.ts';
 import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
+import { MissedEffects } from './missed-effects.ts';
 import { cellHooks, restoreImage } from './snapshot-image.ts';
 import {
   decodePayload,
@@ -54,7 +55,11 @@ export interface Salvaged {
   readonly losses: readonly Loss[];
   /** The number of log entries that could not be recovered, up to the last readable entry. */
   readonly missing: number;
+  /** The runs whose effects an older leader may have run, although `state` says otherwise. */
+  readonly runsToPause: readonly RunNumber[];
 }
+
+type Replayed = Pick<Salvaged, 'state' | 'missing' | 'runsToPause'>;
 
 interface Read {
   readonly entries: Entry[];
@@ -83,10 +88,10 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
   let sequence = 0;
   for (const segment of segments)
     sequence = readSegment(disk, segment.file, sequence, read, segment === segments.at(-1));
-  let best: { readonly state: CellState; readonly missing: number } | undefined;
+  let best: Replayed | undefined;
   for (const file of [...snapshots, undefined]) {
     const base = file === undefined ? undefined : readSnapshot(disk, file, cell, read);
-    const found = replay(base?.state ?? createCell(cellHooks), read.entries, cell, node);
+    const found = replay(disk, base?.state ?? createCell(cellHooks), read.entries, cell, node);
     if (
       best === undefined ||
       found.state.runs.size > best.state.runs.size ||
@@ -240,11 +245,14 @@ function applyGenesis(
 }
 
 function replay(
+  disk: DiskReader,
   state: CellState,
   entries: readonly Entry[],
   cell: CellId | '',
   node: NodeId | '',
-): { readonly state: CellState; readonly missing: number } {
+): Replayed {
+  const missedEffects = new MissedEffects();
+  missedEffects.load(state, { list: () => disk.list(), read: (file) => bytesOf(disk, file, []) });
   let missing = 0;
   for (const entry of entries) {
     if (entry.index <= state.appliedIndex) continue;
@@ -262,9 +270,11 @@ function replay(
       skip(state, entry.index);
       continue;
     }
-    apply(state, entry.index, command);
+    const whole = missedEffects.wholeCommand(state, command);
+    const { reply } = apply(state, entry.index, command);
+    missedEffects.applied(state, whole, reply);
   }
-  return { state, missing };
+  return { state, missing, runsToPause: missedEffects.runsToPause(state) };
 }
 
 /** Returns the timestamp of the first readable command, in Unix milliseconds. */

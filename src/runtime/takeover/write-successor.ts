@@ -3,6 +3,7 @@
  * the old cell's state (`core/cell/successor.ts`).
  */
 import { apply, applyInSlices, mayTakeLong, skip } from '../../core/cell/cell.ts';
+import { pauseRuns } from '../../core/cell/lost-history.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { succeed, type Succession } from '../../core/cell/successor.ts';
 import type { MemberId } from '../../core/lib/ids.ts';
@@ -13,6 +14,11 @@ import { wait, type Flow } from '../flow.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
+import {
+  MISSED_EFFECTS_REASON,
+  MissedEffects,
+  noteMissedEffects,
+} from '../member/missed-effects.ts';
 import { restoreImageInSlices, SnapshotImage } from '../member/snapshot-image.ts';
 import { commandOfEntry } from '../../protocol/logged-command.ts';
 
@@ -27,15 +33,20 @@ export function* replayWholeLog(
   context: NodeContext,
   { snapshot, entries }: Recovered,
   slice: Slice,
+  missedEffects?: MissedEffects,
 ): Generator<undefined, CellState> {
   const state = yield* restoreImageInSlices(snapshot?.sections, context.init.mutants, slice);
+  missedEffects?.load(state, context.ports.disk);
   for (const entry of entries) {
     if (entry.index <= state.appliedIndex) continue;
     if (entry.kind === 'noop' || entry.kind === 'config') skip(state, entry.index);
     else {
       const command = commandOfEntry(entry);
-      if (mayTakeLong(command)) yield* applyInSlices(state, entry.index, command, slice);
-      else apply(state, entry.index, command);
+      const whole = missedEffects?.wholeCommand(state, command) ?? command;
+      const { reply } = mayTakeLong(command)
+        ? yield* applyInSlices(state, entry.index, command, slice)
+        : apply(state, entry.index, command);
+      missedEffects?.applied(state, whole, reply);
     }
     if (slice.spent(ENTRY_STEPS)) yield undefined;
   }
@@ -60,8 +71,12 @@ export function* writeSuccessor(
     inTurns(
       context,
       function* (slice) {
-        const state = yield* replayWholeLog(context, recovered, slice);
+        const missedEffects = new MissedEffects();
+        const state = yield* replayWholeLog(context, recovered, slice, missedEffects);
+        const missed = missedEffects.runsToPause(state).map((run) => state.runs.get(run)!);
         succeed(state, succession(state));
+        pauseRuns(state, missed, MISSED_EFFECTS_REASON, state.now);
+        for (const { shortId } of missed) noteMissedEffects(context, shortId);
         const term = recovered.hard.term + 1;
         const config = { voters: [member], outgoing: [], standbys: [], removed: [] };
         return {
