@@ -1,5 +1,6 @@
 /** The codec for messages on the work channel. */
 import { LEVEL, supports } from '../core/cell/spec/level.ts';
+import { hasOpaque } from '../core/lib/values/output-values.ts';
 import { atLevel } from '../records/level.ts';
 import {
   messageAtLevel0,
@@ -18,7 +19,7 @@ import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeLeniently, decodeMessage } from './encoding/reader.ts';
 import { messageCodecOf } from './record-codec.ts';
 import { readEntireList } from '../records/positional.ts';
-import { checked, opaqueValuesIn } from './values-check.ts';
+import { checked } from './values-check.ts';
 import { storableResult } from './read-back.ts';
 
 const codec = messageCodecOf(workMessage);
@@ -56,14 +57,23 @@ const RECORDED: ReadonlySet<WorkMessage['type']> = new Set([
 
 /** Returns a message that a node sends to itself, as another node would decode it. */
 export function readBackOwnWork(message: WorkMessage): WorkMessage {
-  // Scanning large values again would lengthen the turn. Their command is decoded in any case.
-  if (!RECORDED.has(message.type) || opaqueValuesIn(message).length > 0) return message;
+  // Reading a large result again would lengthen the turn. Its command is decoded in any case.
+  if (!RECORDED.has(message.type) || hasLargeResult(message)) return message;
   try {
     return decodeWork(encodeWork(message, LEVEL));
   } catch {
     // The leader refuses what cannot be stored, and names the field. A dropped message would not.
     return message;
   }
+}
+
+/** Whether a result has a large value, or lists its files one by one. */
+function hasLargeResult(message: WorkMessage): boolean {
+  if (message.type !== 'results') return false;
+  return message.items.some(
+    ({ outcome: { values, digests, names } }) =>
+      hasOpaque(values) || Object.keys({ ...digests, ...names }).length > 0,
+  );
 }
 
 /** @throws SkeinError FRAME_INVALID */
