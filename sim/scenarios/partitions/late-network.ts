@@ -26,7 +26,8 @@ export const lateNetwork: Scenario = {
     scene.run(8000);
     scene.isolate(first);
     scene.boot(first);
-    scene.run(10_000);
+    // The node removes its silent standby after 10 s, and must keep waiting for it.
+    scene.run(12_000);
     scene.healAll();
     scene.demandSuccess(key, 120_000);
     // The checkers excuse an overlap once a node that was confirmed off has started again.

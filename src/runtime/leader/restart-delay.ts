@@ -16,6 +16,8 @@ export class RestartDelay {
   readonly #patienceMs: number;
   /** Whether former members may have recovered the cluster, and run the effects that are due here. */
   readonly #mayRepeatEffects: boolean;
+  /** The leader removes a silent standby before the wait is over, although it may have taken over. */
+  readonly #hadStandby: boolean;
   #isOver: boolean;
 
   constructor(context: NodeContext, replica: Replica) {
@@ -28,6 +30,7 @@ export class RestartDelay {
     // If this node was down long enough for the standby to take over, wait longer. After a reboot,
     // the network may come up later than this process.
     this.#patienceMs = mayBeReplaced ? stalledMs : seekMs + seekStepMs;
+    this.#hadStandby = replica.config.standbys.length > 0;
     this.#mayRepeatEffects =
       mayBeReplaced &&
       offlineNodes(replica.state).some(({ nodeId }) => nodeId !== context.self) &&
@@ -47,7 +50,7 @@ export class RestartDelay {
     if (mutant(this.#context.init, 'no-look-around')) return true;
     const { raft, config } = this.#replica;
     if (config.voters.length > 1) return true;
-    if (config.standbys.length === 0 && !this.#mayRepeatEffects) return true;
+    if (!this.#hadStandby && !this.#mayRepeatEffects) return true;
     const since = this.#context.keyWait.endedAt ?? this.#context.startedAt;
     if (this.#context.now() - since >= this.#patienceMs) return true;
     // If a standby acknowledges this leader's log, it has not taken over.

@@ -74,3 +74,10 @@ test('a node does not wait if the voter that elected it leaves before the first 
   acks.pop();
   assert.equal(delay.isOver, true);
 });
+
+test('the wait continues when the leader removes its silent standby', () => {
+  const config = { voters: ['a'], standbys: ['b'] };
+  const delay = justStarted({ config }).elect();
+  config.standbys = [];
+  assert.equal(delay.isOver, false);
+});
