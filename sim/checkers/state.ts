@@ -3,7 +3,7 @@
  *
  * @invariant S15 The same log prefix gives the same state hash, also through a snapshot.
  * @invariant S210 A leader that compares the members' states reports no difference, unless a test
- * has planted one.
+ *   has planted one.
  */
 import { stateHash } from '../../src/core/cell/snapshot/snapshot.ts';
 import type { CellId, LogIndex } from '../../src/core/lib/ids.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { SEED_OUTPUT, withAwkwardData } from '../../../sim/awkward/runs.ts';
+import { hasUnstorableOutput, SEED_OUTPUT, withAwkwardData } from '../../../sim/awkward/runs.ts';
 import { RepositoryChecker } from '../../../sim/checkers/automation/repositories.ts';
 import { TriggerChecker } from '../../../sim/checkers/automation/triggers.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
@@ -86,7 +86,9 @@ test('S46: reports a resent write that has an effect or gets another reply', () 
 test('S215: reports an output that is recorded with another value', () => {
   assertDetects(/^S215: n1 recorded .* but the module reported/, ONE_NODE, (scene, isPlanted) => {
     const { cluster } = scene;
-    const spec = withAwkwardData(cluster.random.fork('awkward'), scheduledRun(10));
+    const random = cluster.random.fork('awkward');
+    const draws = Array.from({ length: 10 }, () => withAwkwardData(random, scheduledRun(10)));
+    const spec = draws.find(({ modules }) => !modules.some(hasUnstorableOutput))!;
     const checker = new ValueChecker(cluster.report.bind(cluster));
     checker.expect(spec);
     const key = scene.submit(spec.modules);
