@@ -50,6 +50,8 @@ export const exemptions = {
   S32: {
     'damaged-copy': 'A node may delete a blob that a fault has damaged.',
     'several-cells': 'Only another live cell needs the blob, and another node has an intact copy.',
+    'confirmed-off':
+      'Only another cell needs the blob, and all its members were confirmed to be off.',
   },
   S35: {
     forced: 'The simulator ended the retention of the run early.',

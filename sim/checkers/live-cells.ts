@@ -22,7 +22,7 @@ export class LiveCells {
   }
 
   /** @param counts Whether a member keeps its cell alive. */
-  list(counts: (node: NodeView, cell: CellId) => boolean): CellId[] {
+  list(counts: (node: NodeView, cell: CellId) => boolean = () => true): CellId[] {
     const members = [...this.#cellOf].filter(([node, cell]) => counts(node, cell));
     const stored = new Set(members.map(([, cell]) => cell));
     return [...stored].filter((cell) => this.states.get(cell)?.closedFor === '');

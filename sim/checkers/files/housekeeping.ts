@@ -58,7 +58,7 @@ export class HousekeepingChecker implements Checker {
 
   sweeping(node: NodeView): void {
     this.sweeps += 1;
-    this.#needed.set(node, this.#neededOn(node.blobs, this.#liveCellsFor(node)));
+    this.#needed.set(node, this.#neededOn(node.blobs, this.#cells.list()));
   }
 
   removing(node: NodeView, cid: Cid): void {
@@ -77,7 +77,7 @@ export class HousekeepingChecker implements Checker {
       this.#neededOn(blobs, cells)
         .get(cid)
         ?.find((each) => before.includes(each));
-    const cells = this.#liveCellsFor(node);
+    const cells = this.#cells.list();
     const run = runIn(cells);
     if (run === undefined) return;
     const isNeededHere = runIn(cells.filter((cell) => cell === cellOf(node))) !== undefined;
@@ -87,12 +87,13 @@ export class HousekeepingChecker implements Checker {
       firstThatApplies({
         'damaged-copy': isDamaged,
         'several-cells': !isNeededHere && this.#hasOtherCopy(node, cid),
+        'confirmed-off': runIn(this.#cellsNotGivenUp(node)) === undefined,
       }),
     );
   }
 
   /** An operator gives up another cell by confirming that all its members are off. */
-  #liveCellsFor(node: NodeView): CellId[] {
+  #cellsNotGivenUp(node: NodeView): CellId[] {
     return this.#cells.list(
       (member, cell) => cell === cellOf(node) || !this.#isConfirmedOff(member),
     );

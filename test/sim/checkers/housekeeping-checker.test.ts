@@ -124,6 +124,7 @@ test("S32: confirming that nodes are off gives up another cell's needs, but not 
   const [other, own] = [besideAnotherCell({}), besideAnotherCell({ isNeededHere: true })];
   other.areAllOff = own.areAllOff = true;
   other.removed().none();
+  assert.deepEqual(other.reports.excused, ['S32/confirmed-off']);
   own.removed().only('S32');
 });
 
