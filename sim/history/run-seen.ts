@@ -27,12 +27,18 @@ const duplicateReasons = [
   'replacedByRerun',
 ] as const;
 
-export function observeRun({ phase, reason = '', moduleList }: ObservableRun): ObservedRun {
+/** Whether the order of a map's keys is part of a value. Below level 7, it is not fixed. */
+export type KeyOrder = 'compared' | 'ignored';
+
+export function observeRun(
+  { phase, reason = '', moduleList }: ObservableRun,
+  keyOrder: KeyOrder = 'compared',
+): ObservedRun {
   const isTwin = duplicateReasons.some((code) => beginsAs(reason, code, 'shown'));
   return {
     type: 'run',
     phase,
-    modules: moduleList.map(moduleResult),
+    modules: moduleList.map((module) => moduleResult(module, keyOrder)),
     ...(isTwin && { twin: true }),
   };
 }
@@ -42,18 +48,21 @@ export function observeRun({ phase, reason = '', moduleList }: ObservableRun): O
  * execution, and a hash of its values if the view includes them. Generations after the first add
  * the prefix `#N`.
  */
-function moduleResult(module: ObservableRun['moduleList'][number]): string {
+function moduleResult(module: ObservableRun['moduleList'][number], keyOrder: KeyOrder): string {
   const { generation = 1 } = module;
-  const result = resultOf(module);
+  const result = resultOf(module, keyOrder);
   return generation === 1 ? result : `#${generation} ${result}`;
 }
 
-function resultOf({ phase, fence, values }: ObservableRun['moduleList'][number]): string {
+function resultOf(
+  { phase, fence, values }: ObservableRun['moduleList'][number],
+  keyOrder: KeyOrder,
+): string {
   if (!['succeeded', 'cached', 'failed', 'skipped', 'cancelled'].includes(phase)) return '';
   const names = Object.keys(values).sort();
   if (names.length === 0) return `${phase} ${fence}`;
   const hasher = new Hasher();
-  // Maps have no fixed order below level 7. S215 checks their order in an upgraded cluster.
-  for (const name of names) hasher.text(name).text(jsonText(values[name]));
+  const textOf = keyOrder === 'compared' ? JSON.stringify : jsonText;
+  for (const name of names) hasher.text(name).text(textOf(values[name]));
   return `${phase} ${fence} ${hasher.digest()[0].toString(16)}`;
 }

@@ -4,7 +4,7 @@
  * checked at the end (S23).
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { LEVEL, supports } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import { isSkeinError, type SkeinError } from '../../src/errors.ts';
@@ -17,7 +17,7 @@ import { ValueChecker } from '../checkers/values.ts';
 import type { Cluster } from '../cluster.ts';
 import { checkHistory, type HistoryVerdict } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
-import { observeRun, type ObservableRun } from '../history/run-seen.ts';
+import { observeRun, type KeyOrder, type ObservableRun } from '../history/run-seen.ts';
 import { SimClient, type KnownRun, type ReplyCallback } from '../history/sim-client.ts';
 import { Fleet, type HttpWorkerMix } from '../http-workers/fleet.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
@@ -150,6 +150,7 @@ export class Workload {
   readonly #random: Prng;
   readonly #curious: Prng;
   readonly #recorder: Recorder;
+  readonly #keyOrder: KeyOrder;
   readonly #clients: readonly SimClient[];
   readonly #prober: SimClient;
   readonly #open = new Set<Request>();
@@ -233,11 +234,13 @@ export class Workload {
       now: () => cluster.kernel.now,
       onEvent: (event) => cluster.onClient?.(event),
     });
+    const keepsOrder = cluster.nodes.every(({ level }) => supports(level, 'keyOrder'));
+    this.#keyOrder = keepsOrder ? 'compared' : 'ignored';
     this.#clients = Array.from(
       { length: CLIENTS },
-      (_, index) => new SimClient(this.#recorder, `c${index + 1}`),
+      (_, index) => new SimClient(this.#recorder, `c${index + 1}`, this.#keyOrder),
     );
-    this.#prober = new SimClient(this.#recorder, 'prober');
+    this.#prober = new SimClient(this.#recorder, 'prober', this.#keyOrder);
   }
 
   get open(): number {
@@ -544,7 +547,7 @@ export class Workload {
       pending.returned(
         isSkeinError(answer)
           ? { type: 'unknownRun' }
-          : observeRun(answer as unknown as ObservableRun),
+          : observeRun(answer as unknown as ObservableRun, this.#keyOrder),
       );
     }
   }
