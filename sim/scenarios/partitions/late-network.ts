@@ -27,7 +27,7 @@ export const lateNetwork: Scenario = {
     scene.isolate(first);
     scene.boot(first);
     // The node removes its silent standby after 10 s, and must keep waiting for it.
-    scene.run(12_000);
+    scene.run(11_500);
     scene.healAll();
     scene.demandSuccess(key, 120_000);
     // The checkers excuse an overlap once a node that was confirmed off has started again.
