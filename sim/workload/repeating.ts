@@ -95,7 +95,7 @@ export class Repeating {
         0,
         this.#lists.int(100, 102),
       );
-      return { ...module, foreach: { ...foreach, source: { type: 'list', values: grown } } };
+      return { ...module, foreach: { ...foreach, source: { ...foreach.source, values: grown } } };
     });
     return { ...spec, modules };
   }

@@ -12,6 +12,7 @@ import { answerQuery } from '../../src/runtime/client/queries.ts';
 import { withAffinities } from './affinity.ts';
 import { uploadRunFiles, reuploadBundles } from './bundles.ts';
 import { withCheckpoints } from './checkpoints.ts';
+import { withItemFields } from '../awkward/item-fields.ts';
 import { withAwkwardData } from '../awkward/runs.ts';
 import { ValueChecker } from '../checkers/values.ts';
 import type { Cluster } from '../cluster.ts';
@@ -150,6 +151,8 @@ export class Workload {
   readonly #random: Prng;
   readonly #curious: Prng;
   readonly #recorder: Recorder;
+  /** The lowest level at which a node starts. */
+  readonly #firstLevel: number;
   readonly #keyOrder: KeyOrder;
   readonly #clients: readonly SimClient[];
   readonly #prober: SimClient;
@@ -234,8 +237,8 @@ export class Workload {
       now: () => cluster.kernel.now,
       onEvent: (event) => cluster.onClient?.(event),
     });
-    const keepsOrder = cluster.nodes.every(({ level }) => supports(level, 'keyOrder'));
-    this.#keyOrder = keepsOrder ? 'compared' : 'ignored';
+    this.#firstLevel = Math.min(...cluster.nodes.map(({ level }) => level));
+    this.#keyOrder = supports(this.#firstLevel, 'keyOrder') ? 'compared' : 'ignored';
     this.#clients = Array.from(
       { length: CLIENTS },
       (_, index) => new SimClient(this.#recorder, `c${index + 1}`, this.#keyOrder),
@@ -367,7 +370,9 @@ export class Workload {
     const named = this.#secrets?.name(placed) ?? placed;
     const enclosed = (isUpgraded ? this.#containers?.enclose(named) : undefined) ?? named;
     const isAwkward = this.#awkward.chance(this.#mix.awkwardRate ?? 0);
-    const filled = isAwkward ? withAwkwardData(this.#awkward, enclosed) : enclosed;
+    const filled = isAwkward
+      ? withItemFields(withAwkwardData(this.#awkward, enclosed), this.#firstLevel)
+      : enclosed;
     if (isAwkward && isUpgraded) this.#values.expect(filled);
     const whole = this.#repeating?.instead(filled) ?? filled;
     const shared = (isUpgraded ? this.#fleet?.assign(whole) : undefined) ?? whole;
