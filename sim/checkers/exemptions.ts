@@ -136,6 +136,8 @@ export const exemptions = {
   S193: {
     'restarted-node': 'The node or its supervisor was stopped before the result was recorded.',
     'changed-inputs': 'The earlier execution had other inputs, so it was different work.',
+    'lost-mark':
+      'A cell below level 8 failed the module, because its result is invalid without a byte order mark.',
   },
   S194: {
     explicit: 'The user asked for a rerun of the whole run.',

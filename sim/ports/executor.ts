@@ -26,6 +26,7 @@ import {
   textOutput,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
+import { needsMarks } from '../awkward/needed-marks.ts';
 import { hasUnstorableOutput, withAwkwardResults } from '../awkward/runs.ts';
 import type { BlobDisk } from './blob-store.ts';
 import {
@@ -545,6 +546,7 @@ export class SimExecutor implements Executor {
       startedAt: Math.round(this.#process.wall() - durationMs),
       durationMs,
     });
+    running.record.needsMarks = needsMarks(outcome);
     // Defer the callback, because the Executor interface must never call back synchronously.
     this.#kernel.after(0, this.#process, () => running.done(outcome));
   }
