@@ -3,7 +3,7 @@
  * neither file metadata nor the original spelling of numbers in `foreach` items, and logs below
  * level 2 have no execution timings.
  */
-import { bareFiles, bareOutcome, digestedOutputs } from '../core/cell/spec/files/files.ts';
+import { bareFiles, bareOutcome, digestedOutputs, isSound } from '../core/cell/spec/files/files.ts';
 import { withoutLongTexts } from '../core/cell/spec/lists/long-lists.ts';
 import { supports } from '../core/cell/spec/level.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
@@ -71,9 +71,21 @@ function withoutNodeLists(spec: RunSpec): RunSpec {
  */
 export function withoutMarks<M extends Command | WorkMessage>(message: M): M {
   if (message.type === 'assign' || !hasLeadingMark(message)) return message;
-  const unmarked = withoutLeadingMarks(message);
-  if (unmarked.type !== 'results') return unmarked;
-  return { ...unmarked, items: changed(unmarked.items, resultWithoutMarkedKeys) };
+  if (message.type !== 'results') return withoutLeadingMarks(message);
+  const items = changed(message.items, resultWithUsableFileNames);
+  const unmarked = withoutLeadingMarks({ ...message, items });
+  return { ...unmarked, items: changed<ResultItem>(unmarked.items, resultWithoutMarkedKeys) };
+}
+
+/** Fails a success if one of its files would be left without a valid name. */
+function resultWithUsableFileNames(item: ResultItem): ResultItem {
+  const { ok, files = {} } = item.outcome;
+  const [output] =
+    Object.entries(files).find(([, ref]) => isSound(ref) && !isSound(withoutLeadingMarks(ref))) ??
+    [];
+  if (!ok || output === undefined) return item;
+  const message = `the file name of output ${output} is invalid without its byte order mark, which cannot be stored until all nodes are upgraded`;
+  return { ...item, outcome: withOutputError(item.outcome, message) };
 }
 
 function resultWithoutMarkedKeys(item: ResultItem): ResultItem {

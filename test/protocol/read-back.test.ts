@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decode } from 'cborg';
 import type { Json, Outcome, ResultItem } from '../../src/core/cell/spec/types.ts';
+import type { Cid } from '../../src/core/lib/ids.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { commandAtLevel } from '../../src/protocol/downgrade.ts';
 import { requestProblem, storableResult } from '../../src/protocol/read-back.ts';
@@ -12,6 +13,7 @@ import { specBytesAt } from '../../src/runtime/client/spec-bytes.ts';
 import { TestCell, cellName, failed, module, spec, succeeded } from '../core/cell/support/cells.ts';
 import { restoreImage, SnapshotImage } from '../../src/runtime/member/snapshot-image.ts';
 
+const EMPTY_CID = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku' as Cid;
 const deep = JSON.parse('['.repeat(40) + ']'.repeat(40)) as Json;
 
 function itemOf(outcome: Outcome): ResultItem {
@@ -31,6 +33,16 @@ test('texts and keys keep their byte order marks from level 8, and lose them all
   assert.deepEqual(sent(succeeded(values), 7).values, { row: { id: ['', 'a', 'b\uFEFF'] } });
   const pause = { type: 'queuePause', now: 1, on: true, reason: '\uFEFFwhy' } as const;
   assert.deepEqual(commandAtLevel(pause, 7), { ...pause, reason: 'why' });
+});
+
+test('a file whose name is only a mark fails its module below level 8', () => {
+  const named = (name: string): Outcome => ({
+    ...succeeded(),
+    files: { report: { kind: 'file', cid: EMPTY_CID, name, size: 0, count: 1 } },
+  });
+  assert.equal(sent(named('\uFEFF'), 8).ok, true);
+  assert.equal(sent(named('\uFEFFa'), 7).ok, true);
+  assert.match(sent(named('\uFEFF'), 7).error!.message, /^the file name of output report/);
 });
 
 test('keys that differ only in a mark fail their module below level 8', () => {
