@@ -158,7 +158,7 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'none',
     meaning:
-      "Find other nodes by running this command from time to time. It receives this node's addresses in $SKEIN_DISCOVER_ADDRESSES, and prints those of others.",
+      "Search for other nodes by running this command from time to time. It receives this node's addresses in $SKEIN_DISCOVER_ADDRESSES, and prints those of others.",
     reference: 'src/options/reference/discover.md',
   },
   {
