@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { shellQuote } from '../../../src/core/text/shell-quote.ts';
 import { createNode, type DiscoverRequest } from '../../../src/index.ts';
 import { markRehearsal } from '../../../src/io/backup/rehearsal.ts';
+import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { layers } from '../support/pipelines.ts';
 import { scenario } from '../support/scenario.ts';
@@ -47,6 +48,8 @@ scenario('three nodes form a cluster that outlives its registry', {}, async (clu
   await until('the status shows the failure', async () =>
     JSON.stringify(await cluster.node('n0').status()).includes('discover-failed'),
   );
+  const doctor = await runCli(cluster, ['doctor', '--data-dir', cluster.dataDir('n0')]);
+  assert.match(doctor.stdout, /--discover failed/, doctor.stderr);
   const run = await cluster.submit(cluster.node('n1'), layers(cluster.ledger, 2, 1, 0));
   assert.equal((await cluster.final(run)).phase, 'succeeded');
 });
