@@ -1,7 +1,7 @@
 /** Builds tiny conda channels on disk. */
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 export interface TestPackage {
@@ -11,6 +11,8 @@ export interface TestPackage {
   /** Files besides `bin/NAME`, which prints the name and the version. */
   readonly files?: Readonly<Record<string, string>>;
 }
+
+const FILE_TIME = new Date('2024-01-01');
 
 export function writeChannel(channel: string, list: readonly TestPackage[]): void {
   mkdirSync(join(channel, 'noarch'), { recursive: true });
@@ -27,6 +29,8 @@ export function writeChannel(channel: string, list: readonly TestPackage[]): voi
     for (const [path, text] of Object.entries(all)) {
       mkdirSync(dirname(join(source, path)), { recursive: true });
       writeFileSync(join(source, path), text, { mode: 0o755 });
+      // Two mirrors must have the same checksum, even if they are written in different seconds.
+      utimesSync(join(source, path), FILE_TIME, FILE_TIME);
     }
     const file = `${name}-${version}-0.tar.bz2`;
     const archive = join(channel, 'noarch', file);
