@@ -103,6 +103,16 @@ export class WorkerLease {
     return this.isValid || mutant(this.#context.init, 'late-start') === true;
   }
 
+  /**
+   * Whether the claim of an exclusive module may be accepted. After an election, too little of the
+   * lease may be left for a poll of the voters, and the module would be killed just after its start.
+   */
+  mayAccept(): boolean {
+    const { timing, init } = this.#context;
+    const pollMs = (timing.plannerLeaseMs + timing.keepaliveMs) / 2;
+    return this.mayBegin() && (this.remainingMs >= pollMs || mutant(init, 'late-start') === true);
+  }
+
   get #endsAt(): number {
     return this.#grantedUntil + this.#soleVoterMs;
   }

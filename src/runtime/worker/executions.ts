@@ -463,7 +463,7 @@ export class Executions {
     const exclusive = isExclusive(module);
     if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
-    if (!mayBegin()) return this.#decline([claimOf(item)], false);
+    if (exclusive && !this.#init.lease.mayAccept()) return this.#decline([claimOf(item)], false);
     const allowed = module.secrets?.filter((name) => secretDenial(spec, name) === undefined);
     const opened =
       allowed && this.#secrets.open(allowed, item.secrets?.list, module.variableSecrets);
