@@ -112,16 +112,19 @@ function hasLostQuorum({ nodes }: Cluster, { runtime, replica }: SimNode): boole
 }
 
 /**
- * Whether a log from before takeovers has neither a voter nor a successor left. The leader of an
- * unrelated cell is of no help to it.
+ * Whether a log from before takeovers has no successor, and its node cannot tell that the quorum is
+ * lost. A wiped voter shows up in another cell, but one that is gone might only be partitioned.
  */
 function cannotTakeOver(cluster: Cluster, { replica }: SimNode): boolean {
   const { cell, config, levelInLog } = replica!;
-  const areVotersGone = [...config.voters, ...config.outgoing].every((voter) =>
-    cluster.nodes.some(({ isGone, lostMembers }) => isGone && lostMembers.has(voter)),
-  );
+  const isLossVisible = [config.voters, config.outgoing].some((voters) => {
+    const wiped = voters.filter((voter) =>
+      cluster.nodes.some(({ isGone, lostMembers }) => !isGone && lostMembers.has(voter)),
+    );
+    return wiped.length > 0 && 2 * wiped.length >= voters.length;
+  });
   const hasSuccessor = cluster
     .up()
     .some((node) => node.replica?.state.lineage.former.some(({ id }) => id === cell));
-  return !supports(levelInLog, 'merges') && areVotersGone && !hasSuccessor;
+  return !supports(levelInLog, 'merges') && !isLossVisible && !hasSuccessor;
 }
