@@ -128,6 +128,8 @@ function comparableLog(text: string): string {
         /(?<=^[-rwx]{10}).* \w{3} +\d+ \d\d:\d\d \S+(?=\/in\/)/gm,
         ' USER SIZE TIME DIRECTORY',
       )
+      // `wc` prints the path of a table's file, which is in a working directory.
+      .replaceAll(/\S+(?=\/in\/SKEIN_COLUMN_)/g, 'DIRECTORY')
       // The releases disagree on whether a service, here a web server, prints to its module's log.
       .replaceAll(/^127\.0\.0\.1 - - .*\n/gm, '')
   );

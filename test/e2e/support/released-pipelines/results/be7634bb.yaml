@@ -451,7 +451,7 @@ docs/reference/pipeline/top-level.md depths.yaml:
     "count: phase": succeeded
     "count[0]: phase": succeeded
     "count[0]: log": |
-      2 /tmp/home/.local/share/skein/0/work/s-3a691d14/x89/in/SKEIN_COLUMN_0/007.fq
+      2 DIRECTORY/in/SKEIN_COLUMN_0/007.fq
     "count[1]: phase": skipped
 docs/reference/pipeline/top-level.md checks.yaml:
   phase: succeeded
