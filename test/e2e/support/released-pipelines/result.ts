@@ -120,7 +120,7 @@ function comparableLog(text: string): string {
   return (
     text
       // An idempotency key is opaque, and belongs to one run.
-      .replaceAll(/(?<=^publish --key )\S+/gm, 'KEY')
+      .replaceAll(/(?<=^publish --key |^deploying with the key )\S+/gm, 'KEY')
       // A module gets whichever of the two GPUs is free first.
       .replaceAll(/(?<= on GPU )[01]$/gm, '0 OR 1')
       // `ls -l` shows the user, the size of an archive with times in it, a time and a working directory.

@@ -252,7 +252,7 @@ docs/guides/retries.md deploy.yaml:
   facts:
     "deploy: phase": succeeded
     "deploy: log": |
-      deploying with the key 805902373cfa0eaedf750d24e6d39269/deploy
+      deploying with the key KEY
 docs/guides/sample-sheets.md samples.yaml:
   phase: succeeded
   facts:
