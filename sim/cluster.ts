@@ -286,6 +286,7 @@ export class Cluster {
       },
       (name) => node.lacksPrerequisite || node.failsModule?.(name) === true,
     );
+    executor.slowness = () => node.slowness;
     const timing = node.timing ?? this.init.timing;
     const mutants = node.mutants ?? this.init.mutants;
     if (mutants?.has('damage-cut') === true) cutDamage(node.disk.platter);

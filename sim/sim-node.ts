@@ -63,6 +63,8 @@ export class SimNode implements NodeView {
   elastic: ElasticInit | undefined;
   /** Whether the node's Node.js supports zstd. Read at boot. */
   compresses = true;
+  /** Factor by which modules take longer on this machine. Read when a module starts. */
+  slowness = 1;
   /** Factor by which other CPU load slows down compression. */
   compressSlowness = 1;
   /** Timeouts for this node only, read at boot. Undefined selects the cluster's. */

@@ -69,7 +69,9 @@ export class End implements ConnectionEnd {
   drainsBy(time: number): boolean {
     const isClear = (lane: Lane | undefined): boolean =>
       lane === undefined ||
-      (lane.backlog.length + lane.stalled.length === 0 && lane.lastArrival <= time);
+      (lane.backlog.length + lane.stalled.length === 0 &&
+        !this.#network.links.isSending(lane) &&
+        lane.lastArrival <= time);
     return (
       this.#path.cloggedUntil <= time && isClear(this.#lanes.raft) && isClear(this.#lanes.work)
     );
@@ -151,8 +153,18 @@ export class End implements ConnectionEnd {
       }
       lane.retries = 0;
       lane.backlog.shift();
-      this.#transmit(lane, frame);
+      this.#crossLinks(lane, frame);
     }
+  }
+
+  /** Transmits a frame once it has had its turn on the links of both hosts. */
+  #crossLinks(lane: Lane, frame: Frame): void {
+    const { links } = this.#network;
+    const { uplink } = this.owner.host;
+    const { downlink } = this.other.owner.host;
+    const isUnlimited = uplink.bytesPerMs === Infinity && downlink.bytesPerMs === Infinity;
+    if (isUnlimited && !links.isSending(lane)) this.#transmit(lane, frame);
+    else links.send(lane, [uplink, downlink], frame.bytes, () => this.#transmit(lane, frame));
   }
 
   #transmit(lane: Lane, frame: Frame): void {

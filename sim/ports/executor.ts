@@ -86,6 +86,8 @@ interface Running {
 }
 
 export class SimExecutor implements Executor {
+  /** Returns the factor by which an execution takes longer than its behaviour says. */
+  slowness: (execution: Execution) => number = () => 1;
   readonly #kernel: Kernel;
   readonly #process: Process;
   readonly #modules: Process;
@@ -214,7 +216,7 @@ export class SimExecutor implements Executor {
     const leftMs = Math.max(
       0,
       begun === undefined
-        ? durationMs * this.#random.between(0.8, 1.2) - doneMs
+        ? durationMs * this.slowness(execution) * this.#random.between(0.8, 1.2) - doneMs
         : begun + durationMs - startedAt,
     );
     running.timer = this.#modules.setTimer(leftMs, () => this.#finish(running, ok));

@@ -3,6 +3,7 @@ import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Channel } from '../../src/ports/transport.ts';
 import type { Kernel, Process } from '../kernel/kernel.ts';
 import type { Prng } from '../kernel/prng.ts';
+import type { HostLinks, Link } from './host-links.ts';
 import type { NetworkOptions } from './network-options.ts';
 import type { NetworkPath } from './network-path.ts';
 
@@ -13,6 +14,9 @@ export interface Host {
   readonly addresses: string[];
   /** The network segment. Hosts on the same segment receive each other's mDNS. */
   readonly segment: number;
+  /** All connections of the host share these links. They are unlimited by default. */
+  readonly uplink: Link;
+  readonly downlink: Link;
   powered: boolean;
   /** Whether the machine is suspended, which blocks all its traffic. */
   asleep: boolean;
@@ -58,6 +62,7 @@ export interface Medium {
   readonly random: Prng;
   readonly figures: NetworkFigures;
   readonly hosts: readonly Host[];
+  readonly links: HostLinks;
   readonly options: NetworkOptions;
   readonly onSend: SendHook | undefined;
   /**

@@ -5,6 +5,7 @@
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import { connect } from './connection.ts';
+import { HostLinks } from './host-links.ts';
 import type { Kernel, Process } from '../kernel/kernel.ts';
 import type { NetworkOptions } from './network-options.ts';
 import { NetworkPath } from './network-path.ts';
@@ -43,6 +44,7 @@ export class Network implements Medium {
     stalledByCut: 0,
   };
   readonly hosts: Host[] = [];
+  readonly links: HostLinks;
   /**
    * The current settings. They may be replaced during a simulation, for example when the fault
    * phase ends.
@@ -65,6 +67,7 @@ export class Network implements Medium {
 
   constructor(kernel: Kernel, options: NetworkOptions, random: Prng) {
     this.kernel = kernel;
+    this.links = new HostLinks(kernel);
     this.options = options;
     this.random = random;
   }
@@ -77,6 +80,8 @@ export class Network implements Medium {
       address: `/sim/${index}`,
       addresses: [`/sim/${index}`],
       segment,
+      uplink: { bytesPerMs: Infinity },
+      downlink: { bytesPerMs: Infinity },
       powered: true,
       asleep: false,
       acceptsInbound: true,
