@@ -11,7 +11,7 @@
  * ```
  */
 import { isSkeinError } from '../../src/errors.ts';
-import type { Client } from '../../src/cli/client/client.ts';
+import type { Client } from '../../src/client/client.ts';
 import type { Call, Reply } from './events.ts';
 import type { Recorder } from './recorder.ts';
 import { observeRun, type ObservableRun } from './run-seen.ts';

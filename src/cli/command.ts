@@ -1,6 +1,6 @@
 /** Declares commands as rows, and gives each the client and the printers that its options select. */
 import type { StartNode } from '../start/running-node.ts';
-import type { Client } from './client/client.ts';
+import type { Client } from '../client/client.ts';
 import { clientFor } from './client/connect.ts';
 import { withNamedRun, type NameRule } from './client/names/named-run.ts';
 import { writer, type Write } from './client/writes/write.ts';

@@ -2,18 +2,12 @@
 import type { TerminalOutput } from '../terminal/output.ts';
 import { stderr, stdout } from '../terminal/standard-streams.ts';
 import { ignoresHangup } from './hangup.ts';
+import type { ClientIo } from '../client/io.ts';
 
-export interface CliIo {
+export interface CliIo extends ClientIo {
   readonly stdout: TerminalOutput;
   readonly stderr: TerminalOutput;
   readonly stdin: AsyncIterable<Buffer | string>;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  /**
-   * `env` without the locations that the configuration file adds to it.
-   * @default env
-   */
-  readonly givenEnv?: CliIo['env'];
-  readonly cwd: string;
   /** Returns the wall-clock time in Unix milliseconds. */
   readonly now: () => number;
   /**
@@ -23,8 +17,6 @@ export interface CliIo {
   readonly onSignal: (signal: StopSignal, listener: () => void) => () => void;
   /** Sends the signal to this process, which ends it unless a listener is left. */
   readonly raise?: (signal: StopSignal) => void;
-  /** Notes that a file of this size is about to be uploaded or downloaded. */
-  readonly transfers?: (bytes: number) => void;
   /** Whether the process was started to outlive its terminal, for example with `nohup`. */
   readonly ignoresHangup: boolean;
 }

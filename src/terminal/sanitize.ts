@@ -90,3 +90,7 @@ export function escapeControls(text: string): string {
     (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
+
+export function oneLine(text: string): string {
+  return sanitize(text).replaceAll(/\s+/g, ' ').trim();
+}

@@ -85,7 +85,18 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/options.ts',
     'src/version.ts',
   ],
+  'src/client': [
+    'src/api',
+    'src/http',
+    'src/io',
+    'src/pipeline',
+    'src/core',
+    'src/proxy',
+    'src/terminal',
+    'src/errors.ts',
+  ],
   'src/cli': [
+    'src/client',
     'src/process',
     'src/api',
     'src/http',
@@ -149,7 +160,7 @@ export const featureDependencies: Readonly<Record<string, readonly string[]>> = 
 
 export const exceptions = new Set([
   // Records what clients of real nodes ask and are told, so it talks as they do; nothing simulated uses it.
-  'sim/history/http-client.ts → src/cli/client/client.ts',
+  'sim/history/http-client.ts → src/client/client.ts',
   // A service must be given longer to stop than the longest grace period of a module.
   'src/cli/service/definition.ts → src/records/limits.ts',
   // Small and without anything of Node.js: the page reads files and makes keys as the command line does.

@@ -13,7 +13,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import test, { type TestContext } from 'node:test';
-import { Client } from '../../src/cli/client/client.ts';
+import { Client } from '../../src/client/client.ts';
 import { knockWebSocket } from '../../src/io/diagnosis/knock-websocket.ts';
 import { issueSelfSigned } from '../../src/http/tls/self-signed.ts';
 import { webSocketAcceptor } from '../../src/io/libp2p/websocket/sockets.ts';

@@ -2,7 +2,7 @@
 import { isSkeinError } from '../../errors.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { line, type CliIo } from '../io.ts';
-import type { Client, CallInput } from './client.ts';
+import type { Client, CallInput } from '../../client/client.ts';
 import { unavailableText, type ValuesOwner } from '../../core/cell/state/packs/unavailable.ts';
 import type { Answer } from '../../http/operations.ts';
 

@@ -1,8 +1,8 @@
 /** Creates the client for the node that the connection options select. */
 import { shortSpan } from '../../core/text/duration.ts';
-import { Client } from './client.ts';
-import { findEndpoints, type EndpointFlags } from './connection/endpoints.ts';
-import { pinnedFingerprints } from './connection/tls.ts';
+import { Client } from '../../client/client.ts';
+import { findEndpoints, type EndpointFlags } from '../../client/connection/endpoints.ts';
+import { pinnedFingerprints } from '../../client/connection/tls.ts';
 import { line, type CliIo } from '../io.ts';
 
 const STALE_MS_MIN = 3000;

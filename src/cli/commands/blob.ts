@@ -7,18 +7,19 @@ import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
 import { SourceFile } from '../../io/blobs/source-file.ts';
 import type { DiskUsageJson } from '../../http/routes/disk-usage.ts';
 import type { BlobListJson, BlobStoredJson, BlobSweepJson } from '../../http/views/blobs.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { collectWhenFree } from '../client/waits/collect-when-free.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { saveBlob } from '../download/save-blob.ts';
-import { checkDestination, savingFiles } from '../download/save-file.ts';
+import { saveBlob } from '../../client/download/save-blob.ts';
+import { checkDestination } from '../../client/download/save-file.ts';
+import { savingFiles } from '../download/saving-files.ts';
 import { collectLaterAdvice, holdingParagraphs, nodesTable } from '../output/disk-usage.ts';
 import { ageCell, type Column } from '../output/table.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { defineCommand, type Session } from '../command.ts';
 import { connectionOptions, outputAs, readOptions } from '../options.ts';
-import { waitForBlob } from '../client/submission/remote-blobs.ts';
+import { waitForBlob } from '../../client/submission/remote-blobs.ts';
 import { formats } from '../output/output.ts';
 
 const put = defineCommand({

@@ -10,7 +10,7 @@ import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
 import type { Keyring } from '../../io/key/keyring.ts';
 import { programName } from '../../io/program-name.ts';
-import { runningNodeKey } from '../client/connection/node-key.ts';
+import { runningNodeKey } from '../client/node-key.ts';
 import { line, type CliIo } from '../io.ts';
 import { defineCommand } from '../command.ts';
 import { writeOptions } from '../options.ts';

@@ -2,7 +2,7 @@
 import { SkeinError, usageError } from '../../errors.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { listedName } from '../client/names/module-name.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { printError } from '../errors.ts';

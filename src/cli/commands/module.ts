@@ -7,7 +7,7 @@ import { clockDuration, wholeDuration } from '../../core/text/duration.ts';
 import type { ModuleExplanationJson } from '../../http/views/queue.ts';
 import type { RunProgressJson } from '../../http/views/events.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { nodeLabel, oneLine, timeOf, titleOf } from '../output/format.ts';
 import { withItemTitles } from '../output/item-titles.ts';

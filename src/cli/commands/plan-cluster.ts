@@ -12,7 +12,7 @@ import {
   type ClusterPlan,
   type PlannedModule,
 } from '../../http/submissions/cluster-plan.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { oneLine } from '../output/format.ts';
 import { PLAN_ROWS_MAX, PLAN_RUNS_SEARCHED_MAX } from '../limits.ts';
 import { table, type Column } from '../output/table.ts';

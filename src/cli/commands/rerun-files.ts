@@ -7,9 +7,9 @@ import {
   findParamFiles,
   paramNotices,
 } from '../../pipeline/files/params/submit-files.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { line, type CliIo } from '../io.ts';
-import { uploading } from '../client/submission/remote-blobs.ts';
+import { uploading } from '../client/submission/uploading.ts';
 
 /**
  * Returns the parameters with each local file replaced by its uploaded blob.

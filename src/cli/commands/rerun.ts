@@ -2,7 +2,7 @@
 import type { GitFacts, Json } from '../../core/cell/spec/types.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/following/follow.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { line, type CliIo } from '../io.ts';

@@ -3,16 +3,6 @@ import { join, resolve } from 'node:path';
 import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
 import { submittedBlobs } from '../../core/cell/spec/files/files.ts';
-import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
-import { needsLongLists } from '../../core/cell/spec/lists/long-lists.ts';
-import {
-  EVERY_NODE_FEATURE,
-  LONG_LISTS,
-  needsNewer,
-  reducedTo,
-  unknownAt,
-} from '../../core/cell/spec/versioned-fields.ts';
-import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { DryRunUploads } from '../../io/blobs/uploads.ts';
@@ -20,15 +10,14 @@ import type { AcceptedJson } from '../../http/views/runs.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
-import { remoteBlobStore } from '../client/submission/remote-blobs.ts';
+import { remoteBlobStore } from '../../client/submission/remote-blobs.ts';
 import { olderNodeWarnings } from '../client/submission/older-nodes.ts';
 import { withReaderNode } from '../client/submission/reader-node.ts';
 import { RunUpload } from '../client/submission/run-upload.ts';
 import { sameWorkWarnings } from '../client/submission/same-work.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followOptionsOf, followRun } from '../client/following/follow.ts';
-import { withoutNumberTypesTool } from '../../core/cell/spec/python-number-types.ts';
 import { line, type CliIo } from '../io.ts';
 import { oneLine } from '../output/format.ts';
 import {
@@ -44,7 +33,7 @@ import {
 import { printData, isHumanReadable, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
 import { readAll, textOf } from '../read-text.ts';
-import { newRequestKey } from '../client/writes/request-key.ts';
+import { newRequestKey } from '../../client/request-key.ts';
 import { downloadAfter, outputDirectory, prefetching } from '../download/results.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
@@ -57,10 +46,10 @@ import { HashedFiles } from '../../io/blobs/hashed-files.ts';
 import { sendWithFallback } from '../../pipeline/compile/partial-runs/fallback.ts';
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
-import { runsOnEveryNode } from '../../core/cell/spec/lists/foreach-spec.ts';
 import { askWaits } from '../client/waits/active-runs.ts';
 import { waitLines } from '../output/work-rows.ts';
 import { unregisteredNote } from '../hints/unregistered.ts';
+import { postRun } from '../../client/submission/post-run.ts';
 
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
@@ -291,48 +280,6 @@ async function placeableOf(client: Client, io: CliIo, spec: RunSpec): Promise<Ru
   const placeable = skipUnplaceable(spec, await probedNodes(client, spec));
   assertSomethingRuns(placeable, warnerOf(io));
   return placeable;
-}
-
-export function postRun(client: Client, spec: RunSpec, requestKey: string): Promise<AcceptedJson> {
-  return sendSpec(spec, async (known) => {
-    const body = { spec: known, ...(usesShares(known) && { justListed: true }) };
-    const accepted = await client.call('POST /api/v1/runs', { body, requestKey });
-    if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;
-    const warning =
-      'this node gives Python functions 1 for 1.0, and no exact large integers; upgrade Skein on all nodes';
-    return { ...accepted, warnings: [...(accepted.warnings ?? []), warning] };
-  });
-}
-
-/**
- * Sends a request that contains a spec. An older node rejects unknown fields, so the request is
- * retried without them if the run does not depend on them.
- */
-export async function sendSpec<T>(spec: RunSpec, send: (spec: RunSpec) => Promise<T>): Promise<T> {
-  let level = LEVEL;
-  let known = spec;
-  for (;;) {
-    try {
-      return await send(known);
-    } catch (error) {
-      if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-      // A node refuses a kind of action that it does not know as an invalid `type`.
-      const newAction = /action\.type\b/.test(error.message)
-        ? unknownAt(featureLevels.newestActions - 1, spec)
-        : undefined;
-      if (newAction !== undefined) throw needsNewer(newAction);
-      if (/source\.type\b/.test(error.message) && spec.modules.some(runsOnEveryNode))
-        throw needsNewer(EVERY_NODE_FEATURE);
-      // An older node refuses a long list by its own limit, with the message of its schema library.
-      if (needsLongLists(spec) && /\bToo big\b/.test(error.message)) throw needsNewer(LONG_LISTS);
-      if (!/Unrecognized key/.test(error.message)) throw error;
-      const refused = known;
-      while (known === refused && level > 0) known = reducedTo(--level, refused);
-      if (known === refused) throw error;
-      const unsaid = unknownAt(level, spec);
-      if (unsaid !== undefined) throw needsNewer(unsaid);
-    }
-  }
 }
 
 /** Compiles a pipeline for inspection only, without contacting a node or uploading files. */

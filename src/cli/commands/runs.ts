@@ -24,7 +24,7 @@ import { keep, kept, release } from './runs/keep.ts';
 import { approve, reject, signal } from './automation/answers.ts';
 import { availableRun, printedIncomplete } from '../client/available.ts';
 import { withNamedRun } from '../client/names/named-run.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { SkeinError, isSkeinError } from '../../errors.ts';
 import { defineCommand, type CommandRow } from '../command.ts';
 import {

@@ -1,7 +1,7 @@
 /** `skein status`: shows what is running, what waits and why, and what needs attention. */
 import type { StatusJson } from '../../http/views/cluster.ts';
 import { askActiveRuns } from '../client/waits/active-runs.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
 import { hasColour, line } from '../io.ts';

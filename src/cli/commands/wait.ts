@@ -1,7 +1,7 @@
 /** `skein runs wait`: waits for a run to finish without showing its progress. */
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { pausedText } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';

@@ -5,11 +5,11 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
 import { resultOutputs } from '../../io/results/result-names.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import type { CliIo } from '../io.ts';
 import { GroupQueue } from './group-queue.ts';
 import { Staging } from './staging.ts';
-import { Trees } from './trees.ts';
+import { Trees } from '../../client/download/trees.ts';
 
 type FilesRef = ModuleJson['files'][string];
 

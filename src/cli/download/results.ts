@@ -9,19 +9,25 @@ import { shortSize } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
-import type { Client } from '../client/client.ts';
-import { setDirectoryAttributes, saveAll, targetOf, type DownloadContext } from './download.ts';
+import type { Client } from '../../client/client.ts';
+import {
+  setDirectoryAttributes,
+  saveAll,
+  targetOf,
+  type DownloadContext,
+} from '../../client/download/download.ts';
 import { printError } from '../errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine, titleOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { pathExists, backUpExisting, type Replaced } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
-import { distinctNames } from './distinct-names.ts';
+import { distinctNames } from '../../client/download/distinct-names.ts';
 import { recordDownloads } from './download-record.ts';
 import { DownloadLeftovers, finalIdentities } from './leftovers.ts';
 import { Prefetch } from './prefetch.ts';
-import { ensureDirectory, savingFiles } from './save-file.ts';
+import { ensureDirectory } from '../../client/download/save-file.ts';
+import { savingFiles } from './saving-files.ts';
 import { availableRun } from '../client/available.ts';
 
 /**

@@ -7,10 +7,10 @@ import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { DownloadFile } from '../../io/results/result-tree.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import type { CliIo } from '../io.ts';
-import { saveAll } from './download.ts';
-import { FileSaver } from './save-file.ts';
+import { saveAll } from '../../client/download/download.ts';
+import { FileSaver } from '../../client/download/save-file.ts';
 
 type Content = Omit<DownloadFile, 'link'>;
 

@@ -5,7 +5,7 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { RunJson } from '../../http/views/runs.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { moduleArguments, type FailureAdvice } from '../output/failures.ts';
 
 /** The codes of failures in which the module's own code has run. */

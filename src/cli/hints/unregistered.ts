@@ -2,7 +2,7 @@
 import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 
 /** Only this many triggers are read to find one that was added under another name. */
 const TRIGGERS_READ_MAX = 20;

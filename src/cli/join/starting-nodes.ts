@@ -1,8 +1,8 @@
 /** Waits for a node on this host that has locked its data directory, but serves no requests yet. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isSkeinError } from '../../errors.ts';
-import { Client } from '../client/client.ts';
-import { findEndpoints } from '../client/connection/endpoints.ts';
+import { Client } from '../../client/client.ts';
+import { findEndpoints } from '../../client/connection/endpoints.ts';
 import { isRunning } from '../commands/service/local-node.ts';
 import { line, type CliIo } from '../io.ts';
 

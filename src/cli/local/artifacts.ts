@@ -3,7 +3,7 @@ import type { LeftoverAction } from '../../core/cell/spec/shares/result-identity
 import path from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { finalArtifacts } from '../../io/results/layout.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import type { Prefetch } from '../download/prefetch.ts';
 import { downloadResults } from '../download/results.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';

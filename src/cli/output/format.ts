@@ -3,7 +3,7 @@ import type { NodeCondition } from '../../core/lib/node-condition.ts';
 import { shortSpan } from '../../core/text/duration.ts';
 import { fitWidth } from '../../core/text/phrase.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
-import { sanitize, styled } from '../../terminal/sanitize.ts';
+import { oneLine, styled } from '../../terminal/sanitize.ts';
 
 /** Formats the duration and reason of a pause, such as `for 3m (maintenance)`. */
 export function pausedText(
@@ -52,9 +52,7 @@ export function afterLastReturn(line: string): string {
   return whole.slice(whole.lastIndexOf('\r') + 1);
 }
 
-export function oneLine(text: string): string {
-  return sanitize(text).replaceAll(/\s+/g, ' ').trim();
-}
+export { oneLine };
 
 export type Colour = 'green' | 'red' | 'yellow' | 'cyan' | 'magenta' | 'blue' | 'dim' | 'bold';
 

@@ -12,9 +12,9 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { Client, isOutcomeUnknown } from '../../../src/cli/client/client.ts';
-import type { Endpoint } from '../../../src/cli/client/connection/endpoints.ts';
-import { remoteShares } from '../../../src/features/shares/cli/remote-shares.ts';
+import { Client, isOutcomeUnknown } from '../../../src/client/client.ts';
+import type { Endpoint } from '../../../src/client/connection/endpoints.ts';
+import { remoteShares } from '../../../src/client/submission/remote-shares.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { TestBed } from '../harness.ts';
 

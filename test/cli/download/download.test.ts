@@ -16,7 +16,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
-import { Client } from '../../../src/cli/client/client.ts';
+import { Client } from '../../../src/client/client.ts';
 import { SkeinError } from '../../../src/errors.ts';
 import { PACKED_BYTES_MAX } from '../../../src/io/blobs/pack.ts';
 import type { FilesRef } from '../../../src/core/cell/spec/types.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { afterLastReturn, nodeLabel, oneLine } from '../../../src/cli/output/format.ts';
-import { newRequestKey } from '../../../src/cli/client/writes/request-key.ts';
+import { newRequestKey } from '../../../src/client/request-key.ts';
 import { table } from '../../../src/cli/output/table.ts';
 import { uuidV7Time } from '../../../src/core/lib/uuid-v7.ts';
 import { clockDuration, shortSpan, wholeDuration } from '../../../src/core/text/duration.ts';

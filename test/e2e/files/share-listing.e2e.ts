@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Client } from '../../../src/cli/client/client.ts';
-import { remoteShares } from '../../../src/features/shares/cli/remote-shares.ts';
+import { Client } from '../../../src/client/client.ts';
+import { remoteShares } from '../../../src/client/submission/remote-shares.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 

@@ -6,7 +6,7 @@ import { chownSync, mkdirSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { LanHost } from '../../../sim/hosts/lan.ts';
 import { attempt, run } from '../../../sim/hosts/shell.ts';
-import { Client } from '../../../src/cli/client/client.ts';
+import { Client } from '../../../src/client/client.ts';
 import { until } from '../../e2e/support/until.ts';
 
 /** The data directory of a user's first node, relative to the home directory. */

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { promisify } from 'node:util';
-import { httpTokenFor } from '../../../src/cli/client/connection/http-token.ts';
+import { httpTokenFor } from '../../../src/client/connection/http-token.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { httpAccess } from '../../../src/http/auth/access.ts';
 import { listenHttp } from '../../../src/http/server/listen.ts';

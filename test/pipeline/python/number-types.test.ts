@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import type { Client } from '../../../src/cli/client/client.ts';
-import { postRun } from '../../../src/cli/commands/run.ts';
+import type { Client } from '../../../src/client/client.ts';
+import { postRun } from '../../../src/client/submission/post-run.ts';
 import { SkeinError } from '../../../src/errors.ts';
 import { NUMBER_TYPES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { warningIn } from '../../../src/core/cell/spec/sentences.ts';

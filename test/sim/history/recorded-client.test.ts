@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import fc from 'fast-check';
 import { SkeinError } from '../../../src/errors.ts';
-import type { Client } from '../../../src/cli/client/client.ts';
+import type { Client } from '../../../src/client/client.ts';
 import { mergeHistories, operationsOf, type HistoryEvent } from '../../../sim/history/events.ts';
 import { parseHistory } from '../../../sim/history/parse.ts';
 import {

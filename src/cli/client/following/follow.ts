@@ -5,7 +5,7 @@ import { SkeinError, usageError } from '../../../errors.ts';
 import type { RunEventJson } from '../../../http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import { printedIncomplete } from '../available.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { painter } from '../../output/format.ts';
 import { printError } from '../../errors.ts';

@@ -5,7 +5,7 @@
 import { isSkeinError } from '../../../errors.ts';
 import type { StatusJson } from '../../../http/views/cluster.ts';
 import { oneLine } from '../../output/format.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 const CHECK_MS = 1000;
 /** A node that takes longer than this to report its status counts as unreachable. */

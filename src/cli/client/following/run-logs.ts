@@ -4,7 +4,7 @@ import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { LogEventJson, RunEventJson } from '../../../http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 import { oneLine, titleOf } from '../../output/format.ts';
 import { line, type CliIo } from '../../io.ts';
 import { LOG_STREAMS_MAX } from '../../limits.ts';

@@ -1,5 +1,5 @@
 /** Resolves the module names that only a node knows. */
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 import { getAvailable } from '../available.ts';
 
 /**

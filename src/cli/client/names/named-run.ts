@@ -12,7 +12,7 @@ import type { RunSummaryJson } from '../../../http/views/runs.ts';
 import { parseDay, type Day } from '../../days.ts';
 import { line, type CliIo } from '../../io.ts';
 import { localTime, oneLine, timeOf } from '../../output/format.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 /**
  * Which run a name stands for. Only a command that changes nothing may take the `newest`. The other

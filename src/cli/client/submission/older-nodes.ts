@@ -2,7 +2,7 @@
 import { sharesInstalls } from '../../../core/cell/spec/builtin-tools.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 /** Never rejects: the warning is no reason to fail for a token that may not list the nodes. */
 export async function olderNodeWarnings(client: Client, { modules }: RunSpec): Promise<string[]> {

@@ -4,7 +4,7 @@ import type { FoundTools, WantedTool } from '../../../core/lib/wanted-tool.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { ListedNode } from '../../../pipeline/placement/skip-unplaceable.ts';
 import { probeNodes, type NodeSource } from '../../../pipeline/placement/probe-nodes.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 export function probedNodes(client: Client, spec: RunSpec): Promise<ListedNode[]> {
   const source: NodeSource = {

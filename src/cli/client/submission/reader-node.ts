@@ -1,6 +1,6 @@
 /** Names the client's node in a run, so that its artifacts are copied to where they will be read. */
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 const STATUS_WAIT_MS = 5000;
 

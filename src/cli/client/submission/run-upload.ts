@@ -14,8 +14,8 @@ import { Uploads } from '../../../io/blobs/uploads.ts';
 import { cacheRoot } from '../../../io/paths.ts';
 import { line, type CliIo } from '../../io.ts';
 import { UploadMeter } from '../../output/upload-meter.ts';
-import { isTransient, type Client } from '../client.ts';
-import { remoteBlobStore } from './remote-blobs.ts';
+import { isTransient, type Client } from '../../../client/client.ts';
+import { remoteBlobStore } from '../../../client/submission/remote-blobs.ts';
 
 /** How long an upload continues after its run has failed, because a rerun needs all files. */
 const LINGER_MS = 5000;

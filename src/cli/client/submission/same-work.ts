@@ -1,6 +1,6 @@
 /** Points out an unfinished run of the same work, such as the one that Ctrl-C has left behind. */
 import { jsonText } from '../../../core/lib/json-text.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 /** Only this many of the pipeline's newest runs are considered. */
 const RUNS_LISTED_MAX = 20;

@@ -1,7 +1,7 @@
 /** Asks what is running and why runs wait, for commands that also work without the answer. */
 import { RUNS_ASKED_MAX, waitsByRun } from '../../../core/text/waits.ts';
 import type { ActiveRunsJson, WaitingGroupJson } from '../../../http/views/queue.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 /** The answer needs the leader, which may just have failed. */
 const ANSWER_WAIT_MS = 3000;

@@ -3,7 +3,7 @@ import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { firstLines } from '../../../core/text/list.ts';
 import { oneLine } from '../../output/format.ts';
 import { groupNames } from '../../output/render.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 import { askWaits } from './active-runs.ts';
 
 /** How often to check for a stalled run. */

@@ -1,7 +1,7 @@
 /** Waits for the modules of a drained node to end, for `skein node drain --deadline`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeJson, NodeWorkJson } from '../../../http/views/cluster.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 const POLL_MS = 500;
 

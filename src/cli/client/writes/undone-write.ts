@@ -5,7 +5,7 @@
 import { isSkeinError } from '../../../errors.ts';
 import { hasColour, line, type CliIo } from '../../io.ts';
 import { oneLine, painter } from '../../output/format.ts';
-import type { Client } from '../client.ts';
+import type { Client } from '../../../client/client.ts';
 
 interface KeyedSession {
   readonly io: CliIo;

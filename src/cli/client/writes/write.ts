@@ -7,10 +7,10 @@ import {
   type Client,
   type OperationInput,
   type LastParameter,
-} from '../client.ts';
+} from '../../../client/client.ts';
 import { oneLine, painter } from '../../output/format.ts';
 import { hasColour, line, type CliIo } from '../../io.ts';
-import { newRequestKey } from './request-key.ts';
+import { newRequestKey } from '../../../client/request-key.ts';
 import type { Answer, WriteName } from '../../../http/operations.ts';
 
 interface WriteOptions {

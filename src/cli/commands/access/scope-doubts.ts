@@ -1,7 +1,7 @@
 /** Finds the names in a token's scope that may be misspelt. */
 import { didYouMean, quote } from '../../../pipeline/text/problems.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 
 type Scope = Partial<Record<'start' | 'approve' | 'params', readonly string[]>>;
 

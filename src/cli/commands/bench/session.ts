@@ -1,6 +1,6 @@
 /** What the measurements of `skein bench` share. */
 import { isSkeinError } from '../../../errors.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 
 export interface BenchSession {
   readonly client: Client;

@@ -3,7 +3,7 @@ import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { usageError } from '../../../errors.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import { getAvailable } from '../../client/available.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 
 /**
  * Returns the module to reproduce, followed by the other failures that the user may have meant. The

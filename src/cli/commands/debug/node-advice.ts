@@ -1,8 +1,8 @@
 /** Says how to investigate a failure that occurs only on one node. */
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
-import type { Client } from '../../client/client.ts';
-import { isThisMachine } from '../../client/connection/http-token.ts';
+import type { Client } from '../../../client/client.ts';
+import { isThisMachine } from '../../../client/connection/http-token.ts';
 import { moduleArguments } from '../../output/failures.ts';
 
 /** Returns a heading, followed by the choices. */

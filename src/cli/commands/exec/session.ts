@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { formatCount } from '../../../core/text/count.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo, type StopSignal } from '../../io.ts';
 import { warningLines } from '../../output/module-warnings.ts';

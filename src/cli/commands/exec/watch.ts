@@ -3,7 +3,7 @@ import { isSkeinError, usageError } from '../../../errors.ts';
 import type { RunEventJson } from '../../../http/views/events.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { availableRun } from '../../client/available.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { OutageWatch } from '../../client/following/outage-watch.ts';
 import { LogFollower, LogReader, namedLines, type Print } from '../../client/following/run-logs.ts';
 import { isCheckDue, PLACEMENT_CHECK_MS, stallReason } from '../../client/waits/stall-reason.ts';

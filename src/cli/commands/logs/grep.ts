@@ -7,7 +7,7 @@ import { formatCount } from '../../../core/text/count.ts';
 import { isSkeinError } from '../../../errors.ts';
 import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
 import type { RunJson, RunSummaryJson } from '../../../http/views/runs.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { LogReader, modulesWithLogs } from '../../client/following/run-logs.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';

@@ -1,7 +1,7 @@
 /** `skein run --dry-run`: lists what a run would execute and what it would reuse. */
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { DryRunJson, DryRunModuleJson } from '../../../http/views/dry-run.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';
 import { isHumanReadable, printList, type Format } from '../../output/output.ts';
 import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';

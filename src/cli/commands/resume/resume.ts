@@ -18,8 +18,8 @@ import {
 import type { Pipeline } from '../../../pipeline/model.ts';
 import { withoutDefaults } from '../../../pipeline/params/computed-default.ts';
 import { isFileType } from '../../../pipeline/params/given-files.ts';
-import type { Client } from '../../client/client.ts';
-import { treeOf } from '../../download/download.ts';
+import type { Client } from '../../../client/client.ts';
+import { treeOf } from '../../../client/download/download.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import {

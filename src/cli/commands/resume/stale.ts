@@ -7,7 +7,7 @@ import {
   type StaleResults,
 } from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import { availableRun } from '../../client/available.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { cancelledEffectsWarning } from './cancelled-effects.ts';

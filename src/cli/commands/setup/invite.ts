@@ -6,7 +6,7 @@ import type { NodeJson } from '../../../http/views/cluster.ts';
 import type { KeyJson } from '../../../http/views/key.ts';
 import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
 import { programName } from '../../../io/program-name.ts';
-import { runningNodeKey } from '../../client/connection/node-key.ts';
+import { runningNodeKey } from '../../client/node-key.ts';
 import { line, type CliIo } from '../../io.ts';
 import {
   isAnyRunning,

@@ -3,7 +3,7 @@ import { formatCount } from '../../../core/text/count.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { HistoryJson, HistoryRunJson } from '../http/views.ts';
 import { localTime } from '../../../cli/output/format.ts';
-import type { Client } from '../../../cli/client/client.ts';
+import type { Client } from '../../../client/client.ts';
 
 export interface ExpiredRun {
   readonly run: HistoryRunJson | undefined;

@@ -3,7 +3,7 @@ import { runPhases } from '../../../core/cell/spec/events.ts';
 import { clockDuration } from '../../../core/text/duration.ts';
 import type { Input } from '../../../http/operations.ts';
 import type { HistoryJson, HistoryRunJson } from '../http/views.ts';
-import type { Client } from '../../../cli/client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { gapLines } from './client.ts';
 import { defineCommand } from '../../../cli/command.ts';
 import { exitCodes } from '../../../cli/exit-codes.ts';

@@ -4,7 +4,7 @@ import { SkeinError } from '../../../errors.ts';
 import { eventNames, notifyFormats } from '../../../pipeline/text/notify-address.ts';
 import { didYouMean, quote } from '../../../pipeline/text/problems.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
-import type { Client } from '../../../cli/client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { line } from '../../../cli/io.ts';
 import { exitCodes } from '../../../cli/exit-codes.ts';
 import { readSecretValue } from '../../../cli/commands/automation/read-secret.ts';

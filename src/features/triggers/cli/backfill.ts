@@ -7,7 +7,7 @@ import { commaList } from '../../../core/text/list.ts';
 import { SkeinError, isSkeinError, usageError } from '../../../errors.ts';
 import type { BackfillJson, ScheduledTimesJson } from '../http/backfills.ts';
 import { BACKFILL_PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
-import type { Client } from '../../../cli/client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { defineCommand, type Session } from '../../../cli/command.ts';
 import { exitCodes, type ExitCode } from '../../../cli/exit-codes.ts';
 import { line } from '../../../cli/io.ts';

@@ -1,5 +1,5 @@
 /** Finds the modules of a new trigger that would never run, and applies `--skip-unplaceable`. */
-import type { Client } from '../../../cli/client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { probedNodes } from '../../../cli/client/submission/probed-nodes.ts';
 import type { TriggerSettings } from '../../../core/cell/spec/types.ts';
 import { skippedRunWarning } from '../../../pipeline/check/skipped-run.ts';

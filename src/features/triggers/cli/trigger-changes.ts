@@ -7,7 +7,7 @@ import { formatList } from '../../../core/text/list.ts';
 import { repositoryFacts } from '../../../core/text/repository.ts';
 import { usageError, type SkeinError } from '../../../errors.ts';
 import type { TriggerJson } from '../http/trigger-views.ts';
-import type { Client } from '../../../cli/client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { oneLine, shortLine } from '../../../cli/output/format.ts';
 
 const VALUE_WIDTH = 60;

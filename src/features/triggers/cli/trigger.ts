@@ -5,14 +5,14 @@ import {
   loadSource,
   pipelineSource,
   printDetached,
-  sendSpec,
 } from '../../../cli/commands/run.ts';
+import { sendSpec } from '../../../client/submission/post-run.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { SkeinError, isSkeinError } from '../../../errors.ts';
 import type { TriggerJson } from '../http/trigger-views.ts';
 import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
-import type { Client } from '../../../cli/client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../../../cli/client/following/follow.ts';
 import { line, type CliIo } from '../../../cli/io.ts';
 import { oneLine } from '../../../cli/output/format.ts';
@@ -31,7 +31,7 @@ import { describeTrigger, nextSentence, skipSentence, triggerColumns } from './t
 import { defineCommand } from '../../../cli/command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../../cli/options.ts';
 import { olderNodeWarnings } from '../../../cli/client/submission/older-nodes.ts';
-import { uploading } from '../../../cli/client/submission/remote-blobs.ts';
+import { uploading } from '../../../cli/client/submission/uploading.ts';
 import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
 import { CopiedFiles, localOrigin, warnOfEdits } from './copied-files.ts';
 

@@ -1,7 +1,7 @@
 /** The command line keeps one request key for the retries of a write, and prints partition warnings. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Client } from '../../../../src/cli/client/client.ts';
+import { Client } from '../../../../src/client/client.ts';
 import { withAdvice } from '../../../../src/cli/client/writes/write.ts';
 import { unknownOutcomeHint } from '../../../../src/error-hints.ts';
 import { SkeinError } from '../../../../src/errors.ts';

@@ -1,7 +1,7 @@
 /** Tests the warning about effectful modules that were cancelled while they ran. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Client } from '../../../../src/cli/client/client.ts';
+import type { Client } from '../../../../src/client/client.ts';
 import { cancelledEffectsWarning } from '../../../../src/cli/commands/resume/cancelled-effects.ts';
 import { Resumption } from '../../../../src/cli/commands/resume/resume.ts';
 import { warnOfStaleResults } from '../../../../src/cli/commands/resume/stale.ts';

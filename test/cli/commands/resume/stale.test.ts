@@ -1,7 +1,7 @@
 /** Tests how a rerun reports the results that it reuses from a resumed run. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Client } from '../../../../src/cli/client/client.ts';
+import type { Client } from '../../../../src/client/client.ts';
 import { warnOfStaleResults } from '../../../../src/cli/commands/resume/stale.ts';
 import type { CliIo } from '../../../../src/cli/io.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { Client } from '../../../../src/cli/client/client.ts';
+import { Client } from '../../../../src/client/client.ts';
 import { SkeinError } from '../../../../src/errors.ts';
 import type { TriggerJson } from '../../../../src/features/triggers/http/trigger-views.ts';
 import type { AuditJson } from '../../../../src/http/routes/access.ts';

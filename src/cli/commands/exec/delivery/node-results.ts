@@ -6,9 +6,9 @@ import type { LeftoverAction } from '../../../../core/cell/spec/shares/result-id
 import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 import type { ModuleJson, RunJson } from '../../../../http/views/runs.ts';
 import { TerminalOutput } from '../../../../terminal/output.ts';
-import type { Client } from '../../../client/client.ts';
+import type { Client } from '../../../../client/client.ts';
 import type { Staging } from '../../../download/staging.ts';
-import { Trees } from '../../../download/trees.ts';
+import { Trees } from '../../../../client/download/trees.ts';
 import type { CliIo } from '../../../io.ts';
 import { Batch } from '../batches/batch.ts';
 import { Delivery } from './results.ts';

@@ -19,7 +19,7 @@ import {
   withParents,
 } from '../../../../pipeline/files/name-clashes.ts';
 import { backUpExisting, isSame, pathExists } from '../../../download/backup-file.ts';
-import { checkDestination, ensureDirectory } from '../../../download/save-file.ts';
+import { checkDestination, ensureDirectory } from '../../../../client/download/save-file.ts';
 import type { Staging } from '../../../download/staging.ts';
 import { line, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';

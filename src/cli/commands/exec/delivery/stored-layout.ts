@@ -6,7 +6,7 @@ import { itemOfListedPath, itemOfNumberedValue } from '../../../../core/lib/path
 import { firstSingleQuoted } from '../../../../core/text/shell-quote.ts';
 import type { ModuleJson } from '../../../../http/views/runs.ts';
 import type { DownloadFile } from '../../../../io/results/result-tree.ts';
-import type { Tree, Trees } from '../../../download/trees.ts';
+import type { Tree, Trees } from '../../../../client/download/trees.ts';
 import { mirroredPath, type Layout, type RunTask, type SentFile } from './layout.ts';
 import { STDOUT } from '../invocation.ts';
 import { cellsOf, submittedRows } from '../../../../core/cell/spec/lists/rows.ts';

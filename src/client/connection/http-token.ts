@@ -5,14 +5,14 @@
  */
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
-import { tryOr } from '../../../errors.ts';
-import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
-import { defaultKeyFile } from '../../../io/key/cluster-key.ts';
-import { HTTP_TOKEN_FILE, readHttpToken } from '../../../io/key/http-token.ts';
-import { listeningUsers } from '../../../io/peer-user.ts';
-import type { CliIo } from '../../io.ts';
+import { tryOr } from '../../errors.ts';
+import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
+import { defaultKeyFile } from '../../io/key/cluster-key.ts';
+import { HTTP_TOKEN_FILE, readHttpToken } from '../../io/key/http-token.ts';
+import { listeningUsers } from '../../io/peer-user.ts';
+import type { ClientIo } from '../io.ts';
 
-export function httpTokenFor(url: URL, env: CliIo['env']): string {
+export function httpTokenFor(url: URL, env: ClientIo['env']): string {
   const given = env['SKEIN_HTTP_TOKEN'] ?? '';
   if (given !== '' || !isThisMachine(url.hostname) || isTakenByOthers(url)) return given;
   const named = env['SKEIN_HTTP_TOKEN_FILE'] ?? '';
@@ -48,7 +48,7 @@ function isTakenByOthers(url: URL): boolean {
 }
 
 /** Returns the paths where this user's nodes may store their token, most likely first. */
-function usualFiles(env: CliIo['env']): string[] {
+function usualFiles(env: ClientIo['env']): string[] {
   const set = (name: string): string | undefined => (env[name] === '' ? undefined : env[name]);
   const folder = set('SKEIN_DATA_DIR');
   const dataDirs = folder === undefined ? knownDataDirs(env) : [folder];

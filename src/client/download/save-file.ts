@@ -1,4 +1,4 @@
-/** Atomic file writes for the command line: a file is either written completely or not at all. */
+/** Atomic file writes: a file is either written completely or not at all. */
 import { randomBytes } from 'node:crypto';
 import { closeSync, futimesSync, openSync, writeFileSync } from 'node:fs';
 import { mkdir, open, rename, rm, stat, symlink, type FileHandle } from 'node:fs/promises';
@@ -9,34 +9,6 @@ import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { errorMessage, isSkeinError, SkeinError } from '../../errors.ts';
 import { writeStream } from '../../io/disk/sparse-files.ts';
 import { secondsOf } from '../../io/file-metadata.ts';
-import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import type { CliIo } from '../io.ts';
-
-/**
- * Runs `work` until it completes or a signal interrupts it, and removes any partly written files.
- */
-export async function savingFiles(
-  io: CliIo,
-  work: (saver: FileSaver) => Promise<ExitCode>,
-  makeRoom?: BeforeRename,
-): Promise<ExitCode> {
-  const over = new AbortController();
-  const interrupted = Promise.withResolvers<ExitCode>();
-  const interrupt = (): void => {
-    interrupted.resolve(exitCodes.interrupted);
-    over.abort();
-  };
-  const offs = (['SIGINT', 'SIGTERM'] as const).map((signal) => io.onSignal(signal, interrupt));
-  const saver = new FileSaver(over.signal, makeRoom);
-  try {
-    return await Promise.race([work(saver), interrupted.promise]);
-  } finally {
-    // After an error, abort the remaining downloads instead of waiting for them.
-    over.abort();
-    await saver.settled();
-    for (const off of offs) off();
-  }
-}
 
 /** The mode and modification time for a saved file. The user's umask applies to the mode. */
 export type SavedAttributes = Partial<FileMarks>;

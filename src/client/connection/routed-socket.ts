@@ -1,6 +1,6 @@
 /** Connects the command line to a node for which a proxy is set. */
 import type { Socket } from 'node:net';
-import { proxyFor } from '../../../proxy/settings.ts';
+import { proxyFor } from '../../proxy/settings.ts';
 
 /**
  * Returns undefined if no proxy applies. Requests are tunnelled and never forwarded, so a node that
@@ -12,6 +12,6 @@ export async function routedSocket(
 ): Promise<Socket | undefined> {
   const proxy = proxyFor(url);
   if (proxy === undefined) return undefined;
-  const { connectByAnyRoute } = await import('../../../proxy/connect.ts');
+  const { connectByAnyRoute } = await import('../../proxy/connect.ts');
   return (await connectByAnyRoute(url, proxy, { signal })).socket;
 }

@@ -3,7 +3,7 @@
  * opens TLS and proxy connections itself, before it sends anything.
  */
 import { connect, type Socket } from 'node:net';
-import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Endpoint } from './endpoints.ts';
 
 /** The number of idle connections that are kept for each node. */

@@ -1,13 +1,13 @@
 /**
- * Opens the TLS connections of the command line. A socket is returned only after the certificate
+ * Opens the TLS connections of the client. A socket is returned only after the certificate
  * has been accepted, so nothing can be sent to a server that is not trusted.
  */
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { SkeinError } from '../../../errors.ts';
-import type { CliIo } from '../../io.ts';
+import { SkeinError } from '../../errors.ts';
 import { routedSocket } from './routed-socket.ts';
+import type { ClientIo } from '../io.ts';
 
 /** No request was sent, because the server is not trusted or does not speak TLS. */
 export class TlsRefusal extends Error {
@@ -26,7 +26,7 @@ export class TlsRefusal extends Error {
  */
 export function pinnedFingerprints(
   flag: readonly string[] | undefined,
-  env: CliIo['env'],
+  env: ClientIo['env'],
 ): string[] {
   const origin = flag === undefined ? 'SKEIN_TLS_FINGERPRINT' : '--tls-fingerprint';
   const variable = env['SKEIN_TLS_FINGERPRINT'] ?? '';

@@ -1,7 +1,7 @@
 /**
- * The HTTP client of the command line. Every request can be retried (a write carries its request
- * key), so when a node fails mid-request the client tries the next one. An event stream resumes on
- * the next node after the last event received.
+ * The HTTP client of the command line and of `skein/tasks`. Every request can be retried (a write
+ * carries its request key), so when a node fails mid-request the client tries the next one. An event
+ * stream resumes on the next node after the last event received.
  */
 import { randomUUID } from 'node:crypto';
 import type * as Http from 'node:http';
@@ -12,21 +12,21 @@ import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Socket } from 'node:net';
-import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { formatCount } from '../../core/text/count.ts';
-import { shortSpan } from '../../core/text/duration.ts';
-import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
-import { STALENESS_HEADER } from '../../http/server/staleness.ts';
+import type { RunSpec } from '../core/cell/spec/types.ts';
+import { formatCount } from '../core/text/count.ts';
+import { shortSpan } from '../core/text/duration.ts';
+import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../errors.ts';
+import { STALENESS_HEADER } from '../http/server/staleness.ts';
 import type { Endpoint } from './connection/endpoints.ts';
 import { ConnectionPool, plainSocket } from './connection/connection-pool.ts';
 import { Fallback, isRead } from './connection/fallback.ts';
-import { RESPONSE_BYTES_MAX } from '../limits.ts';
-import { SseParser, type SseEvent } from './following/sse-parser.ts';
+import { RESPONSE_BYTES_MAX } from './limits.ts';
+import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './connection/tls.ts';
 import { routedSocket } from './connection/routed-socket.ts';
-import type { Answer, Input, OperationName, WriteName } from '../../http/operations.ts';
-import { RATE_LIMIT_HEADER, RATE_PATIENCE_MS, rateDelayMs } from '../../api/rate-limit.ts';
-import { targetOf, type PathParams } from '../../api/target.ts';
+import type { Answer, Input, OperationName, WriteName } from '../http/operations.ts';
+import { RATE_LIMIT_HEADER, RATE_PATIENCE_MS, rateDelayMs } from '../api/rate-limit.ts';
+import { targetOf, type PathParams } from '../api/target.ts';
 
 // An `import` evaluates every getter of node:http, and those load Node.js's whole `fetch` library.
 const { request: httpRequest } = createRequire(import.meta.url)('node:http') as typeof Http;

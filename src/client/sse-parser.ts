@@ -3,8 +3,8 @@
  * an event.
  */
 import { createParser, type EventSourceParser } from 'eventsource-parser';
-import { SkeinError } from '../../../errors.ts';
-import { SSE_EVENT_LENGTH_MAX } from '../../limits.ts';
+import { SkeinError } from '../errors.ts';
+import { SSE_EVENT_LENGTH_MAX } from './limits.ts';
 
 export interface SseEvent {
   /** The event type, or `message` if the stream gives none. */

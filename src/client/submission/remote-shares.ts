@@ -1,11 +1,11 @@
 /** Looks at shares through the node that a client is connected to. */
 import { randomUUID } from 'node:crypto';
-import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
-import { isSkeinError } from '../../../errors.ts';
-import type { Question } from '../io/questions.ts';
-import { shareAccess, type ShareResults } from '../io/share-access.ts';
-import type { ShareAccess } from '../../../pipeline/files/params/param-files.ts';
-import type { Client } from '../../../cli/client/client.ts';
+import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
+import { isSkeinError } from '../../errors.ts';
+import type { Question } from '../../features/shares/io/questions.ts';
+import { shareAccess, type ShareResults } from '../../features/shares/io/share-access.ts';
+import type { ShareAccess } from '../../pipeline/files/params/param-files.ts';
+import type { Client } from '../client.ts';
 
 export function remoteShares(client: Client): ShareAccess {
   const ask = async (question: Question): Promise<ShareResults> => {

@@ -2,17 +2,17 @@
 import { closeSync, constants, fstatSync, openSync, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { tryOr } from '../../../errors.ts';
+import { tryOr } from '../../errors.ts';
 import {
   fileVersion,
   REQUEST_FILES_MAX,
   withRequest,
   type ImportProgress,
   type RequestedFile,
-} from '../../../io/blobs/by-path/import-request.ts';
-import { PACKED_BYTES_MAX } from '../../../io/blobs/pack.ts';
-import type { SizedFile } from '../../../io/blobs/upload/groups.ts';
-import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
+} from '../../io/blobs/by-path/import-request.ts';
+import { PACKED_BYTES_MAX } from '../../io/blobs/pack.ts';
+import type { SizedFile } from '../../io/blobs/upload/groups.ts';
+import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 import type { Client } from '../client.ts';
 
 /**

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { isSkeinError } from '../../../../src/errors.ts';
-import { SseParser, type SseEvent } from '../../../../src/cli/client/following/sse-parser.ts';
+import { isSkeinError } from '../../src/errors.ts';
+import { SseParser, type SseEvent } from '../../src/client/sse-parser.ts';
 
 function parse(chunks: readonly string[]): SseEvent[] {
   const parser = new SseParser();

@@ -1,9 +1,9 @@
 /** Requests the cluster key from a node on this host, through its Unix socket. */
-import { isSkeinError } from '../../../errors.ts';
-import type { KeyJson } from '../../../http/views/key.ts';
-import type { CliIo } from '../../io.ts';
-import { Client } from '../client.ts';
-import { findEndpoints, type EndpointFlags } from './endpoints.ts';
+import { isSkeinError } from '../../errors.ts';
+import type { KeyJson } from '../../http/views/key.ts';
+import type { CliIo } from '../io.ts';
+import { Client } from '../../client/client.ts';
+import { findEndpoints, type EndpointFlags } from '../../client/connection/endpoints.ts';
 
 /**
  * Returns the key, cluster name and addresses of the first local node that responds. The result is

@@ -5,7 +5,7 @@ import type { ModuleJson } from '../../http/views/runs.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { decodeFileTree } from '../../io/results/decode-tree.ts';
 import type { DownloadFile } from '../../io/results/result-tree.ts';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../client.ts';
 import { readPack, treeOf } from './download.ts';
 
 type FilesRef = ModuleJson['files'][string];

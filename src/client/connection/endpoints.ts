@@ -1,14 +1,12 @@
-/** Finds the nodes that the command line can connect to, in order of preference. */
+/** Finds the nodes that a client can connect to, in order of preference. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { optionError } from '../../../errors.ts';
-import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
-import { localSocketOf } from '../../../io/data-dir/local-socket.ts';
+import { optionError } from '../../errors.ts';
+import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
+import { localSocketOf } from '../../io/data-dir/local-socket.ts';
 import { httpTokenFor } from './http-token.ts';
-import type { CliIo } from '../../io.ts';
-import { ENDPOINTS_MAX } from '../../limits.ts';
-import type { FlagsOf } from '../../flags.ts';
-import type { connectionOptions } from '../../options.ts';
+import { ENDPOINTS_MAX } from '../limits.ts';
+import type { ClientIo } from '../io.ts';
 
 const CONNECT_BEFORE_FALLBACK_MS = 5000;
 
@@ -38,7 +36,11 @@ export interface Endpoint {
   readonly connectMs?: number;
 }
 
-export type EndpointFlags = FlagsOf<typeof connectionOptions>;
+export interface EndpointFlags {
+  readonly api?: readonly string[] | undefined;
+  readonly dataDir?: string | undefined;
+  readonly tlsFingerprint?: readonly string[] | undefined;
+}
 
 /**
  * Returns the endpoints named on the command line, or else those in SKEIN_API, or else the sockets
@@ -49,7 +51,7 @@ export type EndpointFlags = FlagsOf<typeof connectionOptions>;
  */
 export function findEndpoints(
   flags: EndpointFlags,
-  io: Pick<CliIo, 'env' | 'givenEnv' | 'cwd'>,
+  io: Pick<ClientIo, 'env' | 'givenEnv' | 'cwd'>,
 ): Endpoint[] {
   const named = (flags.api ?? []).map((text) => urlEndpoint(text, '--api', io.env));
   if (flags.dataDir !== undefined)
@@ -76,18 +78,18 @@ export function findEndpoints(
   return local.slice(0, ENDPOINTS_MAX);
 }
 
-function localSockets(env: CliIo['env']): Endpoint[] {
+function localSockets(env: ClientIo['env']): Endpoint[] {
   return knownDataDirs(env)
     .map((dataDir) => socketEndpoint(dataDir, env))
     .filter(({ socketPath = '' }) => process.platform === 'win32' || existsSync(socketPath));
 }
 
-function socketEndpoint(dataDir: string, env: CliIo['env']): Endpoint {
+function socketEndpoint(dataDir: string, env: ClientIo['env']): Endpoint {
   const { path, problem } = localSocketOf(dataDir, env);
   return { shown: `the node in ${dataDir}`, socketPath: path, dataDir, problem };
 }
 
-function urlEndpoint(text: string, origin: string, env: CliIo['env']): Endpoint {
+function urlEndpoint(text: string, origin: string, env: ClientIo['env']): Endpoint {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (
     url === undefined ||

@@ -1,20 +1,24 @@
 /** Stores and fetches blobs through a node. */
-import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import type { BlobFile } from '../../../core/cell/spec/types.ts';
-import type { Cid } from '../../../core/lib/ids.ts';
-import { shortSize } from '../../../core/text/size.ts';
-import { isSkeinError } from '../../../errors.ts';
-import type { BlobClient } from '../../../io/blobs/upload/blob-client.ts';
-import { Uploads } from '../../../io/blobs/uploads.ts';
-import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
+import type { BlobFile } from '../../core/cell/spec/types.ts';
+import type { Cid } from '../../core/lib/ids.ts';
+import { shortSize } from '../../core/text/size.ts';
+import { isSkeinError } from '../../errors.ts';
+import type { BlobClient } from '../../io/blobs/upload/blob-client.ts';
+import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 import { putByPath } from './by-path.ts';
 import type { Client } from '../client.ts';
-import type { CliIo } from '../../io.ts';
-import { UploadMeter } from '../../output/upload-meter.ts';
-import { cacheRoot } from '../../../io/paths.ts';
-import { remoteShares } from '../../../features/shares/cli/remote-shares.ts';
+import { remoteShares } from './remote-shares.ts';
+
+/** Receives the progress of uploads. */
+interface UploadProgress {
+  /** Announces an upload, and returns a function that wraps the stream of each attempt. */
+  add(bytes: number): (offset: number, content: Readable) => Readable;
+  copied(bytes: number, total: number): void;
+}
+
+const UNMETERED: UploadProgress = { add: () => (_, content) => content, copied: () => undefined };
 
 /** Waits until the node can send a blob, and reports the progress through `say`. */
 export async function waitForBlob(
@@ -56,7 +60,7 @@ async function fetchBlob(
  * Returns a `BlobClient` that stores and reads a run's files on the node that `client` is connected
  * to.
  */
-export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient {
+export function remoteBlobStore(client: Client, meter = UNMETERED): BlobClient {
   return {
     shares: remoteShares(client),
     putByPath: (files) => putByPath(client, files, (bytes, total) => meter.copied(bytes, total)),
@@ -109,17 +113,6 @@ export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient 
       return buffer(await client.download(`/api/v1/blobs/${encodeURIComponent(cid)}/content`));
     },
   };
-}
-
-/** Calls `use` with a place to upload files to, and shows the progress. */
-export async function uploading<T>(
-  io: CliIo,
-  client: Client,
-  use: (place: Uploads, meter: UploadMeter) => Promise<T>,
-): Promise<T> {
-  const meter = new UploadMeter(io);
-  const place = new Uploads(remoteBlobStore(client, meter), path.join(cacheRoot(io.env), 'files'));
-  return use(place, meter).finally(() => meter.end());
 }
 
 export function namedBlob({ cid, size }: { cid: string; size: number }): NamedBlob {

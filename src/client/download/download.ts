@@ -8,13 +8,13 @@ import { inParallel } from '../../io/in-parallel.ts';
 import type { BlobFilesJson } from '../../http/views/blobs.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
 import type { DownloadFile } from '../../io/results/result-tree.ts';
-import { ownStorePath } from '../client/submission/by-path.ts';
-import { waitForBlob } from '../client/submission/remote-blobs.ts';
-import { isTransient, type Client } from '../client/client.ts';
-import { oneLine } from '../output/format.ts';
-import { line, type CliIo } from '../io.ts';
+import { ownStorePath } from '../submission/by-path.ts';
+import { waitForBlob } from '../submission/remote-blobs.ts';
+import { isTransient, type Client } from '../client.ts';
+import { oneLine } from '../../terminal/sanitize.ts';
 import { saveBlob } from './save-blob.ts';
 import { ensureDirectory, type FileSaver, type SavedAttributes } from './save-file.ts';
+import type { ClientIo } from '../io.ts';
 
 /**
  * The limits for one batch of small files. Several batches are in flight at once, each held in
@@ -79,7 +79,7 @@ function packed(wanted: readonly DownloadFile[]): {
 
 /** The source and the destination of a download. */
 export interface DownloadContext {
-  readonly io: CliIo;
+  readonly io: ClientIo;
   readonly client: Client;
   readonly saver: FileSaver;
   readonly folder: string;
@@ -197,7 +197,7 @@ async function save(
   file: DownloadFile & { readonly shown?: string },
 ): Promise<void> {
   const say = (text: string): void => {
-    if (isQuiet !== true) line(io.stderr, `${oneLine(file.shown ?? file.path)}: ${text}`);
+    if (isQuiet !== true) io.stderr.write(`${oneLine(file.shown ?? file.path)}: ${text}\n`);
   };
   const target = targetOf(folder, file);
   await saveBlob({ client, saver, cid: file.cid, target, marks: marksOf(file), say });

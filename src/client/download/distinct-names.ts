@@ -5,8 +5,8 @@ import {
   foldedPath,
   withParents,
 } from '../../pipeline/files/name-clashes.ts';
-import { line, type CliIo } from '../io.ts';
-import { oneLine } from '../output/format.ts';
+import { oneLine } from '../../terminal/sanitize.ts';
+import type { ClientIo } from '../io.ts';
 
 const RENAMES_SHOWN_MAX = 5;
 
@@ -21,7 +21,7 @@ interface Entry {
  * @param folders The directories, which keep their names, and the symlinks to directories.
  */
 export async function distinctNames(
-  io: Pick<CliIo, 'stderr'>,
+  io: Pick<ClientIo, 'stderr'>,
   directory: string,
   files: readonly Entry[],
   folders: readonly Entry[] = [],
@@ -42,11 +42,11 @@ export async function distinctNames(
       taken.add(foldedPath(`${where}~${number}`));
       suffixes.set(where, `~${number}`);
       const warning = `warning: this disk cannot tell ${clashText([kept, where])} apart, so the second is saved as ${where}~${number}`;
-      if (suffixes.size <= RENAMES_SHOWN_MAX) line(io.stderr, oneLine(warning));
+      if (suffixes.size <= RENAMES_SHOWN_MAX) io.stderr.write(`${oneLine(warning)}\n`);
     }
   }
   if (suffixes.size > RENAMES_SHOWN_MAX)
-    line(io.stderr, `  … and ${suffixes.size - RENAMES_SHOWN_MAX} more`);
+    io.stderr.write(`  … and ${suffixes.size - RENAMES_SHOWN_MAX} more\n`);
   // A symlink's target may lead through a renamed symlink, so every part of a path is looked up.
   const renamed = (where: string): string =>
     where.replaceAll(

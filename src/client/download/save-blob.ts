@@ -2,9 +2,9 @@
 import { isSkeinError } from '../../errors.ts';
 import { StoredFile } from '../../io/blobs/by-path/stored-file.ts';
 import { keepSpareBuffers } from '../../io/blobs/upload/chunks.ts';
-import { ownStorePath } from '../client/submission/by-path.ts';
-import type { Client } from '../client/client.ts';
-import { waitForBlob } from '../client/submission/remote-blobs.ts';
+import { ownStorePath } from '../submission/by-path.ts';
+import type { Client } from '../client.ts';
+import { waitForBlob } from '../submission/remote-blobs.ts';
 import type { FileSaver, SavedAttributes } from './save-file.ts';
 
 interface BlobDownload {
