@@ -13,7 +13,7 @@ import { readEntireList } from '../records/positional.ts';
 import { struct, type StructShape } from '../records/shape.ts';
 import { clientRequest, type ClientRequest } from './client-request.ts';
 import { commandVariants } from './command-codec.ts';
-import { encodeMessage } from './encoding/message-bytes.ts';
+import { encodeMessage, inKeyOrder } from './encoding/message-bytes.ts';
 import { decodeWire } from './encoding/reader.ts';
 import { codecOf, messageCodecOf, type RecordCodec } from './record-codec.ts';
 import { outcomeFields, readOutcome } from './spec-codec.ts';
@@ -23,23 +23,41 @@ const NAME_SHOWN_MAX = 100;
 const outcomeCodec: RecordCodec<Outcome> = { fields: outcomeFields, read: readOutcome };
 const requestCodec = messageCodecOf(clientRequest);
 
-/** Returns why a value cannot be encoded and decoded again, or ''. */
-function readBackProblem<T>(codec: RecordCodec<T>, value: T): string {
+function readBack<T>(codec: RecordCodec<T>, value: T): T {
+  return readEntireList(codec, decodeWire(encodeMessage(codec.fields(value), inKeyOrder)));
+}
+
+/** Returns why `read` throws, or ''. */
+function problemOf(read: () => unknown): string {
   try {
-    readEntireList(codec, decodeWire(encodeMessage(codec.fields(value))));
+    read();
     return '';
   } catch (error) {
     return errorMessage(error);
   }
 }
 
-/** Returns the result, or a failure of its module that names what cannot be stored. */
+/** Returns why a value cannot be encoded and decoded again, or ''. */
+function readBackProblem<T>(codec: RecordCodec<T>, value: T): string {
+  return problemOf(() => readBack(codec, value));
+}
+
+/**
+ * Returns the result as another node would decode it, or a failure of its module that names what
+ * cannot be stored.
+ */
 export function storableResult(item: ResultItem): ResultItem {
-  const { outcome } = item;
-  if (outcomeProblem(outcome) === '') return item;
+  try {
+    return { ...item, outcome: readBackOutcome(item.outcome) };
+  } catch {
+    return { ...item, outcome: shortenedOrFailed(item.outcome) };
+  }
+}
+
+function shortenedOrFailed(outcome: Outcome): Outcome {
   const shortened = withShortTexts(outcome);
   const problem = outcomeProblem(shortened);
-  if (problem === '') return { ...item, outcome: shortened };
+  if (problem === '') return readBackOutcome(shortened);
 
   // The failure keeps the log, the times and all else that can be stored.
   const blank = ownFailure('', '');
@@ -50,7 +68,7 @@ export function storableResult(item: ResultItem): ResultItem {
     else culprit ??= describeField(field, value);
   }
   const message = `${culprit ?? 'the result'} cannot be stored: ${problem}`;
-  return { ...item, outcome: withOutputError(kept, message) };
+  return withOutputError(kept, message);
 }
 
 /** Drops an outcome's values and fails it. An earlier error keeps its code. */
@@ -73,13 +91,18 @@ function withShortTexts(outcome: Outcome): Outcome {
   };
 }
 
-/** A large value is left out, because it has passed the same scanner as in the decoder. */
+/** A large value is kept as it is, because it has passed the same scanner as in the decoder. */
+function readBackOutcome(outcome: Outcome): Outcome {
+  if (!hasOpaque(outcome.values)) return readBack(outcomeCodec, outcome);
+  const large = Object.entries(outcome.values).filter(([, value]) => isOpaque(value));
+  const blanks = Object.fromEntries(large.map(([name]) => [name, null]));
+  const read = readBack(outcomeCodec, { ...outcome, values: { ...outcome.values, ...blanks } });
+  const restored = Object.fromEntries(large.map(([name, value]) => [name.toWellFormed(), value]));
+  return { ...read, values: { ...read.values, ...restored } };
+}
+
 function outcomeProblem(outcome: Outcome): string {
-  if (!hasOpaque(outcome.values)) return readBackProblem(outcomeCodec, outcome);
-  const values = Object.fromEntries(
-    Object.entries(outcome.values).map(([name, value]) => [name, isOpaque(value) ? null : value]),
-  );
-  return readBackProblem(outcomeCodec, { ...outcome, values });
+  return problemOf(() => readBackOutcome(outcome));
 }
 
 function describeField(field: string, value: unknown): string {

@@ -1,6 +1,5 @@
 /** The codec for messages on the work channel. */
 import { LEVEL, supports } from '../core/cell/spec/level.ts';
-import { hasOpaque } from '../core/lib/values/output-values.ts';
 import { atLevel } from '../records/level.ts';
 import {
   messageAtLevel0,
@@ -47,33 +46,21 @@ export function encodeWork(given: WorkMessage, level: number): Uint8Array {
   return encodeMessage(codec.fields(known[level]?.(said) ?? said), options);
 }
 
-/** The messages of a worker whose texts or file details can reach the log. */
-const RECORDED: ReadonlySet<WorkMessage['type']> = new Set([
-  'sessionOpen',
-  'results',
-  'checkpoint',
-  'pin',
-]);
+/**
+ * The messages of a worker whose texts or file details can reach the log. Results are not among
+ * them, because `storableResult` has already read each one back.
+ */
+const RECORDED: ReadonlySet<WorkMessage['type']> = new Set(['sessionOpen', 'checkpoint', 'pin']);
 
 /** Returns a message that a node sends to itself, as another node would decode it. */
 export function readBackOwnWork(message: WorkMessage): WorkMessage {
-  // Reading a large result again would lengthen the turn. Its command is decoded in any case.
-  if (!RECORDED.has(message.type) || hasLargeResult(message)) return message;
+  if (!RECORDED.has(message.type)) return message;
   try {
     return decodeWork(encodeWork(message, LEVEL));
   } catch {
     // The leader refuses what cannot be stored, and names the field. A dropped message would not.
     return message;
   }
-}
-
-/** Whether a result has a large value, or lists its files one by one. */
-function hasLargeResult(message: WorkMessage): boolean {
-  if (message.type !== 'results') return false;
-  return message.items.some(
-    ({ outcome: { values, digests, names } }) =>
-      hasOpaque(values) || Object.keys({ ...digests, ...names }).length > 0,
-  );
 }
 
 /** @throws SkeinError FRAME_INVALID */

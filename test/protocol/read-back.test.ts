@@ -83,6 +83,12 @@ test('a result that cannot be stored fails its module by name, and keeps its log
   }
 });
 
+test('a worker passes on a result in the form that another node would decode', () => {
+  const values = { row: { zone: '\uFEFFid', a: 'half \uD83D' } };
+  const { outcome } = storableResult(itemOf({ ...succeeded(), values }));
+  assert.equal(JSON.stringify(outcome.values), '{"row":{"zone":"\uFEFFid","a":"half \uFFFD"}}');
+});
+
 test('an error that is too long to store is shortened, and keeps its code', () => {
   const error = { code: 'MODULE_THREW', message: 'x'.repeat(100_000) };
   const stored = sent(storableResult(itemOf({ ...failed(), error })).outcome, 8).error!;
