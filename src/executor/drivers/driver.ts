@@ -101,6 +101,8 @@ export interface TaskResult {
   readonly values: OutputValues;
   /** The end of the execution's log. */
   readonly tail: string;
+  /** See `EndHead.warning`. */
+  readonly warning?: string;
 }
 
 /** Controls and observes an execution that has started. The methods match those of `Executor`. */

@@ -30,7 +30,7 @@ import type { CancelMode } from '../shared/messages.ts';
 import { overriddenRemark, withGpus } from '../shared/gpus.ts';
 import { maskOf } from '../shared/secret-mask.ts';
 import { hideSecrets } from './hide-secrets.ts';
-import { withRemark } from './outcome.ts';
+import { withRemark, withReportedWarning } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
 import { unexpandedRemark } from './unexpanded.ts';
 import {
@@ -220,15 +220,16 @@ class NodeExecutor implements ProcessExecutor {
     }
   }
 
-  #end(active: ActiveExecution, { code, message, values, tail }: TaskResult): void {
-    this.#finish(active, {
+  #end(active: ActiveExecution, { code, message, values, tail, warning }: TaskResult): void {
+    const outcome: Outcome = {
       ok: code === '',
       values,
       error: code === '' ? null : { code, message },
       exitCode: null,
       tail,
       ...timesOf(active, this.#clock),
-    });
+    };
+    this.#finish(active, withReportedWarning(outcome, warning));
   }
 
   cancel(fence: Fence, mode: CancelMode, code: CancelCode): void {

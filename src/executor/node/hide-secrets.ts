@@ -1,17 +1,23 @@
 /** Keeps secrets out of an outcome, which is stored in the replicated log and shown to viewers. */
 import type { Json, Outcome } from '../../core/cell/spec/types.ts';
 import type { SecretMask } from '../shared/secret-mask.ts';
-import { plainValue } from '../../core/lib/values/output-values.ts';
+import { ERROR_OUTPUT } from '../shared/error-value.ts';
+import { heldValue, plainValue } from '../../core/lib/values/output-values.ts';
 import type { OutputValue } from '../../core/lib/values/opaque-json.ts';
 
 /**
  * Masks an outcome's messages, and removes the output values that contain a secret. That fails a
- * successful module, since its dependants would otherwise get an empty or a masked value.
+ * successful module, since its dependants would otherwise get an empty or a masked value. The
+ * error that a function reports as a value is masked like a message.
  */
 export function hideSecrets(outcome: Outcome, mask: SecretMask): Outcome {
   const values: [string, OutputValue][] = [];
   let problem = '';
   for (const [name, value] of Object.entries(outcome.values)) {
+    if (name === ERROR_OUTPUT && outcome.error?.code === 'MODULE_THREW') {
+      values.push([name, heldValue(masked(plainValue(value), mask))]);
+      continue;
+    }
     const secret = secretIn(textsIn(plainValue(value), [name]), mask);
     if (secret === undefined) values.push([name, value]);
     else
@@ -34,6 +40,17 @@ export function hideSecrets(outcome: Outcome, mask: SecretMask): Outcome {
       ...(error.step !== undefined && { step: mask.message(error.step) }),
     },
   };
+}
+
+function masked(value: Json, mask: SecretMask): Json {
+  if (typeof value !== 'object' || value === null) {
+    const text = mask.message(String(value));
+    return text === String(value) ? value : text;
+  }
+  if (Array.isArray(value)) return value.map((member: Json) => masked(member, mask));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, member]) => [mask.message(key), masked(member, mask)]),
+  );
 }
 
 function secretIn(texts: readonly string[], mask: SecretMask): string | undefined {

@@ -4,6 +4,7 @@
  */
 import { errorCodes } from '../../errors.ts';
 import { moduleError } from '../../core/cell/spec/encoding/module-error.ts';
+import { sentence } from '../../core/cell/spec/sentences.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import { isRecord } from '../../records/json.ts';
 import { ERROR_MESSAGE_BYTES_MAX, STEP_NAME_BYTES_MAX, TAIL_BYTES_MAX } from '../shared/limits.ts';
@@ -58,7 +59,13 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
     return { ...outcome, error: moduleError(code, outcome.error!.message, step, keptDirectory) };
   }
   if (!checked.ok) return failed('MODULE_OUTPUT', checked.message, exitCode, tail, own);
-  return { ...checked, error: null, exitCode, tail, ...own };
+  return withReportedWarning({ ...checked, error: null, exitCode, tail, ...own }, head.warning);
+}
+
+/** Adds a function's warning, if it has reported one, to its successful outcome. */
+export function withReportedWarning(outcome: Outcome, warning: unknown): Outcome {
+  if (typeof warning !== 'string' || warning === '') return outcome;
+  return withRemark(outcome, clipText(sentence('warning', { warning }), ERROR_MESSAGE_BYTES_MAX));
 }
 
 /** Adds what the runner of a function has reported for its cache key and for `--resume`. */

@@ -254,6 +254,8 @@ export interface EndHead {
   readonly keptDirectory?: string;
   /** What the process of a function has read from watched contexts so far (`CONTEXT_BITS`). */
   readonly read?: number;
+  /** The warnings for the note of a successful function. */
+  readonly warning?: string;
   /** See `Outcome.packages`. */
   readonly packages?: string;
 }

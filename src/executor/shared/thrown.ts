@@ -1,50 +1,119 @@
 /**
- * Formats a thrown value as an error message, with its causes and the first stack frames of user
- * code.
+ * Formats a thrown value: briefly for a module's error, and in full for its log. These functions
+ * never throw. Their `folder` is the directory of the user's code, which is stripped from file names.
  */
 import { inspect } from 'node:util';
+import { tryOr } from '../../errors.ts';
+import { isError } from './error-value.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from './limits.ts';
 import { clipText } from './tail.ts';
 
 const STACK_LINES_MAX = 4;
-const CAUSES_MAX = 3;
+const CAUSES_MAX = 4;
+/** This leaves room for a prefix, such as "uncaught error". */
+const SUMMARY_BYTES_MAX = ERROR_MESSAGE_BYTES_MAX - 64;
+const FRAMES_BYTES_MAX = SUMMARY_BYTES_MAX / 2;
+/** Node.js prints an uncaught error to this depth. */
+const REPORT_DEPTH = 5;
+const UNPRINTABLE = 'threw a value that cannot be converted to text';
 /** Stack frames in this directory are Skein's own: the executor's sources, or the flat `dist`. */
 const OWN_FOLDER = new URL(import.meta.url.endsWith('.ts') ? '..' : '.', import.meta.url).href;
+const FRAME = /^\s+(at|->) /;
+/** The content of a Buffer, an ArrayBuffer or a Uint8Array, as `inspect` prints it. */
+const PRINTED_BYTES = /(<Buffer |\[Uint8Contents\]: <|Uint8Array\(\d+\) \[)[\da-f,\s]+/g;
 
-/**
- * Describes any thrown value without throwing.
- * @param folder The directory of the user's code, which is stripped from file names.
- */
+/** Returns the error, its causes and a few stack frames, which include the user's own line. */
 export function thrownMessage(thrown: unknown, folder = ''): string {
-  try {
-    const text = describe(thrown);
-    return clipText(
-      folder === '' ? text : text.replaceAll(`file://${folder}/`, '').replaceAll(`${folder}/`, ''),
-      ERROR_MESSAGE_BYTES_MAX,
+  return tryOr(() => {
+    if (!isError(thrown)) return clipText(`threw ${reasonOf(thrown)}`, SUMMARY_BYTES_MAX);
+    const chain = withCauses(thrown);
+    const frames = shownFrames(chain, folder);
+    const reasons = chain.map((error, at) =>
+      withoutFolder(`${at === 0 ? '' : '  caused by '}${reasonOf(error)}`, folder),
     );
-  } catch {
-    return 'threw a value that cannot be converted to text';
-  }
+    return [...fitted(reasons, SUMMARY_BYTES_MAX - bytesOf(frames)), ...frames].join('\n');
+  }, UNPRINTABLE);
 }
 
-function describe(thrown: unknown): string {
-  if (!(thrown instanceof Error))
-    return `threw ${inspect(thrown, { depth: 1, maxStringLength: 500, maxArrayLength: 10 })}`;
-  const parts = [`${thrown.name}: ${thrown.message}`];
-  let cause: unknown = thrown.cause;
-  for (let depth = 0; cause !== undefined && depth < CAUSES_MAX; depth++) {
-    parts.push(
-      `  caused by ${cause instanceof Error ? `${cause.name}: ${cause.message}` : inspect(cause, { depth: 0 })}`,
-    );
-    cause = cause instanceof Error ? cause.cause : undefined;
-  }
-  const stack = typeof thrown.stack === 'string' ? thrown.stack.split('\n') : [];
-  const frames = stack.filter(
-    (line) =>
-      /^\s+(at|->) /.test(line) &&
-      !line.includes('node:internal') &&
-      !line.includes('(node:') &&
-      !line.includes(OWN_FOLDER),
+/** Returns what Node.js would print for the error, with its causes and fields. */
+export function thrownReport(thrown: unknown, hasSecrets: boolean, folder = ''): string {
+  // A secret cannot be masked once it is cut off, or printed as numbers.
+  const options = { depth: REPORT_DEPTH, ...(hasSecrets && { maxStringLength: null }) };
+  const text = tryOr(() => userStack(inspect(thrown, options), folder), UNPRINTABLE);
+  return hasSecrets ? text.replaceAll(PRINTED_BYTES, '$1***') : text;
+}
+
+/** Removes Skein's own frames and directory from the stack traces in a text. */
+export function userStack(text: string, folder: string): string {
+  const kept = text.replaceAll(/\n +at .*[\d)]/g, (frame) =>
+    frame.includes(OWN_FOLDER) || frame.includes('node:internal/async_local_storage') ? '' : frame,
   );
-  return [...parts, ...frames.slice(0, STACK_LINES_MAX)].join('\n');
+  return withoutFolder(kept, folder);
+}
+
+function withoutFolder(text: string, folder: string): string {
+  if (folder === '') return text;
+  return text.replaceAll(`file://${folder}/`, '').replaceAll(`${folder}/`, '');
+}
+
+/** Returns the error and its nearest causes. The members of an AggregateError count as causes. */
+function withCauses(thrown: Error): unknown[] {
+  const chain = new Set<unknown>([thrown]);
+  for (const error of chain) {
+    if (!isError(error)) continue;
+    const members: unknown[] = error instanceof AggregateError ? error.errors : [];
+    for (const cause of [error.cause].concat(members))
+      if (cause !== undefined && chain.size <= CAUSES_MAX) chain.add(cause);
+  }
+  return [...chain];
+}
+
+function reasonOf(error: unknown): string {
+  if (!isError(error)) {
+    const text = inspect(error, { depth: 1, maxStringLength: 500, maxArrayLength: 10 });
+    return text.replaceAll(PRINTED_BYTES, '$1…');
+  }
+  const reason = error.message || (error as NodeJS.ErrnoException).code;
+  return reason === undefined ? error.name : `${error.name}: ${reason}`;
+}
+
+/** Returns the first frames that fit. The user's own line displaces the others if necessary. */
+function shownFrames(chain: readonly unknown[], folder: string): string[] {
+  const stacks = chain.map((error) => framesOf(error).map((frame) => withoutFolder(frame, folder)));
+  const own = stacks.flat().find((frame) => /:\d+\)?$/.test(frame) && !isInPackage(frame));
+  for (let count = STACK_LINES_MAX; count > 0; count--) {
+    const frames = stacks[0]!.slice(0, count);
+    if (own !== undefined && !frames.includes(own)) frames.splice(count - 1, 1, own);
+    if (bytesOf(frames) <= FRAMES_BYTES_MAX) return frames;
+  }
+  return own === undefined ? [] : [clipText(own, FRAMES_BYTES_MAX)];
+}
+
+function isInPackage(frame: string): boolean {
+  return /\bnode_modules[\\/]/.test(frame);
+}
+
+/** Returns the frames that belong neither to Node.js nor to Skein. */
+function framesOf(error: unknown): string[] {
+  const lines = isError(error) && typeof error.stack === 'string' ? error.stack.split('\n') : [];
+  return lines.filter(
+    (line) => FRAME.test(line) && !/[ (]node:/.test(line) && !line.includes(OWN_FOLDER),
+  );
+}
+
+/** Shortens the longest lines until all fit, so that a long message does not displace its cause. */
+function fitted(lines: readonly string[], bytesMax: number): string[] {
+  const sizes = lines.map((line) => bytesOf([line])).sort((a, b) => a - b);
+  let bytesLeft = bytesMax;
+  for (const [at, size] of sizes.entries()) {
+    const share = Math.floor(bytesLeft / (sizes.length - at));
+    if (size > share) return lines.map((line) => clipText(line, share - 1));
+    bytesLeft -= size;
+  }
+  return lines.map((line) => line.toWellFormed());
+}
+
+/** Counts a line break for each line. */
+function bytesOf(lines: readonly string[]): number {
+  return lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
 }

@@ -78,6 +78,7 @@ export const notes = {
   failedDependency: { stored: 'the failed module {module}' },
   imageDoubtful: { stored: 'image {image} may be outdated: {why}' },
   valueLoses: { stored: 'in the return value, {losses}' },
+  unhandledError: { stored: 'unhandled error {when}: {why}' },
   filesRemain: { stored: 'files of an earlier result remain: {files}; {advice}' },
   sharedInstalls: {
     stored:

@@ -178,6 +178,7 @@ const warnings: readonly SentenceCode[] = [
   'usedResultDiscarded',
   'imageDoubtful',
   'valueLoses',
+  'unhandledError',
   'filesRemain',
   'sharedInstalls',
   'untypedNode',

@@ -13,6 +13,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { ModuleContext } from '../../../ports/module-function.ts';
 import {
+  ERROR_MESSAGE_BYTES_MAX,
   LINE_LENGTH_MAX,
   LINGER_MS,
   PROGRESS_READ_MS,
@@ -20,15 +21,21 @@ import {
 } from '../../shared/limits.ts';
 import { LineReader, lineText } from '../../shared/lines.ts';
 import type { Line } from '../../shared/lines.ts';
+import { clipText } from '../../shared/tail.ts';
 import { ITEM_PATH_VARIABLE } from '../../shared/messages.ts';
 import type { EndHead } from '../../shared/messages.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
-import { thrownMessage } from '../../shared/thrown.ts';
+import { sentence } from '../../../core/cell/spec/sentences.ts';
+import { encodeError, ERROR_OUTPUT, REPORTS_ERROR } from '../../shared/error-value.ts';
+import { jsonLosses } from '../../shared/json-losses.ts';
+import { thrownMessage, thrownReport, userStack } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { CallHead, CallPlace, WrittenHead } from './messages.ts';
 import type { Json } from '../../../records/json.ts';
 import { copierOf, defineNeeds } from './copied-needs.ts';
 import { OwnFiles } from './own-files.ts';
+import { callOrigins, failsCall, unhandledWarning } from './unhandled.ts';
+import type { CallOrigin, UnhandledKind } from './unhandled.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
 import { stringify } from '../../../core/lib/values/output-values.ts';
 
@@ -41,6 +48,22 @@ const FLUSH_MS = 50;
 const FLUSH_BYTES = 48 * 1024;
 /** The delay before retrying a write while the socket to the supervisor is full. */
 const WRITE_AGAIN_MS = 1;
+/** With the default of 10, an error deep in a package lacks the user's own line. */
+const STACK_FRAMES_MAX = 100;
+/** The number of unhandled errors that one call reports. */
+const UNHANDLED_MAX = 10;
+
+Error.stackTraceLimit = STACK_FRAMES_MAX;
+
+interface Call {
+  readonly id: number;
+  readonly context: Context;
+  readonly startedAt: number;
+  readonly origin: CallOrigin;
+  readonly warnings: string[];
+  /** See `REPORTS_ERROR`. */
+  reportsError: boolean;
+}
 
 type Plain = Omit<ModuleContext, 'signal' | 'log' | 'progress'>;
 
@@ -100,9 +123,13 @@ const channel = new Socket({ fd: channelFd });
 let output: Buffer[] = [];
 let outputBytes = 0;
 const sleeper = new Int32Array(new SharedArrayBuffer(4));
-let current:
-  | { readonly id: number; readonly context: Context; readonly startedAt: number }
-  | undefined;
+let current: Call | undefined;
+/** All calls of a process have the same secrets. Until the first one arrives, it may have some. */
+let hasSecrets = true;
+/** Whether an uncaught exception has left the state of this process in doubt. */
+let isSpent = false;
+/** The unhandled errors between two calls, which the next call reports. */
+const unreported: { readonly warning: string; readonly report: string }[] = [];
 let flushTimer: NodeJS.Timeout | undefined;
 /** Copies the latest `sharedNeeds`. */
 let copyNeeds: (() => Json) | undefined;
@@ -220,13 +247,33 @@ function end(
     exitCode: null,
     durationMs: performance.now() - current.startedAt,
     ...contextReads(),
+    ...(current.warnings.length > 0 && {
+      warning: clipText(current.warnings.join('; '), ERROR_MESSAGE_BYTES_MAX),
+    }),
   };
   send(
     takeOutput() +
       writtenLines(current.id) +
+      (isSpent ? lineText('spent', current.id, '{}', '{}') : '') +
       lineText(kind, current.id, JSON.stringify(head), values),
   );
   current = undefined;
+}
+
+/** Ends the current call with an error that it has thrown, or with `fatal`, has not caught. */
+function fail(error: unknown, kind: 'end' | 'fatal'): void {
+  capture(`${thrownReport(error, hasSecrets, codeFolder)}\n`);
+  const prefix = kind === 'fatal' ? 'uncaught error: ' : '';
+  const values = current?.reportsError
+    ? { [ERROR_OUTPUT]: encodeError(error, (stack) => userStack(stack, codeFolder)) }
+    : {};
+  end('MODULE_THREW', prefix + thrownMessage(error, codeFolder), JSON.stringify(values), kind);
+}
+
+/** Adds a warning to a call's result, and prints it with the error's report. */
+function warn(call: Call, warning: string, report: string): void {
+  call.warnings.push(warning);
+  capture(`${sentence('warning', { warning })}\n${report}`);
 }
 
 async function execute(id: number, head: CallHead, plain: Plain): Promise<void> {
@@ -245,7 +292,12 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
   if (head.needsKey !== undefined) defineNeeds(context, copyNeeds!);
   if (head.cached !== undefined || plain.itemIndex !== undefined) watchContext(context);
   if (head.cached !== undefined) watchParams(plain.params, head.cached);
-  current = { id, context, startedAt: performance.now() };
+  const origin: CallOrigin = { module: plain.module, runId: plain.runId, phase: 'running' };
+  const startedAt = performance.now();
+  const call: Call = { id, context, startedAt, origin, warnings: [], reportsError: false };
+  current = call;
+  hasSecrets = (head.secrets?.length ?? 0) > 0;
+  for (const { warning, report } of unreported.splice(0)) warn(call, warning, report);
   if (exports === undefined) {
     const problem = await loading;
     if (problem !== '') {
@@ -264,17 +316,26 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     );
     return;
   }
+  call.reportsError = Reflect.get(target, REPORTS_ERROR) === true;
   const restore = applyEnv({ ...plain.env, ...inputs });
   try {
     if (workDir !== '') process.chdir(workDir);
-    const returned: unknown = await target(context);
+    const returned: unknown = await callOrigins.run(origin, () => target(context));
+    origin.phase = 'writing';
     if (workDir !== '') await filesAreWritten(workDir);
+    origin.phase = 'returned';
     const result = valuesOfReturn(returned);
+    const losses = result.ok ? jsonLosses(returned) : '';
+    // Node.js reports an unhandled rejection only after the pending promise callbacks have run.
+    await turn();
     if (current?.id !== id) return;
+    if (losses !== '') call.warnings.push(sentence('valueLoses', { losses }));
     if (result.ok) end('', '', stringify(result.values));
     else end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
   } catch (error) {
-    if (current?.id === id) end('MODULE_THREW', thrownMessage(error, codeFolder));
+    origin.phase = 'returned';
+    await turn();
+    if (current?.id === id) fail(error, 'end');
   } finally {
     restore();
     if (workDir !== '') process.chdir(ownFolder);
@@ -349,9 +410,20 @@ function onLine(line: Line): void {
   }
 }
 
-/** Reports an uncaught error. The supervisor then kills this process instead of reusing it. */
-function onFatal(error: unknown): void {
-  end('MODULE_THREW', `uncaught error: ${thrownMessage(error, codeFolder)}`, '{}', 'fatal');
+/**
+ * Fails the current call, or warns. The result of an earlier call can no longer change, so the
+ * warning about it goes to the node's log, and to the current or next call.
+ */
+function onUnhandled(error: unknown, kind: UnhandledKind): void {
+  if (current !== undefined && failsCall(kind, current.origin)) return fail(error, 'fatal');
+  if (kind === 'exception') isSpent = true;
+  if ((current?.warnings ?? unreported).length >= UNHANDLED_MAX) return;
+  const warning = unhandledWarning(thrownMessage(error, codeFolder), current?.origin);
+  const report = `${thrownReport(error, hasSecrets, codeFolder)}\n`;
+  if (current === undefined) unreported.push({ warning, report });
+  else warn(current, warning, report);
+  const isOwn = current !== undefined && callOrigins.getStore() === current.origin;
+  if (!isOwn) send(lineText('unhandled', 0, '{}', JSON.stringify(warning)));
 }
 
 for (const stream of [process.stdout, process.stderr]) {
@@ -362,8 +434,8 @@ for (const stream of [process.stdout, process.stderr]) {
     return true;
   };
 }
-process.on('uncaughtException', onFatal);
-process.on('unhandledRejection', onFatal);
+process.on('uncaughtException', (error) => onUnhandled(error, 'exception'));
+process.on('unhandledRejection', (error) => onUnhandled(error, 'rejection'));
 process.on('exit', flushOutput);
 // A service manager may send a stop signal to all of the node's processes. Ignore it here, so that
 // running functions get the node's grace period.

@@ -3,12 +3,13 @@
  * the format of ../../shared/lines.ts:
  *
  *     supervisor → host   call, abort, proceed, halt
- *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next
+ *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled
  *
  * `spent` precedes `end` if the process must not run another function. For a call with
  * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
  * process may be in it. `group` begins a `CallGroup`. Each `next` then carries a result, and is
- * answered with `proceed` or `halt`.
+ * answered with `proceed` or `halt`. `unhandled` carries a warning for the node's log, and may
+ * arrive between calls.
  */
 import type { JobHead } from '../../shared/messages.ts';
 

@@ -6,7 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import type { ErrorCode } from '../../../errors.ts';
+import { tryOr, type ErrorCode } from '../../../errors.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import type { Language } from './language.ts';
 import type { CallHead } from './messages.ts';
@@ -14,7 +14,13 @@ import { activation } from '../../hooks/packages.ts';
 import { gpuKeysOf, withGpus } from '../../shared/gpus.ts';
 import { killQuietly } from '../../process/process-killer.ts';
 import { treeOf, type JobTools } from '../job.ts';
-import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
+import type { SecretMask } from '../../shared/secret-mask.ts';
+import { clipText } from '../../shared/tail.ts';
+import {
+  ERROR_MESSAGE_BYTES_MAX,
+  HOST_LINE_LENGTH_MAX,
+  KILL_WAIT_MS,
+} from '../../shared/limits.ts';
 import { LineReader, LineWriter } from '../../shared/lines.ts';
 import type { Line } from '../../shared/lines.ts';
 import type { Cgroup } from '../../process/cgroups/cgroup.ts';
@@ -36,6 +42,8 @@ import { inNewOverlay, type OverlayPlan } from '../../process/overlay/program.ts
 const PROGRESS_GAP_MS = 100;
 /** The Python client starts a function's progress message with this while it waits for a run. */
 const WAIT_TAG = '[waits-for:';
+/** The number of unhandled errors that one process may write to the node's log. */
+const UNHANDLED_NOTES_MAX = 100;
 
 export interface HostEvents {
   /** Called when the process has finished a job and can take the next. */
@@ -89,6 +97,9 @@ export class PooledHost implements JobHost {
   #exited = false;
   #waitingJobId: number | undefined;
   #whyKilled = '';
+  /** The mask for the secrets that all of this process's jobs share. */
+  #mask: SecretMask | undefined;
+  #unhandledNotes = 0;
   /** The key of the shared values that the process has. */
   #needsKey: string | undefined;
   /** The devices that the process was given, as `gpuKeysOf` names them. */
@@ -214,6 +225,7 @@ export class PooledHost implements JobHost {
 
   run(job: CallJob): void {
     this.#job = job;
+    this.#mask = job.log.mask;
     this.executions++;
     this.busySince = performance.now();
     this.#isTouched = false;
@@ -275,6 +287,7 @@ export class PooledHost implements JobHost {
   }
 
   #onLine(line: Line): void {
+    if (line.kind === 'unhandled') return this.#noteUnhandled(line.body);
     const job = this.#job;
     if (job === undefined || line.id !== job.id || this.#dying) return;
     if (line.kind === 'end') {
@@ -297,8 +310,18 @@ export class PooledHost implements JobHost {
       this.#spent = true;
     } else if (line.kind === 'fatal') {
       this.#spent = true;
-      this.#onReturned(job, { ...line, body: '{}' });
+      this.#onReturned(job, line);
     }
+  }
+
+  /** Logs an `unhandled` message. User code may have written it, so it can contain anything. */
+  #noteUnhandled(json: string): void {
+    if (++this.#unhandledNotes > UNHANDLED_NOTES_MAX) return;
+    const warning = tryOr((): unknown => JSON.parse(json), undefined);
+    if (typeof warning !== 'string') return;
+    const text = clipText(warning, ERROR_MESSAGE_BYTES_MAX);
+    const message = this.#mask?.message(text) ?? text;
+    this.#tools.notify({ level: 'warn', event: 'function-unhandled-error', message });
   }
 
   #forwardProgress(): void {

@@ -14,8 +14,11 @@ import { copierOf } from '../function/copied-needs.ts';
 import { sharesNeeds } from '../function/shared-needs.ts';
 import { stopMessage } from '../job.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
-import { Tail } from '../../shared/tail.ts';
-import { thrownMessage } from '../../shared/thrown.ts';
+import { sentence } from '../../../core/cell/spec/sentences.ts';
+import { jsonLosses } from '../../shared/json-losses.ts';
+import { TAIL_BYTES_MAX } from '../../shared/limits.ts';
+import { clipText, Tail } from '../../shared/tail.ts';
+import { thrownMessage, thrownReport } from '../../shared/thrown.ts';
 import { TimeoutWheel } from './timeout-wheel.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { Values, ValuesResult } from '../../shared/values.ts';
@@ -32,6 +35,8 @@ const TURN_MS = 4;
  * function's name. A blocked node cannot answer its peers.
  */
 const HELD_MS_MAX = 500;
+/** The log is only a tail, so a longer error would displace its own beginning and all output. */
+const REPORT_BYTES_MAX = TAIL_BYTES_MAX * 0.75;
 
 type Action = ActionOf<'registered'>;
 
@@ -141,14 +146,14 @@ class RegisteredCall implements ModuleContext {
       returned = this.#target(this);
       later = isThenable(returned);
     } catch (error) {
-      this.#end('MODULE_THREW', thrownMessage(error));
+      this.#threw(error);
       return;
     }
     if (!later) this.#returned(returned);
     else
       Promise.resolve(returned).then(
         (value) => this.#returned(value),
-        (error: unknown) => this.#end('MODULE_THREW', thrownMessage(error)),
+        (error: unknown) => this.#threw(error),
       );
   }
 
@@ -164,14 +169,21 @@ class RegisteredCall implements ModuleContext {
 
   #returned(value: unknown): void {
     const result = value === undefined ? noValues : keptValues(value);
-    if (result.ok) this.#end('', '', result.values);
-    else this.#end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
+    if (!result.ok) return this.#end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
+    const losses = jsonLosses(value);
+    const warning = losses === '' ? '' : sentence('valueLoses', { losses });
+    this.#end('', '', result.values, warning);
   }
 
-  #end(code: ErrorCode | '', message: string, values: OutputValues = nothing): void {
+  #threw(error: unknown): void {
+    this.log(clipText(thrownReport(error, this.#task.mask !== undefined), REPORT_BYTES_MAX));
+    this.#end('MODULE_THREW', thrownMessage(error));
+  }
+
+  #end(code: ErrorCode | '', message: string, values: OutputValues = nothing, warning = ''): void {
     const done = this.#done;
     this.#done = undefined;
-    done?.({ code, message, values, tail: this.#tail?.text() ?? '' });
+    done?.({ code, message, values, tail: this.#tail?.text() ?? '', warning });
   }
 }
 

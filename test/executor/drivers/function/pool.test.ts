@@ -93,7 +93,8 @@ test('the function pool reports every kind of return value and failure [full]', 
     const outcome = await run(bundled(steps, name));
     assert.equal(outcome.error?.code, code, `${name}: ${outcome.error?.message}`);
     assert.match(outcome.error?.message ?? '', message);
-    assert.equal(outcome.tail, name === 'exits' ? 'before\n' : '');
+    if (code === 'MODULE_THREW') assert.match(outcome.tail, /^(\w*Error: |'just text'\n$)/);
+    else assert.equal(outcome.tail, name === 'exits' ? 'before\n' : '');
   }
   assert.ok((await run(bundled(steps, 'nothing'))).ok, 'the pool goes on');
 });
