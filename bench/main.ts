@@ -26,6 +26,7 @@ import { describeLoop, measureLoop } from './loop.bench.ts';
 import { describeMakespan, measureMakespan } from './makespan.bench.ts';
 import { describeMdns, measureMdns } from './mdns.bench.ts';
 import { describeMemory, measureMemory } from './memory.bench.ts';
+import { describeIdleMemory, measureIdleMemory } from './memory-idle.bench.ts';
 import { describeVoter, measureVoter } from './memory-voter.bench.ts';
 import { describePackages, measurePackages } from './packages.bench.ts';
 import { describePage, measurePage } from './page.bench.ts';
@@ -88,6 +89,11 @@ const alone: readonly Bench[] = [
     'memory',
     (full) => (full ? measureMemory(100_000, 10_000) : measureMemory(15_000, 5000)),
     describeMemory,
+  ),
+  bench(
+    'idle-memory',
+    (full) => (full ? measureIdleMemory(6500, 120) : measureIdleMemory(1000, 40)),
+    describeIdleMemory,
   ),
   bench(
     'voter',

@@ -94,7 +94,7 @@ async function memoryOf(node: TestNode): Promise<NodeMemory> {
   };
 }
 
-function residentBytes(pid: number): number {
+export function residentBytes(pid: number): number {
   try {
     return (
       Number(/^VmRSS:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))![1]) * 1024

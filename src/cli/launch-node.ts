@@ -2,6 +2,7 @@
 import module from 'node:module';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
 import { shrinkHeap, tuneGcForBuffers, tuneGcForMemory } from '../io/gc-tuning.ts';
+import { releaseMemoryWhenIdle } from '../io/idle-memory.ts';
 import { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
 import type { StartNode } from '../start/running-node.ts';
 
@@ -30,6 +31,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         module.flushCompileCache?.();
         // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
         tuneGcForBuffers();
+        releaseMemoryWhenIdle();
         if (options.slots === 0) tuneGcForMemory();
       };
       const all = { ...extras, createTransport, earlySearch, beforeJoin, ownsProcess: true };
