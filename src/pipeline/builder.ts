@@ -7,8 +7,8 @@ import type { KeyedCache, PassthroughFields } from '../records/module.ts';
 
 /** A duration such as `500ms`, `10s`, `5m`, `2h` or `7d`. */
 export type Duration = `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
-/** A size such as `512MiB`, `2GiB` or `1GB`. */
-export type Size = `${number}${'B' | 'KB' | 'MB' | 'GB' | 'TB' | 'KiB' | 'MiB' | 'GiB' | 'TiB'}`;
+/** A size such as `512MiB`, `4G` or `1GB`. */
+export type Size = `${number}${'B' | `${'K' | 'M' | 'G' | 'T'}${'' | 'B' | 'i' | 'iB'}`}`;
 
 interface ParamBase {
   readonly description?: string;
@@ -19,7 +19,7 @@ interface ParamBase {
   readonly required?: boolean;
 }
 interface NumericParam extends ParamBase {
-  readonly default?: number;
+  readonly default?: number | ItemExpression;
   /** The smallest allowed value. Both `min` and `max` are inclusive. */
   readonly min?: number;
   readonly max?: number;
@@ -38,8 +38,14 @@ export interface NumberParam extends NumericParam {
 }
 export interface BooleanParam extends ParamBase {
   readonly type: 'boolean';
-  readonly default?: boolean;
+  readonly default?: boolean | ItemExpression;
   readonly enum?: readonly boolean[];
+}
+/** A parameter that is declared as a string takes numbers as text. */
+interface NumeralParam extends ParamBase {
+  readonly type: 'string';
+  readonly default?: string | number;
+  readonly enum?: readonly (string | number)[];
 }
 /**
  * A parameter whose files are uploaded from the submitter's machine. Modules receive them through
@@ -106,6 +112,7 @@ export type ParamDefinition =
   | IntegerParam
   | NumberParam
   | BooleanParam
+  | NumeralParam
   | FileParam
   | TableParam;
 
@@ -152,7 +159,7 @@ export interface RequiresDefinition {
    * The programs that the node must have, as a map from name to a version range such as `>=6`. A
    * name or a list of names accepts any version.
    */
-  readonly tools?: string | readonly string[] | Readonly<Record<string, string>>;
+  readonly tools?: string | readonly string[] | Readonly<Record<string, string | number | null>>;
   /**
    * The operating systems on which the module may run: `linux`, `darwin` or `win32`.
    * @default any
@@ -302,7 +309,6 @@ export interface WebhookDefinition {
    * @default 100
    */
   readonly 'max-runs'?: number;
-  readonly 'cache-age'?: string;
 }
 
 export interface FilesTriggerDefinition {
@@ -335,7 +341,29 @@ export interface FilesTriggerDefinition {
   readonly labels?: string | readonly string[];
 }
 
+interface PushDefinition {
+  /** Patterns for the branches whose pushes start a run. */
+  readonly branches?: string | readonly string[];
+  /** Patterns for the tags whose pushes start a run. */
+  readonly tags?: string | readonly string[];
+  /** Patterns for files, of which one must have changed. */
+  readonly paths?: string | readonly string[];
+  /** Whether a tag starts a run although its commit's message has `[skip ci]`. */
+  readonly 'skip-ci-tags'?: 'skip' | 'run';
+}
+
+interface PullRequestDefinition extends Pick<PushDefinition, 'paths'> {
+  /** Patterns for the target branch. */
+  readonly branches?: string | readonly string[];
+}
+
+type RepositoryEvent = 'push' | 'pull-request';
+
 export interface TriggersDefinition {
+  /** The pushes that start a run in a followed repository. */
+  readonly push?: PushDefinition | null;
+  /** The pull requests that start a run in a followed repository. */
+  readonly 'pull-request'?: PullRequestDefinition | null;
   /** Starts a run for each signed request to `/hooks/NAME` on any node. */
   readonly webhook?: WebhookDefinition;
   /** Starts a run for each new, complete file in a watched directory. */
@@ -368,7 +396,10 @@ export interface CacheDefinition {
    * `${{ hashFiles('package-lock.json') }}`, which hashes source files. The `files` form builds the
    * key from the hash of those files.
    */
-  readonly key: string | { readonly files: string | readonly string[]; readonly prefix?: string };
+  readonly key:
+    | string
+    | number
+    | { readonly files: string | readonly string[]; readonly prefix?: string };
   /** Key prefixes that are tried in order if no cache matches `key`. */
   readonly 'restore-keys'?: string | readonly string[];
   /** The directories, files and patterns to cache, inside the working directory. */
@@ -492,7 +523,7 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly packages?:
     | string
     | readonly string[]
-    | { readonly channels?: readonly string[]; readonly dependencies: readonly string[] };
+    | { readonly channels?: string | readonly string[]; readonly dependencies: readonly string[] };
   /** Whether `run` or `steps` get a throwaway home directory and a read-only system. */
   readonly sandbox?: boolean;
   /**
@@ -616,7 +647,7 @@ export interface ModuleDefinition extends PassthroughFields {
    * every `30s`, and restored for the module's next execution.
    */
   readonly checkpoint?: string;
-  readonly env?: Readonly<Record<string, string | number | boolean>>;
+  readonly env?: Readonly<Record<string, string | number | boolean | null>>;
   /** Files with `NAME=value` lines, relative to the pipeline file. `env` overrides them. */
   readonly 'env-file'?: string | readonly string[];
   /**
@@ -650,7 +681,8 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly source?:
     | boolean
-    | { readonly folder: string; readonly paths?: string | readonly string[] };
+    | readonly string[]
+    | { readonly folder?: string; readonly paths?: string | readonly string[] };
   /**
    * The files to fetch before the module starts. Each key names an environment variable that
    * receives their path; a function finds it in `context.inputs`. Each value is
@@ -735,7 +767,7 @@ export interface PipelineDefinition<
    */
   readonly name?: string;
   readonly params?: P;
-  readonly env?: Readonly<Record<string, string | number | boolean>>;
+  readonly env?: Readonly<Record<string, string | number | boolean | null>>;
   /** Files with `NAME=value` lines, relative to the pipeline file. `env` overrides them. */
   readonly 'env-file'?: string | readonly string[];
   /** Settings that apply to every module with `run` that does not set its own. */
@@ -748,7 +780,9 @@ export interface PipelineDefinition<
    * The values and artifacts that this pipeline exposes when another one includes it with `uses`,
    * such as `${{ modules.MODULE.outputs.NAME }}`.
    */
-  readonly outputs?: Readonly<Record<string, string>>;
+  readonly outputs?: Readonly<
+    Record<string, string | { readonly value: string; readonly description?: string }>
+  >;
   /**
    * The files that are copied into each module's working directory, as paths and patterns relative
    * to the pipeline file. `.` selects its whole directory. `git: true` adds a `.git` directory, with
@@ -799,14 +833,19 @@ export interface PipelineDefinition<
    */
   readonly retention?:
     | string
-    | { readonly age?: string; readonly 'keep-last'?: number; readonly 'max-runs'?: number };
+    | {
+        readonly age?: string;
+        readonly 'keep-last'?: number;
+        readonly 'max-runs'?: number;
+        readonly 'cache-age'?: string;
+      };
   /** What must be edited first. Every module fails instead of running. */
   readonly todo?: string | readonly string[];
   /**
    * What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.
    * @default only `skein trigger run` starts it
    */
-  readonly on?: TriggersDefinition;
+  readonly on?: TriggersDefinition | RepositoryEvent | readonly RepositoryEvent[];
   /** The modules, or a function that computes them from the parameters when a run is submitted. */
   readonly modules:
     | ModulesDefinition

@@ -44,7 +44,7 @@ export const specOperations = [
     summary: 'Get the pipeline file and parameters of a run',
     role: 'viewer',
     description:
-      'The file is returned as written, without evaluating expressions. The source of a TypeScript pipeline is not stored.',
+      'The file is returned as written, without evaluating expressions. A TypeScript pipeline is stored only by a trigger, as JSON.',
     answer: runPipelineSchema,
     handle: async ({ api, blobs }, { params: { run }, reply }) => {
       const { runId } = await api.summary(run);

@@ -1,15 +1,16 @@
 /**
  * Stores the text of a pipeline file with its run, so that the run can be repeated with other
  * parameters. Expressions are stored unevaluated, and nothing from the submitter's environment or
- * directory is included. A TypeScript pipeline is not stored, because its text does not contain
- * everything that it read. A file that depends on others is stored both expanded and as written.
+ * directory is included. The code of a TypeScript pipeline is not stored, because it does not
+ * contain everything that it read. A file that depends on others is stored both expanded and as
+ * written.
  */
 import { createHash } from 'node:crypto';
 import path from 'node:path';
 import type { FilesRef, Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { declaredParams, isSourceParam } from '../../core/cell/spec/files/source.ts';
 import type { CacheHints } from '../../records/module.ts';
-import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
+import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX, PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
 import type { Origin, Pipeline } from '../model.ts';
 import { pipelineToJson } from '../print/to-json.ts';
 import { writtenNumbers } from '../params/number-params.ts';
@@ -44,6 +45,19 @@ export interface Authored {
   readonly text: string;
   /** The variables of each `env-file`, or null if the text needs other files too. */
   readonly envFiles: NonNullable<Origin['envFiles']> | null;
+}
+
+/**
+ * Gives a TypeScript pipeline whose modules are plain data the text of its JSON equivalent, which
+ * `withOrigin` then stores. Any other pipeline is returned as it is.
+ */
+export function withDefinitionText(pipeline: Pipeline): Pipeline {
+  const { origin, generate, settle } = pipeline;
+  if (origin.text !== '' || generate !== undefined || settle !== undefined) return pipeline;
+  const text = JSON.stringify(pipelineToJson(pipeline), null, 2);
+  // Nodes could not load a longer text.
+  if (text.length > PIPELINE_FILE_BYTES_MAX) return pipeline;
+  return { ...pipeline, origin: { ...origin, text, isPartial: false } };
 }
 
 export async function withOrigin(

@@ -17,7 +17,7 @@ import { givenNames } from '../params/given.ts';
 import { withStandIns, withTrialListings } from '../files/params/share-stand-ins.ts';
 import { withComputedDefaults } from './params/computed-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
-import { withOrigin } from './origin.ts';
+import { withDefinitionText, withOrigin } from './origin.ts';
 
 export interface Registration {
   readonly spec: RunSpec;
@@ -46,7 +46,8 @@ export async function compileRegistration(
   given: Readonly<Record<string, Json>>,
   options: CompileOptions & { readonly place: BlobPlace },
 ): Promise<Registration> {
-  const { on, params, origin } = pipeline;
+  const { on, params } = pipeline;
+  const stored = withDefinitionText(pipeline);
   const ignored = ignoredEventWarning(on);
   if (ignored !== undefined) options.onDoubt?.(ignored);
   // A schedule supplies no parameters, so it needs every value.
@@ -63,7 +64,7 @@ export async function compileRegistration(
       filled.pipeline.params[name]!.whyRequired?.isIndirect === true,
   );
   const isRecompiled = isRemote || (on !== undefined && recompiles(on));
-  if (isRecompiled && (origin.text === '' || pipeline.settle !== undefined))
+  if (isRecompiled && (stored.origin.text === '' || pipeline.settle !== undefined))
     throw notRecompilable(pipeline);
   // Report the missing parameters that nothing supplies.
   resolveParams(filled.pipeline, { ...filled.given, ...Object.fromEntries(standIns) });
@@ -94,7 +95,7 @@ export async function compileRegistration(
         onTableWarning: undefined,
       })
     : tried;
-  const spec = await withOrigin(compiled, pipeline, given, options.place);
+  const spec = await withOrigin(compiled, stored, given, options.place);
   if (isRecompiled && spec.origin === undefined) throw notRecompilable(pipeline);
   if (usesShares(spec) && spec.origin === undefined)
     throw notRecompilable(pipeline, 'list its shares for each run');
@@ -159,7 +160,7 @@ function notRecompilable(
     'PIPELINE_INVALID',
     `${origin.file} cannot ${what}, because nodes cannot compile it again`,
     {
-      hint: 'Write the pipeline in YAML or JSON, and do not let parameters decide how often it includes a reusable pipeline.',
+      hint: 'Write `modules` as data instead of a function, and do not let parameters decide how often the pipeline includes a reusable pipeline.',
     },
   );
 }

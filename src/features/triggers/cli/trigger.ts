@@ -315,7 +315,7 @@ async function storedPipeline(
   });
   if (text !== null) return { text, authored: authored?.text };
   throw new SkeinError('RUN_SPEC_GONE', `The pipeline file of ${trigger} was not stored`, {
-    hint: 'A TypeScript pipeline is stored only in compiled form. To change its parameters, add it again.',
+    hint: 'To change its parameters, add it again. A pipeline whose `modules` is a function is stored only in compiled form.',
   });
 }
 

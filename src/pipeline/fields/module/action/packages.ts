@@ -35,7 +35,12 @@ export const packagesKey: types.Key = {
         type: types.oneOrList(types.nonEmptyText(), { maxItems: CHANNELS_MAX }),
         description: "The channels to search before the node's own.",
       },
-      dependencies: { type: specsType, description: 'The packages.', expressions: true },
+      dependencies: {
+        type: specsType,
+        description: 'The packages.',
+        required: true,
+        expressions: true,
+      },
     }),
   ),
   description:
