@@ -19,7 +19,7 @@ export function decodeBulk(frame: Uint8Array): BulkMessage {
 }
 
 export function encodeBeacon(beacon: Beacon): Uint8Array {
-  const { troubles, room, merges, gpusUsed, build, ...others } = beacon;
+  const { troubles, room, merges, gpusUsed, build, link, ...others } = beacon;
   const capabilities = {
     ...beacon.capabilities,
     troubles,
@@ -27,6 +27,7 @@ export function encodeBeacon(beacon: Beacon): Uint8Array {
     ...(merges && { merges }),
     ...(gpusUsed && { gpusUsed }),
     ...(build && { build }),
+    ...(link && { link }),
   };
   const bytes = encodeMessage(beaconCodec.fields({ ...others, capabilities }));
   if (bytes.length > BEACON_BYTES_MAX)
@@ -39,7 +40,7 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
   if (bytes.length > BEACON_BYTES_MAX)
     throw invalid(`beacon of ${bytes.length} bytes exceeds the limit of ${BEACON_BYTES_MAX}`);
   const beacon = readEntireList(beaconCodec, decodeMessage(bytes));
-  const { troubles, room, merges, gpusUsed, build, ...capabilities } = beacon.capabilities;
+  const { troubles, room, merges, gpusUsed, build, link, ...capabilities } = beacon.capabilities;
   return {
     ...beacon,
     capabilities,
@@ -48,5 +49,6 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
     ...(merges && { merges }),
     ...(gpusUsed && { gpusUsed }),
     ...(build && { build }),
+    ...(link && { link }),
   };
 }

@@ -127,6 +127,9 @@ const progressItem = struct({
 /** The length of the lease that a reply grants. It is absent if the profile's applies. */
 const fenceMs = added(7, count);
 
+/** What a node has measured of its link, besides its download rate. 0 means not measured yet. */
+const linkReport = struct({ sendBytesPerSecond: count, roundTripMs: number(0, Infinity) });
+
 export const workMessage = union({
   sessionOpen: struct({
     id: count,
@@ -187,6 +190,7 @@ export const workMessage = union({
     elastic: added(5, elasticReport),
     /** The claims in `running`, by fence, that were granted ahead and have not started. */
     queued: added(6, fences),
+    link: added(8, linkReport),
   }),
   keepaliveReply: struct({
     cell,
@@ -562,6 +566,7 @@ export const beaconShape = struct({
       gpusUsed: added(5, values(count, GPUS_MAX)),
       build: added(6, build),
       shares,
+      link: added(8, linkReport),
     }),
   ),
   load: real,
@@ -589,6 +594,7 @@ export type BulkMessage = Infer<typeof bulkMessage>;
 export type StopReason = Extract<WorkMessage, { type: 'stop' }>['reason'];
 export type CellSighting = Infer<typeof cellSighting>;
 export type HostResources = Infer<typeof hostResources>;
+export type LinkReport = Infer<typeof linkReport>;
 export type MergeReport = Infer<typeof mergeReport>;
 export type ReportedCondition = Infer<typeof reportedCondition>;
 
@@ -605,5 +611,6 @@ export interface Beacon extends Omit<WireBeacon, 'capabilities'> {
   readonly room?: HostResources;
   readonly merges?: readonly MergeReport[];
   readonly gpusUsed?: readonly number[];
+  readonly link?: LinkReport;
   readonly build?: Infer<typeof build>;
 }

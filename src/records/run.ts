@@ -226,6 +226,8 @@ export const runRest = struct({
    * available, it gets their second copies.
    */
   readerNode: added(7, name),
+  /** Whether a result counts before its final artifacts have their second copy. */
+  oneCopy: added(8, flag),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

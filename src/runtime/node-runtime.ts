@@ -181,6 +181,7 @@ export class NodeRuntime {
     this.context.mesh = this.#mesh = new Mesh(this);
     this.#addressBook = init.ports.addressStore && new AddressBook(this, init.ports.addressStore);
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
+    this.blobs.onRateChange(() => this.worker.offer());
     this.uploads = new RunUploads(this.context, this.blobs, (request, done) =>
       this.request(request, done),
     );
@@ -295,6 +296,7 @@ export class NodeRuntime {
         seeking: finder.cell === '',
         load: this.#load,
         receiveBytesPerSecond: this.blobs.receiveBytesPerSecond,
+        link: this.blobs.link,
         slotsUsed: this.worker.slotsUsed,
         gpusUsed: this.worker.gpusUsed,
         room: this.#machineRoom,
@@ -376,8 +378,11 @@ export class NodeRuntime {
       inputs: progressReporter.around(new InputGate(this.context, this.blobs, this.caches, images)),
       requests: this.blobs.requests,
       receiveBytesPerSecond: () => this.blobs.receiveBytesPerSecond,
+      link: () => this.blobs.link,
       lostBlobs: () => this.blobs.losses,
       others: () => copyTargets(this),
+      rateTo: (node) =>
+        this.blobs.rateTo(node) ?? this.beacons.node(node)?.beacon.receiveBytesPerSecond ?? 0,
       specOf: (run) => this.#specOf(run),
       place: (claims, done) => {
         const argument = { node: this.context.self, claims };

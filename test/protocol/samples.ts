@@ -1083,6 +1083,8 @@ export const blobMessages: BlobMessage[] = [
   { type: 'saveImage', id: 15, image: 'sha256:1a', digests: ['sha256:1a', 'sha256:2b'] },
   { type: 'imagePending', id: 15 },
   { type: 'askShare', id: 16, question: cid },
+  { type: 'hurry', id: 3, urgency: 'waited' },
+  { type: 'receipt', bytes: 262_144, ms: 210 },
   { type: 'askDisk', id: 17, sweep: true },
   { type: 'diskPending', id: 17 },
   {

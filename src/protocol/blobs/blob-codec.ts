@@ -91,6 +91,9 @@ const digest = text(NAME_LENGTH_MAX);
  */
 const repair = added(featureLevels.inventory, flag);
 
+/** See `runtime/blobs/transfer/urgency.ts`. A request without it counts as `waited`. */
+const urgency = choice('waited', 'ahead', 'background');
+
 /** Narrows a file list to the files of one stripe (`core/plan/spread/stripes.ts`). */
 const stripe = added(featureLevels.stripes, whole(0, STRIPES - 1));
 
@@ -131,6 +134,7 @@ export const listedBlobMessage = union({
     chunk: whole(-1, Number.MAX_SAFE_INTEGER - 1),
     zstd: flag,
     repair,
+    urgency: added(featureLevels.links, urgency),
   }),
   /** Rejects a request. `gone`: the node does not have the blob. `busy`: retry later. */
   refuse: struct({ id: count, reason: choice('gone', 'busy') }),
@@ -203,7 +207,13 @@ export const listedBlobMessage = union({
    * Requests several small single-chunk blobs in one message. The reply is a pack (pack-codec.ts)
    * with as many of them as fit, in order. The pack is sent as a sequence of `piece` messages.
    */
-  wantPack: struct({ id: count, cids: values(cid, PACK_BLOBS_MAX), zstd: flag, repair }),
+  wantPack: struct({
+    id: count,
+    cids: values(cid, PACK_BLOBS_MAX),
+    zstd: flag,
+    repair,
+    urgency: added(featureLevels.links, urgency),
+  }),
   /**
    * Requests the caches whose keys start with one of `keys`. An empty `scope` matches any scope.
    * This message and all later ones in this union need protocol level 3 or higher.
@@ -331,6 +341,10 @@ export const listedBlobMessage = union({
     /** Where the directories of `--keep-failed` are, or '' if there are none. */
     keptPath: text(TEXT_LENGTH_MAX),
   }),
+  /** Raises the urgency of an open `want` or `wantPack`. It needs level 8, like `receipt`. */
+  hurry: struct({ id: count, urgency }),
+  /** Reports how much has arrived from the recipient in the last `ms`, to measure its uplink. */
+  receipt: struct({ bytes: whole(0, 2 ** 32), ms: whole(1, Number.MAX_SAFE_INTEGER) }),
 });
 
 export type BlobMessage = Infer<typeof listedBlobMessage> | Piece;

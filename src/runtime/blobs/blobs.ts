@@ -12,6 +12,7 @@ import {
 import type { BlobMessage, TransferMessage } from '../../protocol/blobs/blob-codec.ts';
 import { readCid } from '../../protocol/blobs/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
+import type { LinkReport } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, type Flow } from '../flow.ts';
 import { ChunkRequests } from './transfer/chunk-requests.ts';
@@ -25,7 +26,9 @@ import {
   VERIFY_READS_MAX,
   REPAIR_BYTES_PER_SECOND,
   OFFERED_BLOBS_MAX,
+  PEER_RATE_TTL_MS,
 } from './limits.ts';
+import { RoundTrip } from './links/round-trip.ts';
 import type { BlobProgress, FetchOptions, LocalBlobs } from './local-blobs.ts';
 import { Packs } from './transfer/packs.ts';
 import { Pushes } from './transfer/pushes.ts';
@@ -49,6 +52,7 @@ export class Blobs implements LocalBlobs {
   readonly #store: BlobStore;
   readonly #asks: ChunkRequests;
   readonly #server: BlobServer;
+  readonly #roundTrip = new RoundTrip();
   /** Sends requests for other nodes to store copies. */
   readonly requests: CopyRequests;
   readonly #keeper: CopyReceiver;
@@ -118,7 +122,9 @@ export class Blobs implements LocalBlobs {
     this.#context = context;
     this.#store = store;
     this.#startedWall = context.ports.clock.wall();
-    this.#asks = new ChunkRequests(context, store, this.#send);
+    this.#asks = new ChunkRequests(context, store, this.#send, (cid) =>
+      this.#wishes.urgencyOf(cid),
+    );
     this.remote = new RemoteBlobs({
       context,
       send: this.#send,
@@ -152,7 +158,7 @@ export class Blobs implements LocalBlobs {
         cid,
         holders,
         send: this.#send,
-        isUrgent: () => this.#wishes.isUrgent(cid),
+        isUrgent: () => this.#wishes.urgencyOf(cid) !== 'background',
         ...memory,
         take: (bytes) => this.#takeChunk(cid, bytes, memory),
         room: {
@@ -193,6 +199,30 @@ export class Blobs implements LocalBlobs {
   /** The measured download rate; 0 until a large blob has been received. */
   get receiveBytesPerSecond(): number {
     return this.#asks.rate.bytesPerSecond;
+  }
+
+  /** The other measurements of this node's link; undefined until a large blob has crossed it. */
+  get link(): LinkReport | undefined {
+    const sendBytesPerSecond = this.#server.uplink.meter.bytesPerSecond;
+    if (sendBytesPerSecond === 0 && this.receiveBytesPerSecond === 0) return undefined;
+    return { sendBytesPerSecond, roundTripMs: this.#roundTrip.ms };
+  }
+
+  /** Calls `listener` when a rate is first measured, and whenever it has doubled or halved. */
+  onRateChange(listener: () => void): void {
+    for (const meter of [this.#asks.rate, this.#server.uplink.meter]) meter.onChange = listener;
+  }
+
+  /** Returns the bytes per second at which a peer has recently received blobs from this node. */
+  rateTo(peer: NodeId): number | undefined {
+    const rate = this.#server.uplink.meter.of(peer);
+    const isRecent = rate !== undefined && this.#context.now() - rate.measuredAt < PEER_RATE_TTL_MS;
+    return isRecent ? rate.bytesPerSecond : undefined;
+  }
+
+  /** The total size of the responses that this node has received. */
+  get receivedBytes(): number {
+    return this.#asks.receivedBytes;
   }
 
   get sentBytes(): number {
@@ -443,6 +473,7 @@ export class Blobs implements LocalBlobs {
 
   #wish(cid: Cid, done: FetchDone, options: FetchOptions): () => void {
     const { urgency = 'waited', holders = [], isSmall = false } = options;
+    if (this.#wishes.has(cid)) this.#asks.hurry(cid, urgency);
     const giveUp = this.#wishes.add(cid, done, urgency, holders, isSmall);
     this.#tickLater();
     return giveUp;
@@ -651,9 +682,11 @@ export class Blobs implements LocalBlobs {
       case 'find':
         return this.#find(from, message.cid);
       case 'have':
+        this.#roundTrip.answered(from, message.cid, this.#context.now());
         this.remote.had(from, message);
         return this.#wishes.fetchOf(message.cid)?.had(from, message);
       case 'haveNot':
+        this.#roundTrip.answered(from, message.cid, this.#context.now());
         return this.#wishes.fetchOf(message.cid)?.hadNot(from);
       case 'gained':
         return this.#wishes.fetchOf(message.cid)?.gained(from, message.chunk);
@@ -671,6 +704,10 @@ export class Blobs implements LocalBlobs {
         return this.#asks.refused(from, message);
       case 'stop':
         return this.#server.stopped(from, message.id);
+      case 'hurry':
+        return this.#server.hurried(from, message);
+      case 'receipt':
+        return this.#server.uplink.confirmed(from, message, this.#context.now());
       case 'doubt':
         return this.#doubted(from, message.cid);
       case 'keep':
@@ -740,8 +777,10 @@ export class Blobs implements LocalBlobs {
     return progress?.have.has(chunk) === true ? progress.size : undefined;
   }
 
-  readonly #send = (to: NodeId, message: BlobMessage): boolean =>
-    this.#context.sendBlob(to, this.#markRepair(to, message));
+  readonly #send = (to: NodeId, message: BlobMessage): boolean => {
+    if (message.type === 'find') this.#roundTrip.asked(to, message.cid, this.#context.now());
+    return this.#context.sendBlob(to, this.#markRepair(to, message));
+  };
 
   #markRepair(to: NodeId, message: BlobMessage): BlobMessage {
     if (message.type !== 'want' && message.type !== 'wantPack') return message;

@@ -11,7 +11,7 @@ import type { BlobMessage, KeptState } from '../../protocol/blobs/blob-codec.ts'
 import type { NodeContext } from '../context.ts';
 import { GroupedReplies } from './grouped-replies.ts';
 import type { LocalBlobs } from './local-blobs.ts';
-import type { Urgency } from './transfer/fetch-queue.ts';
+import type { Urgency } from './transfer/urgency.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
 import { isCopiedInPacks } from './transfer/packs.ts';
 import { INCOMING_COPIES_MAX } from './limits.ts';
@@ -22,7 +22,7 @@ type Asked = Extract<BlobMessage, { type: 'keep' }>;
 type Asker = NodeId | GroupedReplies;
 type CopiedBlobs = Pick<
   LocalBlobs,
-  'fetch' | 'get' | 'progress' | 'readWhole' | 'verify' | 'verifiedBytes'
+  'fetch' | 'get' | 'progress' | 'readWhole' | 'verify' | 'verifiedBytes' | 'receivedBytes'
 >;
 
 interface Keeping {
@@ -38,8 +38,8 @@ interface Keeping {
   next: () => void;
   giveUp: () => void;
   bytesDone: number;
-  /** The node's `verifiedBytes` when the request arrived. */
-  readonly verifiedBefore: number;
+  /** The node's `#handledBytes` when the request arrived. */
+  readonly handledBefore: number;
   /** Whether the blob is a file list that has been fetched and decoded. */
   isListRead: boolean;
   /** Whether the list's files are requested in packs from the start, without a search for each. */
@@ -123,7 +123,7 @@ export class CopyReceiver {
       next: nothing,
       giveUp: nothing,
       bytesDone: 0,
-      verifiedBefore: this.#blobs.verifiedBytes,
+      handledBefore: this.#handledBytes,
       isListRead: false,
       isPacked: false,
     };
@@ -256,9 +256,13 @@ export class CopyReceiver {
     for (const asker of askers) this.#answer(asker, asked, state, bytesDone);
   }
 
-  #bytesOf({ open, bytesDone, verifiedBefore }: Keeping): number {
-    // Verifying a stored copy is progress too, and so is the queue ahead of it.
-    let bytes = bytesDone + this.#blobs.verifiedBytes - verifiedBefore;
+  get #handledBytes(): number {
+    return this.#blobs.verifiedBytes + this.#blobs.receivedBytes;
+  }
+
+  #bytesOf({ open, bytesDone, handledBefore }: Keeping): number {
+    // Verifying a stored copy is progress too, and so are the checks and transfers ahead of it.
+    let bytes = bytesDone + this.#handledBytes - handledBefore;
     let summed = 0;
     for (const cid of open) {
       if (summed++ === SUMMED_MAX) break;

@@ -94,7 +94,8 @@ export class Inventory {
   }
 
   #progressOf({ steps, fetching }: Job): number {
-    let progress = steps;
+    // A copy may be waiting for more urgent transfers, so those count as its progress.
+    let progress = steps + (fetching.size > 0 ? this.#blobs.receivedBytes : 0);
     for (const cid of fetching.keys()) progress += this.#blobs.progress(cid)?.bytesHere ?? 0;
     return progress;
   }

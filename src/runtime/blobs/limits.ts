@@ -39,6 +39,8 @@ export const VERIFY_SMALL_FILES_MAX = 64;
 export const FETCHES_WAITING_MAX = 200_000;
 /** The memory limit for chunks in transit, across all fetches. */
 export const FETCH_BYTES_MAX = 16 * BLOB_CHUNK_BYTES;
+/** Fetches that nobody waits for may be paused, so they leave the rest of that memory free. */
+export const FETCH_YIELDING_BYTES_MAX = 12 * BLOB_CHUNK_BYTES;
 /** How many chunk buffers are kept for reuse while any fetch is in progress. */
 export const SPARE_CHUNKS_MAX = 8;
 /**
@@ -120,6 +122,12 @@ export const INTERESTED_MAX = 64;
  * that peer.
  */
 export const SEND_AHEAD_BYTES = 4 * 1024 * 1024;
+/**
+ * Nothing can overtake what is queued, so a measured link queues only this much time's worth. The
+ * minimum keeps the queue long enough to measure (LINK_BACKLOG_BYTES_MIN).
+ */
+export const SEND_AHEAD_MS = 25;
+export const SEND_AHEAD_BYTES_MIN = 640 * 1024;
 /**
  * The send queue limit while the speed of the link to a peer is unknown. Nothing is compressed
  * until the speed is known.
@@ -308,10 +316,44 @@ export const UNTRACKED_ATTEMPTS_MAX = 10;
 export const LOGS_SETTLE_MS = 10 * 60_000;
 /** Responses smaller than this are too short to measure the download rate. */
 export const RATE_RESPONSE_BYTES_MIN = 256 * 1024;
-/** The number of bytes in one download rate sample. */
-export const RATE_SAMPLE_BYTES = 2 * BLOB_CHUNK_BYTES;
-/** The weight of a new sample in the moving average of the download rate. */
-export const RATE_WEIGHT = 0.3;
+/** A sample of a transfer rate is complete after this many bytes, or after this much time. */
+export const RATE_SAMPLE_BYTES = 2 * 1024 * 1024;
+export const RATE_SAMPLE_MS = 500;
+/** The weight of a brief sample in the moving average. One of RATE_SAMPLE_MS replaces the average. */
+export const RATE_WEIGHT_MIN = 0.3;
+/** When the rate with one peer drops, the rates with others are kept only if they are this recent. */
+export const RATE_CONFIRMED_MS = 2000;
+/** The number of peers whose rates a node remembers. */
+export const RATE_PEERS_MAX = 256;
+/** The number of receipts that are kept to add up concurrent transfers. */
+export const RATE_RECEIPTS_MAX = 64;
+/** For this long, a node trusts its own rate to a peer more than the rate that the peer reports. */
+export const PEER_RATE_TTL_MS = 60_000;
+/** During a download, a receipt is sent after this much time or data. */
+export const RECEIPT_EVERY_MS = 100;
+export const RECEIPT_BYTES_MAX = 16 * BLOB_CHUNK_BYTES;
+/** After this long, a longer round trip replaces the shortest one. */
+export const ROUND_TRIP_TTL_MS = 5 * 60_000;
+/** Transfers that use more than this share of the uplink leave no room for less urgent ones. */
+export const UPLINK_FULL_SHARE = 0.25;
+/** How often a response that yields to other peers checks whether it may continue. */
+export const YIELD_AGAIN_MS = 20;
+/** A peer whose responses yield still gets a piece this often, well within RESPONSE_STALL_MS. */
+export const YIELD_PAUSE_MS_MAX = 2000;
+/** A chunk that has waited this long gets one piece, well within RESPONSE_WAIT_MS_MAX. */
+export const RESPONSE_STARVED_MS = 30_000;
+/**
+ * How long second copies yield to the transfers that are waited for. After that, they get an equal
+ * share of the link. @limit files
+ */
+export const BACKGROUND_YIELD_MS_MAX = 30_000;
+/** After this long without second copies for a peer, new ones yield again. */
+export const BACKGROUND_GAP_MS = 5000;
+/** Files whose sizes differ by this factor never wait for each other to finish. */
+export const LANE_SIZE_FACTOR = 8;
+/** A node is passed over for a copy if another is this many times as fast, and saves this much time. */
+export const SLOW_TARGET_FACTOR = 3;
+export const SLOW_TARGET_DELAY_MS = 50;
 /** How many nodes should have each retained file. */
 export const COPIES = 2;
 /** An inventory request that makes no progress for this long fails. */

@@ -3,7 +3,8 @@ import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
 import type { BlobSpace } from './quota.ts';
 import type { RateLimit } from './transfer/rate-limit.ts';
-import type { FetchDone, Urgency } from './transfer/fetch-queue.ts';
+import type { FetchDone } from './transfer/fetch-queue.ts';
+import type { Urgency } from './transfer/urgency.ts';
 import type { VerifyDone } from './verifier.ts';
 
 export interface FetchOptions {
@@ -40,6 +41,7 @@ export interface LocalBlobs {
   readonly repairRate: RateLimit;
   readonly removals: number;
   readonly verifiedBytes: number;
+  readonly receivedBytes: number;
   get(cid: Cid): StoredBlob | undefined;
   progress(cid: Cid): BlobProgress | undefined;
   fetch(cid: Cid, done: FetchDone, options?: FetchOptions): () => void;

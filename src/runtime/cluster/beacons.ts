@@ -12,6 +12,7 @@ import type {
   Beacon,
   CellSighting,
   HostResources,
+  LinkReport,
   ReportedCondition,
 } from '../../protocol/messages.ts';
 import type { Timer } from '../../ports/clock.ts';
@@ -85,6 +86,7 @@ export interface BeaconsHooks {
     readonly seeking: boolean;
     readonly load: number;
     readonly receiveBytesPerSecond: number;
+    readonly link?: LinkReport | undefined;
     readonly slotsUsed: number;
     readonly gpusUsed?: readonly number[];
     readonly room: HostResources | undefined;
@@ -345,6 +347,7 @@ export class Beacons {
       stopping,
       load,
       receiveBytesPerSecond,
+      link,
       slotsUsed,
       gpusUsed = [],
       room,
@@ -353,6 +356,7 @@ export class Beacons {
     const merges = conditionsMax === 0 ? [] : this.#context.merges.list();
     return {
       ...(room && { room }),
+      ...(link && { link }),
       ...(merges.length > 0 && { merges }),
       ...(gpusUsed.length > 0 && { gpusUsed }),
       ...(init.commit !== undefined && {

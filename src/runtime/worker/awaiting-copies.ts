@@ -1,6 +1,6 @@
 /**
  * Holds back module results until their files are synced on this node and copied to others. The
- * target is the node that reads the run's artifacts, or else is chosen from the run and the module.
+ * target is the node that reads the run's artifacts, or else one that the files reach soon.
  * If it is full or unresponsive, the next node is tried. If no candidate is left, the result lists
  * the nodes that failed, and the leader accepts it with the copies that exist. See
  * src/core/cell/README.md.
@@ -19,6 +19,7 @@ import {
   COPY_WAIT_MS,
   EMPTY_COPY_TRUSTED_MS,
 } from '../blobs/limits.ts';
+import { totalSize, withoutSlow, type RateTo } from '../blobs/links/slow-nodes.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 const LOST = {
@@ -58,6 +59,7 @@ export interface AwaitingCopiesHooks {
   readonly requests: Pick<CopyRequests, 'ask' | 'readers'>;
   /** Returns the other nodes that appear to be in the same cell. */
   others(): readonly NodeId[];
+  readonly rateTo?: RateTo | undefined;
   /** Called with a result that has enough copies, as far as this node can determine. */
   send(item: ResultItem): void;
   /** Called when a result has been waiting for copies for COPY_REPORT_MS. */
@@ -216,10 +218,11 @@ export class AwaitingCopies {
       (node) => !holders.has(node) && !unable.has(node) && !silent.has(node),
     );
     const observedReader = this.#hooks.requests.readers.of(item.run);
+    const bytes = totalSize(Object.values(item.outcome.files ?? {}));
     return (
       able.find((node) => node === readerNode) ??
       able.find((node) => node === observedReader) ??
-      rankedNodes(able, item.run, item.module)[0]
+      rankedNodes(withoutSlow(able, bytes, this.#hooks.rateTo), item.run, item.module)[0]
     );
   }
 

@@ -57,6 +57,7 @@ export class Deliveries {
     this.#awaitingCopies = new AwaitingCopies(context, {
       requests: hooks.requests,
       others: () => hooks.others(),
+      rateTo: hooks.rateTo,
       waits: () => hooks.waits(),
       send: (item) => this.#outbox.add(item),
     });

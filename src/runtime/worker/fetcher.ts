@@ -6,6 +6,7 @@ import type { Blobs } from '../blobs/blobs.ts';
 import { PACK_FILE_BYTES_MAX, SMALL_TREE_FILES_MAX } from '../blobs/limits.ts';
 import { readFiles } from '../blobs/read-tree.ts';
 import { fetchAll } from '../blobs/transfer/fetch-all.ts';
+import type { Urgency } from '../blobs/transfer/urgency.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
 import type { ClaimFiles } from './claim-files.ts';
@@ -30,13 +31,16 @@ export class Fetcher {
   /** The list that contains the file of the claim's item. */
   readonly #itemList: FilesRef | undefined;
   readonly #onCancel: (abandon: () => void) => void;
+  readonly #urgency: Urgency;
 
   /** @param onCancel Receives the function that cancels each request. */
   constructor(
     tools: FetchTools,
     { inputHolders, item }: ClaimFiles,
     onCancel: (abandon: () => void) => void,
+    urgency: Urgency = 'waited',
   ) {
+    this.#urgency = urgency;
     this.#tools = tools;
     this.#holders = [...new Set(inputHolders.flat())];
     this.#itemList = item?.source.type === 'file' ? item.source.files : undefined;
@@ -58,7 +62,7 @@ export class Fetcher {
       return undefined;
     }
     // The inputs need not be synced to disk, because a power failure would end the module anyway.
-    const options = { durable: false, holders, isSmall };
+    const options = { durable: false, holders, isSmall, urgency: this.#urgency };
     return yield* wait<FetchFailure | undefined>((done) =>
       this.#onCancel(fetchAll(blobs, cids, options, (error, cid) => done(error && { error, cid }))),
     );

@@ -15,7 +15,7 @@ export function prefetch(tools: FetchTools, execution: Execution, given: ClaimFi
   let isWanted = true;
   let abandon: (() => void) | undefined;
   if (code !== undefined || refsOf(given).length > 0) {
-    const fetcher = new Fetcher(tools, given, (latest) => void (abandon = latest));
+    const fetcher = new Fetcher(tools, given, (latest) => void (abandon = latest), 'ahead');
     run(fetchAbsent(tools, fetcher, execution.runId, given, code), { wanted: () => isWanted });
   }
   return () => {

@@ -8,7 +8,7 @@ import type { CellId, MemberId, NodeId, SessionId } from '../../core/lib/ids.ts'
 import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
-import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
+import type { LeaderHint, LinkReport, WorkMessage } from '../../protocol/messages.ts';
 import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/sessions/clock-poll.ts';
 import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
@@ -47,6 +47,7 @@ export interface WorkerHooks
     Pick<VoterPollHooks, 'members'> {
   readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel' | 'fenced' | 'fetching'>;
   receiveBytesPerSecond(): number;
+  link?(): LinkReport | undefined;
   /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
   lostBlobs(): number;
   elastic?(): ElasticReport | undefined;
@@ -123,6 +124,7 @@ export class Worker {
     this.results = new Deliveries(context, {
       requests: hooks.requests,
       others: () => hooks.others(),
+      rateTo: hooks.rateTo,
       waits: () => this.#keepalive(),
       send,
       isCongested: () => this.#leader !== '' && context.paced.isCongested(this.#leader),
@@ -389,6 +391,7 @@ export class Worker {
     const cell = this.#cell;
     const lostBlobs = this.#hooks.lostBlobs();
     const elastic = this.#hooks.elastic?.();
+    const link = this.#hooks.link?.();
     this.#executions.askForSpecs();
     this.#context.sendWork(this.#leader, {
       type: 'keepalive',
@@ -406,6 +409,7 @@ export class Worker {
       ...(this.#context.capabilities.gpuDevices && { gpuHolders: this.#executions.gpuHolders() }),
       ...(elastic && { elastic }),
       ...(queued.length > 0 && { queued }),
+      ...(link && { link }),
     });
   }
 

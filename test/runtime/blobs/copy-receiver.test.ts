@@ -40,6 +40,7 @@ class Bench {
     for (const node of [leader, worker]) this.fake.connected.add(node);
     this.keeper = new CopyReceiver(this.fake.context, {
       verifiedBytes: 0,
+      receivedBytes: 0,
       fetch: (of, done, options) => (
         this.fetched.push({ cid: of, done, options: options! }),
         () => void this.taken++

@@ -76,6 +76,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'unplaceable',
   'tableWarnings',
   'readerNode',
+  'oneCopy',
   'given',
   'noCache',
   'repeats',

@@ -133,6 +133,8 @@
  *    - Text keeps a byte order mark at its start, which is written twice.
  *    - Stored item names have a fixed order for the keys that a list's `fields` omit.
  *    - The messages `askDigest` and `stateDigest`, and the event `state-differs` in `alert`.
+ *    - The messages `hurry` and `receipt`, `urgency` in blob requests, and `link` in keepalives and
+ *      beacons. Runs have `oneCopy`.
  */
 export const LEVEL = 8;
 
@@ -350,6 +352,8 @@ export const featureLevels = {
   sweepTimes: 8,
   /** The leader compares the states of the members. */
   stateComparison: 8,
+  /** Requests for blobs have an urgency, and receivers send receipts. */
+  links: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

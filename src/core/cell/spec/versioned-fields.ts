@@ -223,6 +223,7 @@ const features: readonly VersionedFeature[] = [
   { since: 7, name: '`leftovers`', usage: ofModules(({ publishes }) => publishes?.leftovers) },
   { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },
   { since: 7, name: '`group-by`', usage: ofModules(({ groups }) => groups) },
+  { since: 8, name: '`--one-copy`', usage: ({ oneCopy }) => (oneCopy === true ? true : undefined) },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -2,16 +2,19 @@
  * Sends requests for chunks, manifests and packs to other nodes, and reassembles the pieces of each
  * response.
  */
+import { supports } from '../../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
 import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
 import type { Piece } from '../../../protocol/blobs/piece-codec.ts';
 import type { NodeContext } from '../../context.ts';
-import { RESPONSE_STALL_MS, RESPONSE_WAIT_MS_MAX } from '../limits.ts';
+import { RATE_RESPONSE_BYTES_MIN, RESPONSE_STALL_MS, RESPONSE_WAIT_MS_MAX } from '../limits.ts';
+import { DownloadTimer } from '../links/download-timer.ts';
+import { RateMeter, type Receipt } from '../links/rate-meter.ts';
 import { ChunkBuffers } from './chunk-buffers.ts';
 import { ChunkHasher } from './chunk-hasher.ts';
 import { PieceQueue } from './piece-queue.ts';
-import { ReceiveRate } from './receive-rate.ts';
+import { isMoreUrgent, mostUrgent, type Urgency } from './urgency.ts';
 
 interface AskOf {
   readonly node: NodeId;
@@ -46,13 +49,17 @@ export type ChunkRequestFailure = 'gone' | 'busy' | 'stalled' | 'invalid' | 'dam
 interface UnderWay {
   readonly ask: ChunkRequest;
   readonly askedAt: number;
+  urgency: Urgency;
   movedAt: number;
   bytes: Uint8Array;
   received: number;
 }
 
 export class ChunkRequests {
-  readonly rate = new ReceiveRate();
+  /** Measures this node's downlink. */
+  readonly rate = new RateMeter();
+  /** The bytes received since the node started, after decompression. */
+  receivedBytes = 0;
   /**
    * The connected node that most recently served a small file or a pack of small files. Nodes that
    * served large files are ignored: they need not have the small files, and their links are busy.
@@ -68,6 +75,10 @@ export class ChunkRequests {
    * does not count as stalled while another one from that node is making progress.
    */
   readonly #heardAt = new Map<NodeId, number>();
+  readonly #urgencyOf: (cid: Cid) => Urgency;
+  readonly #timer = new DownloadTimer((peer, receipt, isUrgent) =>
+    this.#measured(peer, receipt, isUrgent),
+  );
   #nextId: number;
   readonly #buffers = new ChunkBuffers();
 
@@ -75,7 +86,9 @@ export class ChunkRequests {
     context: NodeContext,
     store: Pick<BlobStore, 'hasher' | 'digest'>,
     send: (to: NodeId, message: BlobMessage) => boolean,
+    urgencyOf: (cid: Cid) => Urgency = () => 'waited',
   ) {
+    this.#urgencyOf = urgencyOf;
     this.#context = context;
     this.#hasher = new ChunkHasher(store);
     this.#send = send;
@@ -90,20 +103,52 @@ export class ChunkRequests {
   ask(ask: ChunkRequest): void {
     const id = this.#nextId++;
     const now = this.#context.now();
+    const urgency = this.#urgencyOfRequest(ask);
     this.#underWay.set(id, {
       ask,
+      urgency,
       askedAt: now,
       movedAt: now,
       bytes: nothing,
       received: 0,
     });
-    if (this.#counts(ask)) this.rate.began(now);
+    if (this.#counts(ask)) this.#timer.requested(ask.node, id, urgency === 'waited', now);
+    const priority = urgency === 'waited' ? {} : { urgency };
     const zstd = this.#context.ports.compressor !== undefined;
     const question: BlobMessage =
       'cids' in ask
-        ? { type: 'wantPack', id, cids: ask.cids, zstd }
-        : { type: 'want', id, cid: ask.cid, chunk: ask.chunk, zstd };
+        ? { type: 'wantPack', id, cids: ask.cids, zstd, ...priority }
+        : { type: 'want', id, cid: ask.cid, chunk: ask.chunk, zstd, ...priority };
     if (!this.#send(ask.node, question)) this.#context.defer(() => this.#end(id, 'down'));
+  }
+
+  /** Raises the urgency of the requests for a blob that is now needed sooner. */
+  hurry(cid: Cid, urgency: Urgency): void {
+    for (const [id, under] of this.#underWay) {
+      const { ask } = under;
+      if (!isMoreUrgent(urgency, under.urgency) || !cidsOf(ask).includes(cid)) continue;
+      under.urgency = urgency;
+      if (this.#counts(ask))
+        this.#timer.requested(ask.node, id, urgency === 'waited', this.#context.now());
+      this.#send(ask.node, { type: 'hurry', id, urgency });
+    }
+  }
+
+  #urgencyOfRequest(ask: ChunkRequest): Urgency {
+    if (ask.isUnstored === true || !this.#knowsLinks(ask.node)) return 'waited';
+    return mostUrgent(cidsOf(ask).map(this.#urgencyOf));
+  }
+
+  #knowsLinks(peer: NodeId): boolean {
+    const { level, ports } = this.#context;
+    return supports(Math.min(level, ports.transport.levelOf(peer)), 'links');
+  }
+
+  #measured(peer: NodeId, receipt: Receipt, isUrgent: boolean): void {
+    // Other responses may have been paused, so they can only show that the link is faster.
+    const isFaster = (receipt.bytes / receipt.ms) * 1000 > this.rate.bytesPerSecond;
+    if (isUrgent || isFaster) this.rate.record(peer, receipt, this.#context.now());
+    if (this.#knowsLinks(peer)) this.#send(peer, { type: 'receipt', ...receipt });
   }
 
   /**
@@ -111,7 +156,7 @@ export class ChunkRequests {
    * the sender's disk.
    */
   #counts(ask: ChunkRequest): boolean {
-    return 'cid' in ask && this.rate.counts(ask.bytesMax);
+    return 'cid' in ask && ask.bytesMax >= RATE_RESPONSE_BYTES_MIN;
   }
 
   piece(from: NodeId, piece: Piece): void {
@@ -146,7 +191,8 @@ export class ChunkRequests {
     this.#heardAt.set(from, under.movedAt);
     // Count decompressed bytes, because the planner needs to estimate when a file will arrive.
     // Counting compressed bytes would make the link look slow for a file of zeros.
-    if (this.#counts(under.ask)) this.rate.received(length, under.movedAt);
+    this.#timer.received(from, message.id, length, under.received === total, under.movedAt);
+    this.receivedBytes += length;
     if (under.received < total) return;
     if ('cids' in under.ask) this.#complete(message.id, nothing);
     else this.#hasher.digest(under.bytes, (digest) => this.#complete(message.id, digest));
@@ -200,7 +246,7 @@ export class ChunkRequests {
 
   #drop(id: number, ask: ChunkRequest): void {
     this.#underWay.delete(id);
-    if (this.#counts(ask)) this.rate.ended(this.#context.now());
+    this.#timer.ended(ask.node, id);
   }
 
   #end(id: number, failure: ChunkRequestFailure): void {
@@ -222,6 +268,10 @@ export class ChunkRequests {
       tookMs: under.movedAt - under.askedAt,
     });
   }
+}
+
+function cidsOf(ask: ChunkRequest): readonly Cid[] {
+  return 'cids' in ask ? ask.cids : [ask.cid];
 }
 
 const nothing = new Uint8Array(0);

@@ -21,6 +21,8 @@ import {
   COMPRESSING_MAX,
   INCOMPRESSIBLE_BLOBS_MAX,
   SEND_AHEAD_BYTES,
+  SEND_AHEAD_BYTES_MIN,
+  SEND_AHEAD_MS,
   SEND_AHEAD_UNKNOWN_BYTES,
   COMPRESS_SLOWDOWN_TTL_MS,
 } from '../limits.ts';
@@ -80,11 +82,9 @@ export class Compression {
     const now = this.#context.now();
     const line = getOrCreate(this.#lines, peer, () => new LinkRate());
     line.look(queued, now);
-    // Pieces are not compressed until the link speed is known, so keep the queue shorter until
-    // then.
-    return this.#compressor === undefined || line.bytesPerMs(now) < Infinity
-      ? SEND_AHEAD_BYTES
-      : SEND_AHEAD_UNKNOWN_BYTES;
+    const bytesPerMs = line.bytesPerMs(now);
+    if (bytesPerMs === Infinity) return SEND_AHEAD_UNKNOWN_BYTES;
+    return Math.min(SEND_AHEAD_BYTES, Math.max(SEND_AHEAD_BYTES_MIN, bytesPerMs * SEND_AHEAD_MS));
   }
 
   /**

@@ -10,6 +10,7 @@ import type { NodeContext } from '../../context.ts';
 import type { Fetch } from './fetch.ts';
 import {
   FETCH_BYTES_MAX,
+  FETCH_YIELDING_BYTES_MAX,
   FETCHES_MAX,
   FETCHES_RESERVED,
   FETCHES_WAITING_MAX,
@@ -20,14 +21,12 @@ import {
   PACKS_RESERVED,
 } from '../limits.ts';
 import type { PackSource, PackRemainder } from './packs.ts';
+import { mostUrgent, type Urgency } from './urgency.ts';
 
 export type FetchDone = (error: Error | undefined, size: number) => void;
 
-/**
- * The priority of a fetch. `waited`: other work is blocked on the blob. `background`: nothing is
- * blocked, and the fetch must not delay others.
- */
-export type Urgency = 'waited' | 'background';
+/** The queue in which a fetch waits to start. The inputs of queued claims count as `waited`. */
+type Priority = Exclude<Urgency, 'ahead'>;
 
 interface Wish {
   /** Whether the blob has a single chunk, and so may be small enough for a pack. */
@@ -46,7 +45,7 @@ interface Wish {
  * The concurrency limits for each priority. A fetch or pack may start only while the total number
  * in flight, of both priorities, is below its limit.
  */
-const places: Readonly<Record<Urgency, { readonly fetches: number; readonly packs: number }>> = {
+const places: Readonly<Record<Priority, { readonly fetches: number; readonly packs: number }>> = {
   waited: { fetches: FETCHES_MAX, packs: PACKS_MAX },
   background: { fetches: FETCHES_MAX - FETCHES_RESERVED, packs: PACKS_MAX - PACKS_RESERVED },
 };
@@ -63,7 +62,7 @@ export class FetchQueue {
   /** All requested blobs, oldest first. */
   readonly #wishes = new Map<Cid, Wish>();
   /** Requested blobs whose fetch has not started. */
-  readonly #queues: Readonly<Record<Urgency, Set<Cid>>> = {
+  readonly #queues: Readonly<Record<Priority, Set<Cid>>> = {
     waited: new Set(),
     background: new Set(),
   };
@@ -74,7 +73,7 @@ export class FetchQueue {
    * Set when too few blobs of a queue could be combined into a pack. Its next `left` attempts are
    * skipped, unless the preferred source node (`giver`) changes.
    */
-  readonly #vain: Record<Urgency, { readonly giver: NodeId | undefined; left: number }> = {
+  readonly #vain: Record<Priority, { readonly giver: NodeId | undefined; left: number }> = {
     waited: { giver: undefined, left: 0 },
     background: { giver: undefined, left: 0 },
   };
@@ -99,10 +98,10 @@ export class FetchQueue {
     return this.#wishes.has(cid);
   }
 
-  /** Whether other work is blocked on the blob. */
-  isUrgent(cid: Cid): boolean {
+  /** Returns the urgency of the blob's most urgent request. */
+  urgencyOf(cid: Cid): Urgency {
     const wish = this.#wishes.get(cid);
-    return wish !== undefined && urgencyOf(wish) === 'waited';
+    return wish === undefined ? 'background' : urgencyOf(wish);
   }
 
   /** Returns the blob's fetch, if it has started. */
@@ -153,7 +152,7 @@ export class FetchQueue {
     const listener: FetchDone = (error, size) => done(error, size);
     listeners.set(listener, urgency);
     this.#enqueue(cid, wish);
-    if (urgency === 'waited') wish.fetch?.hurry();
+    if (urgency !== 'background') wish.fetch?.hurry();
     if (isSmall) this.#startSoon();
     else this.#start();
     return () => {
@@ -186,9 +185,9 @@ export class FetchQueue {
    */
   #enqueue(cid: Cid, wish: Wish): void {
     if (wish.fetch !== undefined || wish.state === 'packed') return;
-    const urgency = urgencyOf(wish);
-    this.#queues[urgency === 'waited' ? 'background' : 'waited'].delete(cid);
-    this.#queues[urgency].add(cid);
+    const priority = priorityOf(wish);
+    this.#queues[priority === 'waited' ? 'background' : 'waited'].delete(cid);
+    this.#queues[priority].add(cid);
   }
 
   /** Requeues the blobs that a pack did not contain. */
@@ -231,19 +230,19 @@ export class FetchQueue {
     this.#startThose('background');
   }
 
-  #startPacks(urgency: Urgency): void {
-    const queue = this.#queues[urgency];
-    const vain = this.#vain[urgency];
+  #startPacks(priority: Priority): void {
+    const queue = this.#queues[priority];
+    const vain = this.#vain[priority];
     if (vain.giver === this.#packs.giver && vain.left > 0) {
       vain.left--;
       return;
     }
     while (
       (queue.size >= PACK_BLOBS_MIN || [...queue].some((cid) => this.#isPackedAnyway(cid))) &&
-      this.#packs.underWay < places[urgency].packs &&
+      this.#packs.underWay < places[priority].packs &&
       !this.#context.stopped
     ) {
-      const pack = this.#nextPack(urgency);
+      const pack = this.#nextPack(priority);
       if (pack === undefined) return;
       for (const cid of pack.cids) {
         queue.delete(cid);
@@ -252,7 +251,7 @@ export class FetchQueue {
       this.#packs.ask(pack.node, pack.cids);
       // A short pack only saves the search, so a silent node must not delay urgent blobs for long.
       // Other blobs wait, because the link may only be slow and would then carry them twice.
-      if (urgency === 'waited' && pack.cids.length < PACK_BLOBS_MIN)
+      if (priority === 'waited' && pack.cids.length < PACK_BLOBS_MIN)
         this.#context.after(HINT_MS, () =>
           this.unpacked(pack.node, { left: [], absent: [], failed: pack.cids }),
         );
@@ -271,14 +270,14 @@ export class FetchQueue {
    * file.
    */
   #nextPack(
-    urgency: Urgency,
+    priority: Priority,
   ): { readonly node: NodeId; readonly cids: readonly Cid[] } | undefined {
     const peers = new Set(this.#packs.givers());
     const { giver } = this.#packs;
     let node: NodeId | undefined;
     const cids: Cid[] = [];
     let looked = 0;
-    for (const cid of this.#queues[urgency]) {
+    for (const cid of this.#queues[priority]) {
       if (cids.length === PACK_BLOBS_MAX || ++looked > PACK_SCAN_MAX) break;
       const { isRaw, holders, state } = this.#wishes.get(cid)!;
       if (!isRaw || state !== 'queued') continue;
@@ -293,13 +292,13 @@ export class FetchQueue {
     const packed =
       cids.length >= PACK_BLOBS_MIN ? cids : cids.filter((cid) => this.#isPackedAnyway(cid));
     if (node !== undefined && packed.length > 0) return { node, cids: packed };
-    this.#vain[urgency] = { giver, left: looked };
+    this.#vain[priority] = { giver, left: looked };
     return undefined;
   }
 
-  #startThose(urgency: Urgency): void {
-    const { fetches, packs } = places[urgency];
-    for (const cid of this.#queues[urgency]) {
+  #startThose(priority: Priority): void {
+    const { fetches, packs } = places[priority];
+    for (const cid of this.#queues[priority]) {
       if (this.#active.size >= fetches || this.#context.stopped) return;
       const wish = this.#wishes.get(cid)!;
       // The maximum number of packs is in flight. Leave this small blob queued, so that it can go
@@ -308,10 +307,10 @@ export class FetchQueue {
         this.#packs.underWay >= packs &&
         wish.isRaw &&
         wish.state === 'queued' &&
-        this.#queues[urgency].size >= PACK_BLOBS_MIN
+        this.#queues[priority].size >= PACK_BLOBS_MIN
       )
         return;
-      this.#queues[urgency].delete(cid);
+      this.#queues[priority].delete(cid);
       this.#active.set(cid, wish);
       const memory: Memory = {
         take: (bytes) => this.#take(bytes, wish),
@@ -329,8 +328,9 @@ export class FetchQueue {
    * flight in total, so they make progress without delaying the urgent blob.
    */
   #take(bytes: number, wish: Wish): boolean {
-    if (this.#bytesTaken > 0 && this.#bytesTaken + bytes > FETCH_BYTES_MAX) return false;
-    if (urgencyOf(wish) === 'background' && this.#isInTheWay()) return false;
+    const bytesMax = urgencyOf(wish) === 'waited' ? FETCH_BYTES_MAX : FETCH_YIELDING_BYTES_MAX;
+    if (this.#bytesTaken > 0 && this.#bytesTaken + bytes > bytesMax) return false;
+    if (priorityOf(wish) === 'background' && this.#isInTheWay()) return false;
     this.#bytesTaken += bytes;
     return true;
   }
@@ -339,7 +339,7 @@ export class FetchQueue {
     let background = 0;
     let waited = this.#queues.waited.size > 0;
     for (const wish of this.#active.values()) {
-      if (urgencyOf(wish) === 'waited') waited = true;
+      if (priorityOf(wish) === 'waited') waited = true;
       else background += wish.fetch?.bytesTaken ?? 0;
     }
     return waited && background > 0;
@@ -347,6 +347,9 @@ export class FetchQueue {
 }
 
 function urgencyOf({ listeners }: Wish): Urgency {
-  for (const urgency of listeners.values()) if (urgency === 'waited') return urgency;
-  return 'background';
+  return mostUrgent(listeners.values());
+}
+
+function priorityOf(wish: Wish): Priority {
+  return urgencyOf(wish) === 'background' ? 'background' : 'waited';
 }

@@ -1,8 +1,9 @@
 /**
  * Serves local blobs to other nodes. The next piece for a peer is read only when the network has
- * accepted the previous one, so a slow peer does not consume memory. Blobs are served round-robin,
- * so a small file does not wait for a large one.
+ * accepted the previous one, so a slow peer does not consume memory. `ResponseQueue` orders the
+ * responses for one peer, and `Uplink` decides between peers.
  */
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
 import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
@@ -12,14 +13,17 @@ import { encodePack, type PackedFile } from '../../../protocol/blobs/pack-codec.
 import type { NodeContext } from '../../context.ts';
 import { Compression, type Compressible } from './compression.ts';
 import {
+  LANE_SIZE_FACTOR,
   PACK_RESPONSE_BYTES_MAX,
   PACK_FILE_BYTES_MAX,
   READ_TOGETHER_MAX,
   SEND_AGAIN_MS,
   SERVED_PER_PEER_MAX,
+  YIELD_AGAIN_MS,
 } from '../limits.ts';
+import { Uplink } from '../links/uplink.ts';
 import type { RateLimit } from './rate-limit.ts';
-import { ResponseQueue } from './send-queue.ts';
+import { ResponseQueue, type QueuedResponse } from './send-queue.ts';
 
 export interface ServerInit {
   readonly context: NodeContext;
@@ -43,13 +47,8 @@ interface Packed {
   readonly size: number | 'absent' | 'large';
 }
 
-interface Answer extends Compressible {
-  readonly id: number;
-  /**
-   * The key by which responses are served round-robin, normally the blob's CID. All packs share one
-   * key and all manifests another, so at most one pack and one manifest per peer are in memory.
-   */
-  readonly turn: string;
+/** Packs share one lane and manifests another, so only one of each per urgency is in memory. */
+interface Answer extends Compressible, QueuedResponse {
   /** The blob being sent; for a pack, its first blob. */
   readonly cid: Cid;
   /** The file offset of the first byte to send. */
@@ -75,6 +74,7 @@ interface Ready {
 }
 
 export class BlobServer {
+  readonly uplink = new Uplink();
   readonly #init: ServerInit;
   readonly #answers = new Map<NodeId, ResponseQueue<Answer>>();
   /**
@@ -97,7 +97,14 @@ export class BlobServer {
 
   wanted(
     from: NodeId,
-    { id, cid, chunk, zstd, repair = false }: Extract<BlobMessage, { type: 'want' }>,
+    {
+      id,
+      cid,
+      chunk,
+      zstd,
+      repair = false,
+      urgency = 'waited',
+    }: Extract<BlobMessage, { type: 'want' }>,
   ): void {
     const { send, size, store } = this.#init;
     if (this.#isBusy(from)) return void send(from, { type: 'refuse', id, reason: 'busy' });
@@ -107,7 +114,8 @@ export class BlobServer {
       const manifest = {
         to: from,
         id,
-        turn: 'manifests',
+        lane: 'manifests',
+        urgency,
         cid,
         start: 0,
         sent: 0,
@@ -133,7 +141,9 @@ export class BlobServer {
     this.#add({
       to: from,
       id,
-      turn: cid,
+      lane: laneOfFile(bytes),
+      file: cid,
+      urgency,
       cid,
       start,
       total: Math.min(BLOB_CHUNK_BYTES, bytes - start),
@@ -146,7 +156,13 @@ export class BlobServer {
 
   wantedPack(
     from: NodeId,
-    { id, cids, zstd, repair = false }: Extract<BlobMessage, { type: 'wantPack' }>,
+    {
+      id,
+      cids,
+      zstd,
+      repair = false,
+      urgency = 'waited',
+    }: Extract<BlobMessage, { type: 'wantPack' }>,
   ): void {
     if (this.#isBusy(from))
       return void this.#init.send(from, { type: 'refuse', id, reason: 'busy' });
@@ -162,7 +178,8 @@ export class BlobServer {
     this.#add({
       to: from,
       id,
-      turn: 'packs',
+      lane: 'packs',
+      urgency,
       cid: cids[0]!,
       start: 0,
       total: 0,
@@ -197,6 +214,11 @@ export class BlobServer {
     return (this.#answers.get(peer)?.count ?? 0) >= SERVED_PER_PEER_MAX;
   }
 
+  hurried(from: NodeId, { id, urgency }: Extract<BlobMessage, { type: 'hurry' }>): void {
+    const answer = this.#answers.get(from)?.get(id);
+    if (answer !== undefined) answer.urgency = urgency;
+  }
+
   stopped(from: NodeId, id: number): void {
     this.#answers.get(from)?.remove(id);
     // Cancel any piece of this response that is currently being read from disk, so that it is not
@@ -209,15 +231,12 @@ export class BlobServer {
     this.#answers.delete(peer);
     this.#reading.get(peer)?.clear();
     this.#compression.peerDown(peer);
+    this.uplink.peerDown(peer);
   }
 
   #add(answer: Answer): void {
-    const turns = this.#answers.get(answer.to);
-    if (turns === undefined) {
-      const first = new ResponseQueue<Answer>();
-      first.add(answer);
-      this.#answers.set(answer.to, first);
-    } else turns.add(answer);
+    const queue = getOrCreate(this.#answers, answer.to, () => new ResponseQueue<Answer>());
+    queue.add(answer, this.#init.context.now());
     // Start reading at the end of the event loop turn, so that requests from the same turn are
     // batched.
     if (!this.#reading.has(answer.to)) {
@@ -232,39 +251,46 @@ export class BlobServer {
   }
 
   #serve(peer: NodeId): void {
-    const turns = this.#answers.get(peer);
-    if (turns === undefined || this.#reading.has(peer)) return;
-    const first = turns.first();
-    if (first === undefined) return void this.#answers.delete(peer);
-    if (first.load !== undefined && first.whole === undefined)
-      return this.#load(turns.take()!, first.load);
+    const queue = this.#answers.get(peer);
+    if (queue === undefined || this.#reading.has(peer)) return;
     const { context, rate } = this.#init;
+    const now = context.now();
+    const next = queue.next(now);
+    if (next === undefined) return;
+    const { response, urgency } = next;
+    if (response.load !== undefined && response.whole === undefined)
+      return this.#load(response, response.load);
     const queued = context.ports.transport.queued(peer, 'blob');
-    const waitMs =
-      queued >= this.#compression.look(peer, queued)
-        ? SEND_AGAIN_MS
-        : rate.take(context.now(), pieceBytes(first));
-    if (waitMs > 0) {
-      this.#reading.set(peer, new Set());
-      return void context.after(waitMs, () => this.#goOn(peer));
+    if (queued >= this.#compression.look(peer, queued)) return this.#wait(peer, SEND_AGAIN_MS);
+    if (this.uplink.mustYield(peer, urgency, now)) {
+      this.uplink.paused(peer, now);
+      queue.yielded(now);
+      return this.#wait(peer, YIELD_AGAIN_MS);
     }
-    this.#read(peer, turns);
+    const waitMs = rate.take(now, pieceBytes(response));
+    if (waitMs > 0) this.#wait(peer, waitMs);
+    else this.#read(peer, queue, now);
+  }
+
+  #wait(peer: NodeId, ms: number): void {
+    this.#reading.set(peer, new Set());
+    this.#init.context.after(ms, () => this.#goOn(peer));
   }
 
   /**
    * Reads and sends the next pieces. Small blobs are read concurrently, so that each does not wait
    * for the disk separately.
    */
-  #read(peer: NodeId, turns: ResponseQueue<Answer>): void {
+  #read(peer: NodeId, queue: ResponseQueue<Answer>, now: number): void {
     const { rate, store } = this.#init;
     const reading = new Set<Answer>();
     const batch: Ready[] = [];
     this.#reading.set(peer, reading);
     let left = BLOB_PIECE_BYTES;
     for (
-      let next = turns.first();
+      let next = queue.next(now)?.response;
       next !== undefined && batch.length < READ_TOGETHER_MAX;
-      next = turns.first()
+      next = queue.next(now)?.response
     ) {
       if (
         batch.length > 0 &&
@@ -276,7 +302,8 @@ export class BlobServer {
       if (batch.length > 0) rate.add(pieceBytes(next));
       left -= pieceBytes(next);
       reading.add(next);
-      batch.push({ answer: turns.take()!, bytes: undefined, compressed: undefined });
+      queue.take(next, now);
+      batch.push({ answer: next, bytes: undefined, compressed: undefined });
     }
     let unread = batch.length;
     const end = (): void => {
@@ -307,28 +334,32 @@ export class BlobServer {
 
   /** Loads a whole response into memory. It is then sent in pieces like any other. */
   #load(answer: Answer, load: NonNullable<Answer['load']>): void {
-    const { to, id } = answer;
+    const { to } = answer;
     const reading = new Set([answer]);
     this.#reading.set(to, reading);
     load((whole) => {
       const wanted = reading.has(answer);
       this.#reading.delete(to);
       if (!wanted) return this.#serve(to);
-      if (whole === undefined) this.#init.send(to, { type: 'refuse', id, reason: 'gone' });
+      if (whole === undefined) this.#refuse(answer);
       else {
         answer.whole = whole;
         answer.total = whole.byteLength;
-        this.#answers.get(to)?.putBack(answer);
       }
       this.#serve(to);
     });
+  }
+
+  #refuse({ to, id }: Answer): void {
+    this.#answers.get(to)?.remove(id);
+    this.#init.send(to, { type: 'refuse', id, reason: 'gone' });
   }
 
   #send({ answer, bytes, compressed }: Ready): void {
     const { to, id, cid, total } = answer;
     if (bytes === undefined) {
       this.#init.unread(cid);
-      return void this.#init.send(to, { type: 'refuse', id, reason: 'gone' });
+      return this.#refuse(answer);
     }
     const wire = compressed ?? bytes;
     const sent = this.#init.send(to, {
@@ -342,12 +373,23 @@ export class BlobServer {
     // The limit applies to bytes on the wire, but the piece was charged at its uncompressed size.
     this.#init.rate.add(wire.byteLength - bytes.byteLength);
     this.#compression.sent(to, wire.byteLength);
+    const { context } = this.#init;
+    // The transport's queue omits what is in flight, which is about one more piece.
+    const pendingBytes = context.ports.transport.queued(to, 'blob') + wire.byteLength;
+    this.uplink.sent(to, answer.urgency, pendingBytes, context.now());
     answer.sent += bytes.byteLength;
     this.#sentBytes += bytes.byteLength;
     // If the message was dropped, the rest of the response is useless. The peer will repeat its
     // request.
-    if (sent && answer.sent < total) this.#answers.get(to)?.putBack(answer);
+    if (sent && answer.sent < total) this.#answers.get(to)?.putBack(id);
+    else this.#answers.get(to)?.remove(id);
   }
+}
+
+/** Files of a similar size share a lane, and so do all that fit into one piece. */
+function laneOfFile(size: number): string {
+  const pieces = Math.max(1, size / BLOB_PIECE_BYTES);
+  return `files ${Math.ceil(Math.log2(pieces) / Math.log2(LANE_SIZE_FACTOR))}`;
 }
 
 function pieceBytes({ total, sent }: Answer): number {

@@ -3,8 +3,8 @@
  * record which. Under-replicated files are copied to another node. If no node has them any more and
  * they are still needed, the module runs again (the `invalidate` command).
  *
- * The target of a copy depends only on the module and the available nodes, so a new leader chooses
- * the same one. Anything that the log does not record is discovered by querying nodes.
+ * The target of a copy depends only on the module, the available nodes and their links, so a new
+ * leader usually chooses the same one. What the log does not record is discovered by querying nodes.
  */
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import {
@@ -12,6 +12,7 @@ import {
   areFilesWanted,
   isRecorded,
   itemOf,
+  makesFinalArtifacts,
   presentHolders,
   consumedFiles,
   isAwaitedLeftOver,
@@ -48,6 +49,7 @@ import {
   LOSS_GRACE_MIN_MS,
 } from '../../blobs/limits.ts';
 import { UntrackedCopies } from './untracked-copies.ts';
+import { slowLast, totalSize } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { producersFor } from '../../../core/cell/state/lists/same-row.ts';
 
@@ -466,10 +468,7 @@ export class Copies {
     const nodes = stay.filter(
       (node) => !module.holders.includes(node) && (restUntil.get(node) ?? 0) <= now,
     );
-    const ranked = temporaryLast(
-      this.#init.state(),
-      rankedNodes(nodes, module.run.number, module.index),
-    );
+    const ranked = temporaryLast(this.#init.state(), this.#inOrderFor(module, nodes));
     const any = ranked.find((node) => (this.#fullUntil.get(node) ?? 0) <= now);
     // If no holder is online, ask even a node with a full disk, because its search may find the
     // files elsewhere.
@@ -477,6 +476,17 @@ export class Copies {
       any ??
       (presentHolders(this.#init.state(), module).length === 0 ? (ranked[0] ?? stay[0]) : undefined)
     );
+  }
+
+  /** With `oneCopy`, the reader comes first, because it is about to download the files anyway. */
+  #inOrderFor({ run, index, template, outcome }: ModuleRecord, nodes: readonly NodeId[]): NodeId[] {
+    const bytes = totalSize(Object.values(outcome?.files ?? {}));
+    const ranked = slowLast(rankedNodes(nodes, run.number, index), bytes, this.#init.rateTo);
+    const reader =
+      run.spec.oneCopy === true && makesFinalArtifacts(run.spec, template)
+        ? run.spec.readerNode
+        : undefined;
+    return ranked.toSorted((a, b) => Number(b === reader) - Number(a === reader));
   }
 
   #ask(short: Short, node: NodeId, check: boolean): void {

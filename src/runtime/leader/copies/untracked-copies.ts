@@ -26,6 +26,7 @@ import {
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
 import { withoutUnsent } from '../../../core/cell/state/requests/uploads.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { trimOldest } from '../../../core/lib/collections/trim-oldest.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { NodeContext } from '../../context.ts';
@@ -41,9 +42,11 @@ import {
   UNTRACKED_QUEUE_MAX,
   UNTRACKED_ATTEMPTS_MAX,
 } from '../../blobs/limits.ts';
+import { slowLast, totalSize, type RateTo } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { isWorkerHolder } from '../../../core/lib/worker-ids.ts';
 import type { SpreadCopies } from '../repair/spread-copies.ts';
+import { isCopyDeferred } from './deferred-inputs.ts';
 
 export interface UntrackedCopiesInit {
   readonly context: NodeContext;
@@ -51,6 +54,7 @@ export interface UntrackedCopiesInit {
   readonly state: () => CellState;
   /** Copies the lists that are spread over several nodes. Without it, no list is spread. */
   readonly spread?: Pick<SpreadCopies, 'begin' | 'covers'>;
+  readonly rateTo?: RateTo;
 }
 
 /** Files that two nodes should store. */
@@ -78,6 +82,8 @@ export class UntrackedCopies {
   /** The nodes that have forwarded submissions, by request key. */
   readonly #accepting = new Map<string, NodeId>();
   readonly #holders: Holders = new WeakMap();
+  /** The rates by which each run's nodes were chosen, so that a later scan finds the same nodes. */
+  readonly #rates = new WeakMap<RunRecord, Map<NodeId, number>>();
   #due: Wanted[] = [];
   /** Failed copies, ordered by the time of their next attempt (monotonic ms). */
   #later: { readonly at: number; readonly wanted: Wanted }[] = [];
@@ -239,11 +245,21 @@ export class UntrackedCopies {
    * Returns the two nodes that should store these files.
    * @param more Nodes to consider in addition to those with a session.
    */
-  #nodesFor({ run, module, first }: Wanted, more: Iterable<NodeId> = []): NodeId[] {
+  #nodesFor({ what, run, module, first }: Wanted, more: Iterable<NodeId> = []): NodeId[] {
     const nodes = new Set([...this.#init.state().sessionOfNode.keys(), ...more]);
-    return temporaryLast(this.#init.state(), rankedNodes([...nodes], run, module))
-      .toSorted((a, b) => Number(b === first) - Number(a === first))
-      .slice(0, COPIES);
+    const holders = [...nodes].filter((node) => node === first);
+    const ranked = rankedNodes([...nodes], run, module).filter((node) => node !== first);
+    const others = what === 'brought' ? this.#slowLast(run, ranked) : ranked;
+    return [...holders, ...temporaryLast(this.#init.state(), others)].slice(0, COPIES);
+  }
+
+  #slowLast(run: RunNumber, nodes: readonly NodeId[]): readonly NodeId[] {
+    const { state, rateTo } = this.#init;
+    const record = state().runs.get(run);
+    if (record === undefined || rateTo === undefined) return nodes;
+    const rates = getOrCreate(this.#rates, record, () => new Map<NodeId, number>());
+    const bytes = totalSize(submittedBlobs(record.spec));
+    return slowLast(nodes, bytes, (node) => getOrCreate(rates, node, () => rateTo(node)));
   }
 
   /** Turns each spread list into a plain blob, because its files are copied stripe by stripe. */
@@ -331,7 +347,9 @@ function asNow(
 }
 
 function broughtWith(state: CellState, run: RunRecord, holders: Holders): Wanted {
-  const refs = [...submittedBlobs(run.spec)].flatMap((files) => [...blobsOf(files)]);
+  const refs = [...submittedBlobs(run.spec)]
+    .flatMap((files) => [...blobsOf(files)])
+    .filter(({ cid }) => !isCopyDeferred(run, cid));
   return {
     what: 'brought',
     run: run.number,

@@ -12,9 +12,11 @@ import {
   type NodeInventory,
 } from '../../blobs/inventory-requests.ts';
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/limits.ts';
+import { slowLast, withoutSlow, type RateTo } from '../../blobs/links/slow-nodes.ts';
 import { isWithinRetention } from '../../blobs/quota.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { all, wait, type Flow } from '../../flow.ts';
+import { isCopyDeferred } from '../copies/deferred-inputs.ts';
 import { ageOfOwner, type AuditInit } from './audit.ts';
 import type { ShortBlob } from './shortfall.ts';
 
@@ -23,6 +25,7 @@ export interface CopyRoundInit extends Pick<
   'context' | 'inventory' | 'state' | 'targets' | 'ageOf' | 'shortfall'
 > {
   readonly spreads?: Spreads;
+  readonly rateTo?: RateTo;
   readonly copied: (blob: ShortBlob) => void;
 }
 
@@ -56,10 +59,12 @@ export class CopyRound {
 
   *run(): Flow<RoundResult> {
     const { context, shortfall, targets } = this.#init;
+    if (Iterator.from(shortfall.values()).every((blob) => this.#isDeferred(blob)))
+      return this.#result;
     yield* all(Array.from(targets(), (node) => this.#ask(node, [], '')));
     let looked = 0;
     for (const blob of shortfall.values()) {
-      const batch = blob.offline ? undefined : this.#add(blob);
+      const batch = blob.offline || this.#isDeferred(blob) ? undefined : this.#add(blob);
       if (batch?.blobs.length === INVENTORY_BLOBS_MAX || (batch?.bytes ?? 0) >= REPAIR_BATCH_BYTES)
         yield* this.#send(batch!);
       if (++looked % AUDIT_SCAN_MAX === 0)
@@ -67,6 +72,13 @@ export class CopyRound {
     }
     for (const batch of this.#batches.values()) yield* this.#send(batch);
     return this.#result;
+  }
+
+  /** A copy is not put off if another run needs the blob too, or if its holder is leaving. */
+  #isDeferred({ run, cid, shared, holder }: ShortBlob): boolean {
+    const record = this.#init.state().runs.get(run);
+    if (record === undefined || shared || !this.#init.targets().has(holder)) return false;
+    return isCopyDeferred(record, cid);
   }
 
   /**
@@ -103,14 +115,15 @@ export class CopyRound {
     return batch;
   }
 
-  /** Prefers the keeper of a stripe, which is probably fetching it already. */
-  #targetFor({ run, module, cid, stripe }: ShortBlob, nodes: readonly NodeId[]): NodeId {
+  /** Prefers the keeper of a stripe, which is probably fetching it already, unless it is slow. */
+  #targetFor({ run, module, cid, stripe, size }: ShortBlob, nodes: readonly NodeId[]): NodeId {
+    const { rateTo } = this.#init;
     const state = this.#init.state();
     const record = state.runs.get(run);
     const spread = record && this.#init.spreads?.ofRun(record)?.get(cid);
     const keeper = stripe === undefined ? undefined : spread?.keepers[stripe];
-    if (keeper !== undefined && nodes.includes(keeper)) return keeper;
-    return temporaryLast(state, rankedNodes(nodes, run, module))[0]!;
+    if (keeper !== undefined && withoutSlow(nodes, size, rateTo).includes(keeper)) return keeper;
+    return temporaryLast(state, slowLast(rankedNodes(nodes, run, module), size, rateTo))[0]!;
   }
 
   *#send({ target, source, blobs }: Batch): Flow {

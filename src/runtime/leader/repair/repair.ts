@@ -34,7 +34,7 @@ import { Shortfall, type ShortBlob } from './shortfall.ts';
 
 export interface RepairInit extends Pick<
   CopyRoundInit,
-  'context' | 'inventory' | 'state' | 'targets' | 'spreads'
+  'context' | 'inventory' | 'state' | 'targets' | 'spreads' | 'rateTo'
 > {
   /** Returns how long ago a run with this `finishedAt` finished, in milliseconds. */
   readonly ageOf: (finishedAt: number) => number;

@@ -3,7 +3,7 @@
  * src/core/plan/spread/DESIGN.md.
  */
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
-import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
+import { filesOfParam, submittedBlobs } from '../../../core/cell/spec/files/files.ts';
 import type { Requirement } from '../../../core/cell/spec/matching.ts';
 import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import { unfinishedLists } from '../../../core/cell/state/requests/uploads.ts';
@@ -14,8 +14,10 @@ import { dealStripes, type Spread, type Spreads } from '../../../core/plan/sprea
 import { stripedLists } from '../../../core/plan/spread/stripes.ts';
 import type { InventoryRequests } from '../../blobs/inventory-requests.ts';
 import { INVENTORY_JOBS_MAX } from '../../blobs/limits.ts';
+import { totalSize, withoutSlow, type RateTo } from '../../blobs/links/slow-nodes.ts';
 import { isRoaming } from '../../cluster/roaming.ts';
 import { all, run as runFlow, type Flow } from '../../flow.ts';
+import { isCopyDeferred } from '../copies/deferred-inputs.ts';
 
 /** How many lists are copied at once. The rest of a node's inventory jobs stay free for audits. */
 const COPYING_MAX = INVENTORY_JOBS_MAX / 2;
@@ -28,6 +30,7 @@ export interface SpreadCopiesInit {
   readonly inventory: Pick<InventoryRequests, 'knowsStripes' | 'keepStripes'>;
   /** Returns the slots that a node offers now. */
   readonly slotsOf: (node: NodeId) => number;
+  readonly rateTo?: RateTo;
   /** Called when a list of this run is no longer spread, so two nodes must store all of it. */
   readonly abandoned: (run: RunNumber) => void;
 }
@@ -64,7 +67,7 @@ export class SpreadCopies {
     const { state, spreads } = this.#init;
     for (const [cid, requirement] of itemLists(state(), run)) {
       const known = spreads.ofRun(run)?.get(cid);
-      const spread = known?.origin === origin ? known : this.#choose(cid, requirement, origin);
+      const spread = known?.origin === origin ? known : this.#choose(run, cid, requirement, origin);
       if (spread === undefined) {
         spreads.delete(run, cid);
         continue;
@@ -82,8 +85,8 @@ export class SpreadCopies {
         this.#replace({ run, cid, spread }, node);
   }
 
-  #choose(list: Cid, requirement: Requirement, origin: NodeId): Spread | undefined {
-    const { inventory, slotsOf } = this.#init;
+  #choose(run: RunRecord, list: Cid, requirement: Requirement, origin: NodeId): Spread | undefined {
+    const { inventory, slotsOf, rateTo } = this.#init;
     const state = this.#init.state();
     const canKeep = (node: NodeId): boolean =>
       inventory.knowsStripes(node) && !isTemporary(state, node);
@@ -95,13 +98,16 @@ export class SpreadCopies {
       .map(({ nodeId }) => nodeId)
       .filter((node) => node !== origin && canKeep(node) && takesWork(node));
     if (nodes.length < KEEPERS_MIN) return undefined;
-    const slots = new Map(rankedFor(list, nodes).map((node) => [node, slotsOf(node)]));
+    const keepers = withoutSlow(nodes, totalSize(submittedBlobs(run.spec)), rateTo);
+    const slots = new Map(rankedFor(list, keepers).map((node) => [node, slotsOf(node)]));
     return { origin, keepers: dealStripes(slots) };
   }
 
   #copy(list: SpreadList, nodes: readonly NodeId[]): void {
     // Until all files have arrived, the client is their second copy.
     if (unfinishedLists(this.#init.state(), list.run).some(({ cid }) => cid === list.cid)) return;
+    // The keepers still get their stripes' items, so little is left for repair to copy afterwards.
+    if (isCopyDeferred(list.run, list.cid)) return;
     if (this.#copying >= COPYING_MAX) return this.#abandon(list);
     this.#copying++;
     const copies = Array.from(new Set(nodes), (node) => this.#copyTo(list, node));

@@ -30,6 +30,9 @@ export interface SoftSession {
   load: number;
   /** The download rate reported by the node; 0 until measured. */
   receiveBytesPerSecond: number;
+  /** The node's upload rate, and its round trip to its nearest peer; 0 until measured. */
+  sendBytesPerSecond: number;
+  roundTripMs: number;
   addresses: readonly string[];
   /**
    * The run specifications that were sent, or are being sent, over the current connection to the
@@ -121,6 +124,8 @@ export class LeaderSessions {
       slots: record.capabilities.partTime === true ? 0 : record.capabilities.slots,
       load: 0,
       receiveBytesPerSecond: 0,
+      sendBytesPerSecond: 0,
+      roundTripMs: 0,
       addresses: [],
       specs: new Map(),
       downSince: undefined,
@@ -193,6 +198,7 @@ export class LeaderSessions {
       gpuHolders,
       sequence,
       elastic,
+      link,
     }: Extract<WorkMessage, { type: 'keepalive' }>,
     now: number,
   ): void {
@@ -209,6 +215,7 @@ export class LeaderSessions {
       slots,
       load,
       receiveBytesPerSecond,
+      ...link,
       running,
       awaitingCopies: new Set(awaitingCopies),
       fetching: isFetching,

@@ -6,7 +6,7 @@ import {
   FIND_AGAIN_MS,
   RESPONSE_STALL_MS,
 } from '../../../../src/runtime/blobs/limits.ts';
-import type { Urgency } from '../../../../src/runtime/blobs/transfer/fetch-queue.ts';
+import type { Urgency } from '../../../../src/runtime/blobs/transfer/urgency.ts';
 import { file, Lab, MIB, type File } from '../blob-lab.ts';
 
 class SearchLab extends Lab {

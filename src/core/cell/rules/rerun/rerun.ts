@@ -163,7 +163,14 @@ export function* prepareRerun(
  * the record of which results are out of date.
  */
 function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec {
-  const { resumes, noCache: _noCache, repeats: _repeats, readerNode: _readerNode, ...same } = spec;
+  const {
+    resumes,
+    noCache: _noCache,
+    repeats: _repeats,
+    readerNode: _readerNode,
+    oneCopy: _oneCopy,
+    ...same
+  } = spec;
   const rest = {
     ...same,
     ...(command.keepFailed === true && { keepFailed: true }),

@@ -57,6 +57,10 @@ function finalArtifactModules(spec: RunSpec): ReadonlySet<number> {
   return given;
 }
 
+export function makesFinalArtifacts(spec: RunSpec, index: number): boolean {
+  return finalArtifactModules(spec).has(index);
+}
+
 /**
  * Returns how many copies of a module's files must exist before its result counts, or 0 if it has
  * no file outputs.
@@ -64,7 +68,9 @@ function finalArtifactModules(spec: RunSpec): ReadonlySet<number> {
 export function copiesWanted(spec: RunSpec, index: number): number {
   const module = spec.modules[index]!;
   if (filesOf(module).outputs.length === 0) return 0;
-  return module.effectful || finalArtifactModules(spec).has(index) ? SAFE_COPIES : 1;
+  // The outputs of an effectful module cannot be made again, so `oneCopy` does not apply to them.
+  if (module.effectful) return SAFE_COPIES;
+  return spec.oneCopy !== true && makesFinalArtifacts(spec, index) ? SAFE_COPIES : 1;
 }
 
 /** Returns the holders of a module's files that have an open session. */

@@ -71,11 +71,11 @@ test('throughput measurement does not double-count the time when responses overl
   assert.equal(one.rate, RATE_SAMPLE_BYTES / 0.4);
 });
 
-test('new samples adjust the throughput estimate gradually', () => {
+test('brief samples adjust the throughput estimate gradually', () => {
   const one = new Fixture();
-  one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 1_000);
-  one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 500);
-  assert.equal(one.rate, Math.round(RATE_SAMPLE_BYTES * 1.3));
+  one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 100);
+  one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 50);
+  assert.equal(one.rate, RATE_SAMPLE_BYTES * 13);
 });
 
 test('throughput measurement ignores short responses and stops timing abandoned responses', () => {
