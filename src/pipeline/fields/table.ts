@@ -49,7 +49,7 @@ export const tableKeys: types.Keys = {
   sheet: {
     type: types.nonEmptyText(),
     description: 'The name of the sheet to read, if the table is an .xlsx workbook.',
-    default: 'the only one with data',
+    default: 'the only one with data, or with the required columns',
   },
   section: {
     type: types.nonEmptyText(),

@@ -92,10 +92,24 @@ test('reads dates however the workbook stores them', async () => {
   assert.equal(await textOf(withCells(cells, 14)), '2024-03-05,2024-03-05,2024-03-05');
 });
 
+test('reads the only visible sheet with the required columns', async () => {
+  const workbook = await openWorkbook(withCells('<c r="A1" t="str"><v>sample</v></c>'));
+  const [samples, readMe] = [workbook.sheets[0]!, workbook.sheets[1]!];
+  const read = (...sheets: (typeof samples)[]): string =>
+    sheetText({ ...workbook, sheets }, REQUEST).text;
+  assert.equal(read(readMe, samples), read(samples));
+  assert.throws(() => read(readMe, samples, { ...samples, name: 'Copy' }), /`sheet: Samples`/);
+  assert.throws(() => read(readMe, { ...samples, hidden: 1 }), /`sheet: Samples`/);
+});
+
 test('asks which sheet to read if several have data', async () => {
   const bytes = withCells('<c r="B1"><v>7</v></c>');
   const workbook = await openWorkbook(bytes);
-  assert.throws(() => sheetText(workbook, REQUEST), /sheets `Samples`, `Empty`.*`sheet: Samples`/);
+  const anyColumns = { ...REQUEST, columns: {}, used: [] };
+  assert.throws(
+    () => sheetText(workbook, anyColumns),
+    /sheets `Samples`, `Empty`.*`sheet: Samples`/,
+  );
   assert.equal(await textOf(bytes), ',7');
   await assert.rejects(textOf(bytes, 'Plate'), /no sheet `Plate`.*`Samples`, `Empty`/);
 });

@@ -3,11 +3,14 @@ import type { Workbook } from '@borgar/xlsx-convert';
 import { commaList } from '../../../core/text/list.ts';
 import { sizeText } from '../../../core/text/size.ts';
 import { quote } from '../../text/problems.ts';
-import { checkSize, columnKey } from '../read/columns.ts';
+import { checkSize, columnKey, declaredColumn, knownNames } from '../read/columns.ts';
 import { TABLE_BYTES_MAX, TableProblem, type SheetText, type TableRequest } from '../read/table.ts';
 import { losesDigits, numberText, significant } from './cell-text.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 
 const LISTED_SHEETS_MAX = 20;
+/** Longer cells are not compared with column names, because many can refer to one long text. */
+const HEADER_LENGTH_MAX = 1000;
 const EXCEL_ROWS_MAX = 1_048_576;
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
@@ -21,7 +24,7 @@ export function sheetText(workbook: Workbook, request: TableRequest): SheetText 
   let width = 0;
   let length = 0;
   let warning: string | undefined;
-  for (const [address, cell] of Object.entries(chooseSheet(workbook, request.sheet).cells)) {
+  for (const [address, cell] of Object.entries(chooseSheet(workbook, request).cells)) {
     if (!hasContent(cell)) continue;
     const value = savedValue(cell, address);
     let text = typeof value === 'boolean' ? String(value).toUpperCase() : String(value);
@@ -45,7 +48,8 @@ export function sheetText(workbook: Workbook, request: TableRequest): SheetText 
   return { text: csvOf(rows, width), warnings: warning === undefined ? [] : [warning] };
 }
 
-function chooseSheet({ sheets }: Workbook, wanted: string | undefined): Sheet {
+function chooseSheet({ sheets }: Workbook, request: TableRequest): Sheet {
+  const wanted = request.sheet;
   const filled = sheets.filter(({ cells }) => Object.values(cells).some(hasContent));
   if (filled.length === 0) throw new TableProblem('is empty');
   const labels = filled.map(({ name, hidden }) => quote(name) + (hidden ? ' (hidden)' : ''));
@@ -58,9 +62,29 @@ function chooseSheet({ sheets }: Workbook, wanted: string | undefined): Sheet {
     );
   }
   if (filled.length === 1) return filled[0]!;
+  const matching = filled.filter((sheet) => hasColumns(sheet, request));
+  // A hidden sheet may be an old copy of a visible one whose header has a mistake.
+  if (matching.length === 1 && !matching[0]!.hidden) return matching[0]!;
+  const example = matching[0] ?? filled[0]!;
   throw new TableProblem(
-    `has data in the sheets ${list}; choose one, for example with ${quote(`sheet: ${filled[0]!.name}`)}`,
+    `has data in the sheets ${list}; choose one, for example with ${quote(`sheet: ${example.name}`)}`,
   );
+}
+
+/** Whether one row names all required columns, or any known column if none is required. */
+function hasColumns({ cells }: Sheet, request: TableRequest): boolean {
+  const known = [...knownNames(request).keys()];
+  const required = known.filter((key) => declaredColumn(request, key)?.required !== false);
+  const wanted = new Set(required.length > 0 ? required : known);
+  const namesByRow = new Map<number, Set<string>>();
+  for (const [address, { v: value }] of Object.entries(cells)) {
+    const text = String(value ?? '');
+    if (text.length > HEADER_LENGTH_MAX || !wanted.has(columnKey(text))) continue;
+    const names = getOrCreate(namesByRow, positionOf(address).row, () => new Set());
+    names.add(columnKey(text));
+    if (names.size >= required.length) return true;
+  }
+  return false;
 }
 
 function hasContent({ v: value, f: formula }: SheetCell): boolean {
