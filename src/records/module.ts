@@ -99,6 +99,11 @@ const requires = struct({
   arch: names,
   /** The GPUs that are assigned to the module while it runs. */
   gpu: added(5, gpuRequest),
+  /**
+   * The programs that `skein exec` starts. Unlike a tool, a program counts as present until a node
+   * reports its absence (`absenceTool`). A cell of an older level drops the field.
+   */
+  programs: added(8, names),
 });
 
 /** A list of failure kinds for `retry`, each an exit code or an error code. */

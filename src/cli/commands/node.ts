@@ -3,7 +3,7 @@ import { formatCount } from '../../core/text/count.ts';
 import { shortSpan } from '../../core/text/duration.ts';
 import { sizeText } from '../../core/text/size.ts';
 import type { NodeJson, NodeWorkJson } from '../../http/views/cluster.ts';
-import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
+import { isAbsenceTool, isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { buildText, shortCommit } from '../../core/lib/build-text.ts';
 import type { Paint } from '../output/render.ts';
@@ -246,7 +246,9 @@ function redIfOffline(column: Column<NodeJson>, paint: Paint): Column<NodeJson> 
 function toolsText({ tools }: NodeJson['capabilities']): string {
   return pairs(
     Object.fromEntries(
-      Object.entries(tools).filter(([name]) => !isOwnTool(name) && !isSharePath(name)),
+      Object.entries(tools).filter(
+        ([name]) => !isOwnTool(name) && !isAbsenceTool(name) && !isSharePath(name),
+      ),
     ),
   );
 }

@@ -4,7 +4,12 @@
  * including one that ignores its options.
  */
 import { statSync } from 'node:fs';
-import { ENGINE_TOOL, PACKAGES_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import {
+  absentProgram,
+  ENGINE_TOOL,
+  PACKAGES_TOOL,
+  SANDBOX_TOOL,
+} from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../ports/tools.ts';
 import type { Confinement } from '../shared/confinement.ts';
@@ -78,6 +83,8 @@ export class PathToolFinder implements ToolFinder {
       return engine !== undefined && problem === '' ? '' : undefined;
     }
     const path = this.#init.path();
+    const program = absentProgram(name);
+    if (program !== undefined) return findTool(program, path) === undefined ? '' : undefined;
     const user = this.#init.confinement?.user;
     if (name === SANDBOX_TOOL) return (await canSandbox(path, onError, user)) ? '' : undefined;
     if (name === PACKAGES_TOOL) return (await hasMicromamba(path, onError, user)) ? '' : undefined;

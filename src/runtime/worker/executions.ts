@@ -31,6 +31,7 @@ import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import { SHARE_LOST } from './share-guard.ts';
+import { PROGRAM_MISSING } from './preparation/programs.ts';
 
 /**
  * The minimum time for which a node condition, such as exhausted resources, is shown. It applies
@@ -557,6 +558,9 @@ export class Executions {
       const message = sentence('shareLost', { why: outcome.error!.message });
       outcome = { ...outcome, error: { code: 'NODE_EXHAUSTED', message } };
     }
+    const lacksProgram = outcome.error?.code === PROGRAM_MISSING;
+    if (lacksProgram)
+      outcome = { ...outcome, error: { ...outcome.error!, code: 'NODE_EXHAUSTED' } };
     if (this.#foreign.get(fence) === running) return this.#finishedOnTheWay(running, outcome);
     if (this.#running.get(fence) !== running || this.#init.context.stopped) return;
     this.#running.delete(fence);
@@ -572,7 +576,7 @@ export class Executions {
       outcome = { ...outcome, error: { ...outcome.error, code: 'NODE_STOPPING' } };
     }
     const code = outcome.error?.code;
-    if (code === 'NODE_EXHAUSTED' && !isShareLost)
+    if (code === 'NODE_EXHAUSTED' && !isShareLost && !lacksProgram)
       this.#takeRest('exhausted', outcome.error?.message ?? '', running.needsEngine);
     if (
       (code === 'NODE_STOPPING' || code === 'MODULE_FENCED' || code === 'NODE_EXHAUSTED') &&
@@ -583,6 +587,8 @@ export class Executions {
       // The module itself did not fail, so decline the claim to have it requeued. If the module had
       // printed output, this branch is skipped and a result is sent, to preserve the log.
       this.#decline([claimOf(item)], false);
+      // The reply to a keepalive makes the node search for the program, and advertise its absence.
+      if (lacksProgram) this.#init.changed();
       return;
     }
     // A result may wait for others only while the queue has more work than has been done meanwhile.

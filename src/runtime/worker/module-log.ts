@@ -8,6 +8,7 @@ import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { NodeContext } from '../context.ts';
 import { MODULES_LOGGED_PER_SECOND_MAX } from '../limits.ts';
+import { PROGRAM_MISSING } from './preparation/programs.ts';
 
 const SUMMARY_MS = 10_000;
 /** The end of a module that ran for this long is logged even if its start was only counted. */
@@ -20,6 +21,7 @@ const STOPS: ReadonlySet<string> = new Set([
   'NODE_EXHAUSTED',
   'NODE_STOPPING',
   'SUPERVISOR_LOST',
+  PROGRAM_MISSING,
 ]);
 
 type Result = 'succeeded' | 'failed' | 'stopped';

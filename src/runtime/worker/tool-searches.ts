@@ -1,5 +1,5 @@
 /** Asks nodes which tools they have before a run requires them, and answers such requests. */
-import { isProgramTool } from '../../core/cell/spec/builtin-tools.ts';
+import { isAbsenceTool, isProgramTool } from '../../core/cell/spec/builtin-tools.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { FoundTools, WantedTool } from '../../core/lib/wanted-tool.ts';
@@ -9,6 +9,8 @@ import { PendingRequests } from '../rpc/pending-requests.ts';
 
 /** This is enough for a tool that lets two probes of its version time out. */
 const ANSWER_MS = 12_000;
+/** A search for absent programs runs none of them, and delays the start of `skein exec`. */
+const ABSENCE_ANSWER_MS = 3000;
 
 export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: 'foundTools' }>> {
   constructor(context: NodeContext) {
@@ -25,6 +27,7 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     const answers: FoundTools[] = [];
     this.start({
       to: nodes,
+      ...(tools.every(({ name }) => isAbsenceTool(name)) && { timeoutMs: ABSENCE_ANSWER_MS }),
       send: (id, node) =>
         supports(
           node === self ? level : Math.min(level, ports.transport.levelOf(node)),
@@ -43,7 +46,7 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     const { toolFinder } = context.ports;
     if (toolFinder === undefined)
       return void context.sendWork(from, { type: 'foundTools', id, found: [], missing: [] });
-    const programs = tools.filter(({ name }) => isProgramTool(name));
+    const programs = tools.filter(({ name }) => isProgramTool(name) || isAbsenceTool(name));
     toolFinder.find(programs, (versions, failures) => {
       if (context.stopped) return;
       const names = programs.map(({ name }) => name).filter((name) => failures?.has(name) !== true);

@@ -2,7 +2,7 @@
  * Keeps this node's advertised tools up to date by repeatedly searching for those that unfinished
  * runs require.
  */
-import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
+import { isAbsenceTool, isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
@@ -74,7 +74,10 @@ export class ToolWatch {
     const { capabilities } = this.#context;
     const before = capabilities.tools;
     const names = new Set(asked.map(({ name }) => name));
-    const others = Object.entries(before).filter(([name]) => !names.has(name));
+    // Absences that no run asks about are dropped, so that they never crowd out real tools.
+    const others = Object.entries(before).filter(
+      ([name]) => !names.has(name) && !isAbsenceTool(name),
+    );
     const shares = others.filter(([name]) => isSharePath(name));
     const all = new Map([...shares, ...found, ...others]);
     const tools = Object.fromEntries([...all].slice(0, TOOLS_KEPT_MAX).sort(byName));

@@ -127,6 +127,25 @@ export function requiredNodeName({ tools }: Pick<Capabilities, 'tools'>): string
   return Object.keys(tools).find(isNameTool)?.slice(NAME_TOOL_PREFIX.length);
 }
 
+const ABSENCE_TOOL_PREFIX = 'skein:without:';
+
+/**
+ * Returns the tool that a node has if this program is not on its PATH. Only absence is advertised,
+ * so a command need not wait for the nodes that have its program, and can wake those that sleep.
+ */
+export function absenceTool(program: string): string {
+  return `${ABSENCE_TOOL_PREFIX}${program}`;
+}
+
+/** Returns the program of an `absenceTool`, or undefined for any other tool. */
+export function absentProgram(tool: string): string | undefined {
+  return isAbsenceTool(tool) ? tool.slice(ABSENCE_TOOL_PREFIX.length) : undefined;
+}
+
+export function isAbsenceTool(tool: string): boolean {
+  return tool.startsWith(ABSENCE_TOOL_PREFIX);
+}
+
 /** Describes the system that a node's programs are built for. The text is part of cache keys. */
 export function systemText({ os, arch, tools }: Capabilities): string {
   return `${os}/${arch}${Object.hasOwn(tools, MUSL_TOOL) ? '/musl' : ''}`;

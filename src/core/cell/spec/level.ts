@@ -135,6 +135,7 @@
  *    - The messages `askDigest` and `stateDigest`, and the event `state-differs` in `alert`.
  *    - The messages `hurry` and `receipt`, `urgency` in blob requests, and `link` in keepalives and
  *      beacons. Runs have `oneCopy`.
+ *    - Modules have `requires.programs`, and nodes advertise the tools `skein:without:NAME`.
  */
 export const LEVEL = 8;
 
@@ -354,6 +355,8 @@ export const featureLevels = {
   stateComparison: 8,
   /** Requests for blobs have an urgency, and receivers send receipts. */
   links: 8,
+  /** Modules have `requires.programs`, and avoid the nodes that lack one. */
+  requiredPrograms: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

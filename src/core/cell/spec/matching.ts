@@ -6,6 +6,7 @@ import { Hasher } from '../../lib/hash.ts';
 import { versionFits } from '../../lib/version-range.ts';
 import { sizeText } from '../../text/size.ts';
 import {
+  absenceTool,
   ENGINE_TOOL,
   isNameTool,
   isOwnTool,
@@ -54,6 +55,7 @@ export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): 
     registered === '' &&
     workerType === '' &&
     requires.gpu === undefined &&
+    requires.programs === undefined &&
     requires.labels.length === 0 &&
     tools.length === 0 &&
     requires.os.length === 0 &&
@@ -63,7 +65,7 @@ export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): 
   const sizes = `${milliCpu}/${requires.memory}${gpu === undefined ? '' : `/${gpu.count}x${gpu.memory}`}`;
   const key = anywhere
     ? sizes
-    : `${sizes}/${JSON.stringify([registered, [...requires.labels].sort(), tools, [...requires.os].sort(), [...requires.arch].sort()])}`;
+    : `${sizes}/${JSON.stringify([registered, [...requires.labels].sort(), tools, [...requires.os].sort(), [...requires.arch].sort(), ...(requires.programs ?? [])])}`;
   return {
     key: shorten(workerType === '' ? key : `${workerType} ${key}`),
     milliCpu,
@@ -168,6 +170,9 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
     else if (!versionFits(version, range))
       lacks.push(`tool ${tool} ${range} (has ${version || 'an unknown version'})`);
   }
+  for (const program of requires.programs ?? [])
+    if (Object.hasOwn(capabilities.tools, absenceTool(program)))
+      lacks.push(`the program ${program}`);
   if (isOld) lacks.push('a newer version of Skein');
   if (requirement.function !== '' && !capabilities.functions.includes(requirement.function))
     lacks.push(`function ${requirement.function}`);

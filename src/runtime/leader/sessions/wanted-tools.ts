@@ -3,7 +3,7 @@
  */
 import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
 import { requiresOf } from '../../../core/cell/spec/lists/foreach-spec.ts';
-import { isOwnTool } from '../../../core/cell/spec/builtin-tools.ts';
+import { absenceTool, isOwnTool } from '../../../core/cell/spec/builtin-tools.ts';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { WANTED_TOOLS_MAX, type WantedTool } from '../../../core/lib/wanted-tool.ts';
 
@@ -36,6 +36,8 @@ function toolsOf(modules: readonly ModuleSpec[]): ReadonlyMap<string, boolean> {
         // A cached result is valid only for the same tool version, so cached modules need the
         // version too.
         tools.set(name, range !== '*' || module.cache === true || tools.get(name) === true);
+  for (const { requires } of modules)
+    for (const program of requires.programs ?? []) tools.set(absenceTool(program), false);
   toolsByModules.set(modules, tools);
   return tools;
 }

@@ -11,11 +11,13 @@ import { shareCheckStep } from './share-check.ts';
 import { sharePathsStep } from './share-paths.ts';
 import type { PreparationStep } from './step.ts';
 import { typedNeedsStep } from './typed-needs.ts';
+import { programsStep } from './programs.ts';
 
 /**
  * All preparation steps, in the order in which they run.
  *
- * - `fileListsStep` is first, because the next four steps work on its lists. It also always waits,
+ * - `programsStep` is first, so that a node fetches nothing for a command that it declines.
+ * - `fileListsStep` follows, because the next four steps work on its lists. Both always wait,
  *   so that no failure is reported before `InputGate.start` has returned.
  * - The steps up to `inputsStep` decide which files the module gets. They precede `pinsStep`,
  *   because the name of an image may depend on the item's file.
@@ -29,6 +31,7 @@ import { typedNeedsStep } from './typed-needs.ts';
  * decides whether the module has succeeded before any other step sees the outcome.
  */
 export const preparationSteps: readonly PreparationStep[] = [
+  programsStep,
   fileListsStep,
   publishStep,
   itemFileStep,
