@@ -54,6 +54,8 @@ import { joinWithEmptyLog } from './membership/join-with-empty-log.ts';
 import { publishApart } from './merged-runs/shares/publish-apart.ts';
 import { groupsApart } from './merged-runs/foreach/groups-apart.ts';
 import { rowsApart } from './merged-runs/foreach/rows-apart.ts';
+import { missingProgram } from './scheduling/missing-program.ts';
+import { editOnShare } from './merged-runs/shares/edit-on-share.ts';
 import { sharesApart } from './merged-runs/shares/shares-apart.ts';
 import { replacedApart } from './merged-runs/cache/replaced-apart.ts';
 import { repeatedReruns } from './scheduling/repeated-reruns.ts';
@@ -248,6 +250,8 @@ export const scenarios: readonly Scenario[] = [
   repeatedReruns,
   replacedApart,
   sharesApart,
+  editOnShare,
+  missingProgram,
   rowsApart,
   groupsApart,
   publishApart,

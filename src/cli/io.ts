@@ -76,8 +76,8 @@ export function line(output: TerminalOutput, text: string): void {
 }
 
 /** Whether output can be repainted in place, which requires an interactive terminal outside CI. */
-export function isLive(io: CliIo): boolean {
-  return io.stdout.isTTY && io.env['TERM'] !== 'dumb' && !isSet(io.env['CI']);
+export function isLive(io: CliIo, output = io.stdout): boolean {
+  return output.isTTY && io.env['TERM'] !== 'dumb' && !isSet(io.env['CI']);
 }
 
 export function hasColour(io: CliIo, output: TerminalOutput): boolean {

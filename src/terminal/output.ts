@@ -6,7 +6,7 @@
 import type { Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
-import { logUpdate } from './layout-libraries.ts';
+import { logUpdate, widthOf } from './layout-libraries.ts';
 import {
   escapeControls,
   render,
@@ -39,6 +39,9 @@ export interface LogWriter {
   end(): void;
 }
 
+export type StatusLine = Pick<LiveBlock, 'paint' | 'end'>;
+
+const NEWLINE = 0x0a;
 const CLEAR_LINE = '\r\u001b[K';
 const RESET_STYLE = '\u001b[0m';
 /** An unfinished escape sequence of up to this many characters is held back until the next chunk. */
@@ -46,6 +49,7 @@ const UNFINISHED_LENGTH_MAX = 4096;
 
 export class TerminalOutput {
   readonly #stream: OutputStream;
+  #beforeWrite: ((chunk: string | Uint8Array) => void) | undefined;
 
   constructor(stream: OutputStream) {
     this.#stream = stream;
@@ -71,7 +75,7 @@ export class TerminalOutput {
    * often ends up on a terminal.
    */
   write(text: string): void {
-    this.#stream.write(render(text));
+    this.#write(render(text));
   }
 
   /**
@@ -79,17 +83,18 @@ export class TerminalOutput {
    * In YAML, all control characters must be inside double-quoted strings.
    */
   writeEncoded(text: string): void {
-    this.#stream.write(escapeControls(text));
+    this.#write(escapeControls(text));
   }
 
   /** Writes text that programs need verbatim, such as a file or a key. It is sanitised only on a terminal. */
   writeData(text: string): void {
-    this.#stream.write(this.isTTY ? render(text) : text);
+    this.#write(this.isTTY ? render(text) : text);
   }
 
   /** Copies bytes unchanged. On a terminal, the caller must have the user's explicit consent. */
   copyUnsanitized(source: Readable | Uint8Array): Promise<void> {
     if (!(source instanceof Uint8Array)) return pipeline(source, this.#stream, { end: false });
+    this.#beforeWrite?.(source);
     return new Promise((resolve, reject) =>
       this.#stream.write(source, (error) => (error ? reject(error) : resolve())),
     );
@@ -98,7 +103,41 @@ export class TerminalOutput {
   /** Replaces the terminal's current line. The text is cut to fit, because a wrapped line cannot be replaced. */
   replaceLine(text: string): void {
     const line = render(text).replaceAll(/[\t\n]/g, ' ');
-    this.#stream.write(CLEAR_LINE + line.slice(0, (this.#stream.columns ?? 80) - 1));
+    this.#stream.write(CLEAR_LINE + fitColumns(line, this.columns - 1));
+  }
+
+  /**
+   * Returns a line that is erased before any other output, and never covers an unfinished line.
+   * It does not notice a stream that is passed to `copyUnsanitized`.
+   * @param others The other streams whose output may reach this terminal.
+   */
+  statusLine(others: readonly TerminalOutput[]): StatusLine {
+    const outputs = [this, ...others];
+    let shown = '';
+    let isMidLine = false;
+    const paint = (text: string): void => {
+      if (isMidLine || text === shown) return;
+      shown = text;
+      this.replaceLine(text);
+    };
+    for (const output of outputs)
+      output.#beforeWrite = (chunk) => {
+        if (chunk.length === 0 || chunk === RESET_STYLE) return;
+        paint('');
+        isMidLine = chunk.at(-1) !== '\n' && chunk.at(-1) !== NEWLINE;
+      };
+    return {
+      paint,
+      end() {
+        paint('');
+        for (const output of outputs) output.#beforeWrite = undefined;
+      },
+    };
+  }
+
+  #write(chunk: string | Uint8Array): void {
+    this.#beforeWrite?.(chunk);
+    this.#stream.write(chunk);
   }
 
   liveBlock(): LiveBlock {
@@ -115,8 +154,7 @@ export class TerminalOutput {
 
   /** Returns a writer that passes bytes unchanged to a pipe or file, and sanitises them on a terminal. */
   logWriter(allowed: LogAllowance): LogWriter {
-    const stream = this.#stream;
-    if (!this.isTTY) return { write: (bytes) => void stream.write(bytes), end() {} };
+    if (!this.isTTY) return { write: (bytes) => this.#write(bytes), end() {} };
     const decoder = new StringDecoder('utf8');
     let held = '';
     let isStyled = false;
@@ -124,7 +162,7 @@ export class TerminalOutput {
       const safe = sanitizeLog(text, allowed);
       const last = safe.lastIndexOf('\u001b');
       if (last !== -1) isStyled = !safe.startsWith(RESET_STYLE, last);
-      stream.write(safe);
+      this.#write(safe);
     };
     return {
       write(bytes) {
@@ -140,4 +178,11 @@ export class TerminalOutput {
       },
     };
   }
+}
+
+/** Returns the start of the text that fits. Some characters take two columns. */
+export function fitColumns(text: string, columns: number): string {
+  const characters = Array.from(text).slice(0, columns);
+  while (widthOf(characters.join('')) > columns) characters.pop();
+  return characters.join('');
 }

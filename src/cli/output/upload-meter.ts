@@ -24,6 +24,10 @@ export class UploadMeter {
     this.#began = io.now();
   }
 
+  get sentBytes(): number {
+    return this.#sent;
+  }
+
   /**
    * Adds a file to the total.
    * @returns A function that wraps the file's stream to count its bytes. Call it again with the new

@@ -3,14 +3,18 @@
  * file at the path that the program is given.
  */
 import { lstatSync, unlinkSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, posix } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { ITEM_PATH_VARIABLE, type JobHead, type PlacedFile } from '../shared/messages.ts';
 import { checkForWindows, makeDirectories, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
 import { withPinned } from '../workdir/isolation/pinned-files.ts';
+import { sentence } from '../../core/cell/spec/sentences.ts';
+import { tryOr } from '../../errors.ts';
+import { STAMPS_PER_TURN } from '../workdir/file-stamps.ts';
 
-export const programHook: HookFactory = (head) => {
+export const programHook: HookFactory = (head, id, { onRemark }) => {
   const { program } = head;
   if (program === undefined) return undefined;
   return {
@@ -29,7 +33,12 @@ export const programHook: HookFactory = (head) => {
         await new Placer(false).place(work, files, over);
       return { [ITEM_PATH_VARIABLE]: target };
     },
-    async afterExit({ work }) {
+    async afterExit({ work }, succeeded) {
+      const removed = succeeded ? await firstRemoved(work, head) : undefined;
+      if (removed !== undefined) {
+        const path = posix.relative(`/${program.directory}`, `/${removed}`);
+        onRemark?.(id, { remark: sentence('inputRemoved', { path }) });
+      }
       if (program.stdout === '') return undefined;
       // A missing output needs no blob. Only a shell creates the file before there is output.
       const stdout = placeOf(work, program.stdout);
@@ -39,6 +48,15 @@ export const programHook: HookFactory = (head) => {
     },
   };
 };
+
+/** Returns the path of a file that the program was sent, and has deleted or renamed. */
+async function firstRemoved(work: string, head: JobHead): Promise<string | undefined> {
+  for (const [at, { path }] of [...itemFilesOf(head), ...sourceFilesOf(head.inputs)].entries()) {
+    if ((at + 1) % STAMPS_PER_TURN === 0) await setImmediate();
+    if (tryOr(() => lstatSync(placeOf(work, path)), undefined) === undefined) return path;
+  }
+  return undefined;
+}
 
 /** Returns the item's file, if there is one, with its path in the working directory. */
 export function itemFilesOf({ program, inputs }: JobHead): PlacedFile[] {

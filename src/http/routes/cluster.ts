@@ -9,6 +9,7 @@ import * as view from '../views/cluster.ts';
 import { warningShape } from '../views/common.ts';
 import { operation, alias } from '../server/operation.ts';
 import { notImplemented } from '../server/problem.ts';
+import { nodesCalled } from '../../core/lib/node-lookup.ts';
 
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 
@@ -129,7 +130,7 @@ export const clusterOperations = [
     role: 'runner',
     isAudited: false,
     description:
-      'Each node with slots searches its PATH, as it would for a run that requires the tools. Nodes that do not answer are omitted, and so are tools whose probe fails.',
+      'Each node with slots searches its PATH, as it would for a run that requires the tools. Nodes that do not answer are omitted, and so are tools whose probe fails. The tool `skein:without:NAME` is found on the nodes that lack the program NAME, which is never run.',
     body: z
       .strictObject({
         tools: z
@@ -138,7 +139,7 @@ export const clusterOperations = [
               name: z
                 .string()
                 .max(NAME_LENGTH_MAX)
-                .regex(/^[\w.+-]+$/),
+                .regex(/^(?:skein:without:)?[\w.+-]+$/),
               withVersion: z.boolean(),
             }),
           )
@@ -197,22 +198,8 @@ async function drain(
   return view.presentNode(findNode(api.nodes(), nodeId));
 }
 
-/**
- * Finds a node by name or ID, by a unique prefix of either, or by a unique suffix of the ID (the
- * part that users see).
- */
 function findNode(nodes: readonly NodeView[], wanted: string): NodeView {
-  const exact = nodes.filter((node) => node.nodeId === wanted || node.name === wanted);
-  const found =
-    exact.length > 0
-      ? exact
-      : nodes.filter(
-          (node) =>
-            wanted !== '' &&
-            (node.nodeId.startsWith(wanted) ||
-              node.nodeId.endsWith(wanted) ||
-              node.name.startsWith(wanted)),
-        );
+  const found = nodesCalled(nodes, wanted);
   const [first] = found;
   if (first !== undefined && found.length === 1) return first;
   const shown = JSON.stringify(wanted.slice(0, 100));

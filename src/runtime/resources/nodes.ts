@@ -11,6 +11,7 @@ import { nodeViews } from '../client/views/node-views.ts';
 import { writeId } from '../client/write-ids.ts';
 import { requestWake } from '../../features/elastic/runtime/wake-request.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
+import { nodesCalled } from '../../core/lib/node-lookup.ts';
 
 export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
   return {
@@ -129,16 +130,7 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
 
 function findNode(runtime: NodeRuntime, text: string): NodeId {
   const nodes = nodeViews(runtime);
-  const exact = nodes.filter((node) => node.name === text || node.nodeId === text);
-  const found =
-    exact.length > 0
-      ? exact
-      : nodes.filter(
-          (node) =>
-            node.name.startsWith(text) ||
-            node.nodeId.startsWith(text) ||
-            node.nodeId.endsWith(text),
-        );
+  const found = nodesCalled(nodes, text);
   if (found.length === 1) return found[0]!.nodeId;
   const what = found.length === 0 ? 'no node has' : `${found.length} nodes have`;
   throw new SkeinError(

@@ -13,6 +13,8 @@ export interface ShareUse {
   /** Whether the module gets the directory itself, and so also sees files that are added. */
   readonly isWhole: boolean;
   readonly isItem: boolean;
+  /** The variable of the input. The file of a `foreach` over files has none. */
+  readonly variable?: string | undefined;
 }
 
 /** A list of files. `realPath` is set if the module gets the file or directory on a share itself. */
@@ -50,6 +52,7 @@ export function locateShareFiles(
       files: isTree ? list.files : [{ path: '', cid }],
       isWhole: isTree && isDirect,
       isItem,
+      variable,
     });
     if (isDirect) return { files: [], folders: [], realPath };
     const files = list.files.map((file) => ({

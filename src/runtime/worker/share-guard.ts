@@ -15,6 +15,7 @@ import { scriptOf } from '../../records/actions.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import { sharedPathsOf, type ShareUse } from './share-files.ts';
+import { changedItemError, containsItem, editableItemOf, withItemStamp } from './editable-item.ts';
 
 /** The worker requeues a module with this code, and keeps offering its slots for other work. */
 export const SHARE_LOST = 'SHARE_LOST';
@@ -29,6 +30,8 @@ const OWN_FAILURE = /^MODULE_(?!CANCELLED|FENCED)/;
 export interface ShareCheck {
   readonly uses: readonly ShareUse[];
   readonly stamps: readonly (readonly StampedFile[])[];
+  /** The one of `uses` that the command may change. */
+  readonly item: ShareUse | undefined;
   /** A file that differs from the run's list, or ''. */
   readonly differing: string;
   /** See `Execution.shares`. */
@@ -80,13 +83,16 @@ export class ShareGuard {
     }
     const stamps = filesOrError(yield* wait<Stamped>((done) => begun(this.#stamp(uses, done))));
     if ('code' in stamps) return stamps;
+    const item = editableItemOf(execution, uses);
+    const refusal = item && changedItemError(item, stamps[uses.indexOf(item)]!);
+    if (refusal !== undefined) return refusal;
     const hasher = new Hasher().word(this.#disturbed);
     let differing = '';
     for (const [at, use] of uses.entries()) {
       differing ||= firstChange(use, use.files, stamps[at]!, ({ cid }) => cid);
       if (!use.isItem) for (const { path, cid } of stamps[at]!) hasher.text(path).text(cid);
     }
-    return { uses, stamps, differing, version: hasher.hex() };
+    return { uses, stamps, item, differing, version: hasher.hex() };
   }
 
   /** Watches the shares of a starting execution. Pass its outcome to the returned function. */
@@ -109,13 +115,18 @@ export class ShareGuard {
     let timer = this.#context.after(LOOK_EVERY_MS, look);
     return (outcome) => {
       timer.cancel();
-      const end = (error: ModuleError | undefined): void => {
+      const end = (error: ModuleError | undefined, own = outcome): void => {
         this.#ending.delete(fence);
         if (error !== undefined) this.#disturbed++;
-        done(judged(outcome, check, error, spec.effectful));
+        done(judged(own, check, error, spec.effectful));
       };
       if (outcome.error !== null && !OWN_FAILURE.test(outcome.error.code)) return end(stop);
-      const abandon = this.#stamp(check.uses, (result) => end(changeSince(check, result)));
+      const abandon = this.#stamp(check.uses, (result) => {
+        const { item, uses } = check;
+        const error = changeSince(check, result);
+        if (item === undefined || result instanceof Error) return end(error);
+        end(error, withItemStamp(outcome, item, result[uses.indexOf(item)]!));
+      });
       this.#ending.set(fence, (code) => {
         abandon();
         end({ code, message: 'stopped while its files on a share were being checked' });
@@ -164,8 +175,10 @@ function firstChange<File extends { readonly path: string }>(
   return sharePathText({ name: share.name, path: [share.path, below].filter(Boolean).join('/') });
 }
 
-function changeSince({ uses, stamps }: ShareCheck, result: Stamped): ModuleError | undefined {
-  const now = filesOrError(result);
+function changeSince({ uses, stamps, item }: ShareCheck, result: Stamped): ModuleError | undefined {
+  const withoutEdits = (after: Stamps, at: number): Stamps =>
+    containsItem(uses[at]!, item) ? { files: stamps[at]! } : after;
+  const now = filesOrError(result instanceof Error ? result : result.map(withoutEdits));
   if ('code' in now) return { ...now, message: `after the module ran, ${now.message}` };
   for (const [at, use] of uses.entries()) {
     const file = firstChange(use, stamps[at]!, now[at]!, ({ cid, version }) => cid + version);

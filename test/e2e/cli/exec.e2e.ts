@@ -217,6 +217,16 @@ scenario(
       await until('the run is cancelled', async () => (await latest()).phase === 'cancelled');
     });
 
+    await step('a terminal shows the progress of a batch, and then its summary', async () => {
+      const gate = join(cluster.newDirectory(), 'gate');
+      const script = `until test {} = quick || test -e ${gate}; do sleep 0.1; done`;
+      const stdin = 'quick\nslow\n';
+      const running = start(empty, ['exec', '--shell', script], { tty: true, stdin });
+      await running.saw(/1\/2 done[^;]*; running slow on /);
+      writeFileSync(gate, '');
+      assert.match((await running.done).stderr, /\[Kskein: 2 items in \S+: \d on [^\n]+\n$/);
+    });
+
     await step('more than 10,000 items form one run, and its wait reason is shown', async () => {
       const stdin = Array.from({ length: 10_001 }, (_, at) => at).join('\n');
       const running = start(empty, ['exec', '--values', '--label', 'absent', 'echo'], { stdin });

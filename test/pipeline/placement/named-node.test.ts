@@ -1,7 +1,7 @@
 /** Tests `requires.node` and the check of `skein exec --node`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkNodeName } from '../../../src/cli/client/names/named-node.ts';
+import { fullNodeName, checkNodeName } from '../../../src/cli/client/names/named-node.ts';
 import { nameTool, requiredNodeName } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
@@ -80,4 +80,15 @@ test('suggests the default name of a node for its host name', async () => {
   const module = await compiled('requires: { node: desk }');
   assert.match(unplaceable([module], named)[0]!.text, /did you mean desk-B85xd3\?/);
   assert.throws(() => checkNodeName('Desk', named), /did you mean desk-B85xd3\?/);
+});
+
+test('`exec --node` completes a name that only one node can mean', () => {
+  const named = ['tower-zfNdDy', 'tower2-Qr71aa', 'mini-aaaaaa', 'mini-bbbbbb'].map((name) => ({
+    name,
+    nodeId: `12D3${name.slice(-6)}`,
+  }));
+  assert.deepEqual(
+    ['tower', 'tower2', 'mini-a', 'mini', 'tow'].map((text) => fullNodeName(text, named)),
+    ['tower-zfNdDy', 'tower2-Qr71aa', 'mini-aaaaaa', 'mini', 'tow'],
+  );
 });

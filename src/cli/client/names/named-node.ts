@@ -3,6 +3,16 @@ import { nameTool } from '../../../core/cell/spec/builtin-tools.ts';
 import { nodeNameHint } from '../../../core/plan/explain/named-node.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { NodeJson } from '../../../http/views/cluster.ts';
+import { nodesCalled } from '../../../core/lib/node-lookup.ts';
+
+/** Returns the name of the only node that the text abbreviates, or else the text itself. */
+export function fullNodeName(
+  text: string,
+  nodes: readonly Pick<NodeJson, 'name' | 'nodeId'>[],
+): string {
+  const [only, another] = nodesCalled(nodes, text);
+  return only !== undefined && another === undefined ? only.name : text;
+}
 
 /**
  * An offline or drained node is accepted, and the command waits for it.

@@ -9,12 +9,15 @@ import type { Client } from '../../../client/client.ts';
 export function probedNodes(client: Client, spec: RunSpec): Promise<ListedNode[]> {
   const source: NodeSource = {
     nodes: async () => (await client.call('GET /api/v1/nodes')).nodes,
-    findTools: (tools) => search(client, tools),
+    findTools: (tools) => searchNodes(client, tools),
   };
   return probeNodes(source, spec);
 }
 
-async function search(client: Client, tools: WantedTool[]): Promise<readonly FoundTools[]> {
+export async function searchNodes(
+  client: Client,
+  tools: WantedTool[],
+): Promise<readonly FoundTools[]> {
   try {
     return (await client.call('POST /api/v1/nodes:probe', { body: { tools } })).nodes;
   } catch (error) {

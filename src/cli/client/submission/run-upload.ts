@@ -120,7 +120,7 @@ export class RunUpload {
   }
 
   /** The number of files that are still being uploaded. */
-  get #left(): number {
+  get filesLeft(): number {
     return this.#isStopped ? 0 : (this.#sender?.left ?? 0);
   }
 
@@ -129,14 +129,14 @@ export class RunUpload {
    * this waits for the remaining files, or for Ctrl-C.
    */
   async finish(runId: string): Promise<void> {
-    if (this.#left === 0) return;
+    if (this.filesLeft === 0) return;
     const phase = await this.#client.call('GET /api/v1/runs/{run}', { run: runId }).then(
       (run) => (run.finishedAt === null ? 'live' : run.phase),
       () => 'live',
     );
-    if (phase === 'live' && this.#left > 0)
+    if (phase === 'live' && this.filesLeft > 0)
       this.#say(
-        `uploading the remaining ${formatCount(this.#left, 'file')}; Ctrl-C stops that, and fails the modules that need them`,
+        `uploading the remaining ${formatCount(this.filesLeft, 'file')}; Ctrl-C stops that, and fails the modules that need them`,
       );
     const interrupt = Promise.withResolvers<void>();
     const off = this.#io.onSignal('SIGINT', () => interrupt.resolve());
@@ -148,7 +148,7 @@ export class RunUpload {
 
   /** Stops the upload, so that the cluster fails the modules whose files are missing. */
   async stop(): Promise<void> {
-    if (this.#left === 0) return;
+    if (this.filesLeft === 0) return;
     this.#isStopped = true;
     this.#sender!.stop(new Error('the command that submitted the run has ended'));
     await Promise.race([this.#sending, sleep(LAST_REPORT_MS, undefined, { ref: false })]);

@@ -42,7 +42,7 @@ import { namedBlob } from '../../../client/submission/remote-blobs.ts';
 import { uploading } from '../../client/submission/uploading.ts';
 import { withReaderNode } from '../../client/submission/reader-node.ts';
 import { RunUpload } from '../../client/submission/run-upload.ts';
-import { checkNodeName } from '../../client/names/named-node.ts';
+import { fullNodeName, checkNodeName } from '../../client/names/named-node.ts';
 import { followAllNodes } from './all-nodes.ts';
 import {
   checkStamps,
@@ -53,6 +53,8 @@ import {
 } from './inputs/shares.ts';
 import { splitArguments, type SplitArguments } from './inputs/argument-list.ts';
 import { printCommands } from './dry-run.ts';
+import { withRequiredPrograms } from './programs.ts';
+import { reviewShareItems } from './batches/share-items.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -155,7 +157,7 @@ async function start(
     }
     const session = new Session(io, client, batch, lines?.map((_, at) => at + 1) ?? [1]);
     return session
-      .perform(() => run(session, job))
+      .perform(async () => run(session, await withNamedNode(session, job)))
       .finally(() => {
         // `--resume` would take a batch that failed to start for the earlier one, and repeat its items.
         if (batch.runs.size === 0 && !session.signal.aborted) batch.journal?.remove();
@@ -199,16 +201,21 @@ function resume(
       const wanted = new Set(numbers);
       const note = continueStdout(io, batch, outputFile);
       await checkShared(io, batch, await localFiles([]));
-      await uploading(io, client, (place) => checkStamps(io, place, batch, wanted));
+      await uploading(io, client, (place) => checkStamps(place, batch));
       await checkItems(io, batch, wanted);
       await collectEarlier(io, client, batch, session.delivery, wanted);
       await checkStdout(io, client, batch, wanted);
-      const rest = numbers.filter((number) => !batch.isDone(number));
+      const { held, messages } = await uploading(io, client, (place) =>
+        reviewShareItems(place, batch, wanted),
+      );
+      for (const text of messages) say(io, text);
+      session.hold(held);
+      const rest = numbers.filter((number) => !batch.isDone(number) && !held.has(number));
       checkPresent(batch, rest);
-      const finished = `${numbers.length - rest.length} of ${formatCount(numbers.length, 'item')}`;
+      const finished = `${numbers.length - rest.length - held.size} of ${formatCount(numbers.length, 'item')}`;
       say(
         io,
-        `${finished} finished earlier${rest.length === 0 ? ', so nothing is left to run' : ''}`,
+        `${finished} finished earlier${rest.length + held.size === 0 ? ', so nothing is left to run' : ''}`,
       );
       for (const text of [note, orderWarning(io, batch, numbers)])
         if (text !== undefined) say(io, text);
@@ -216,7 +223,7 @@ function resume(
       const foundMs = Date.now();
       const local = await localFiles(rest);
       warnOfChangedShared(io, batch, local);
-      const job = await jobOf(io, command, local, foundMs);
+      const job = await withNamedNode(session, await jobOf(io, command, local, foundMs));
       return run(session, { ...job, plan: withEarlierVersions(batch, job.plan) });
     });
   });
@@ -252,11 +259,20 @@ async function jobOf(
   return { flags, invocation, plan, foundMs };
 }
 
+/** Returns the job with the full name of the node that `--node` means. */
+async function withNamedNode({ io, client }: Session, job: Job): Promise<Job> {
+  if (job.flags.node === undefined) return job;
+  const { nodes } = await client.call('GET /api/v1/nodes');
+  const node = fullNodeName(job.flags.node, nodes);
+  checkNodeName(node, nodes);
+  if (node === job.flags.node) return job;
+  const flags = { ...job.flags, node };
+  return { ...job, flags, plan: await planRun(job.invocation, job.plan.local, flags, io.cwd) };
+}
+
 async function run(session: Session, job: Job): Promise<number> {
   const { io, client } = session;
   const { flags } = job;
-  if (flags.node !== undefined)
-    checkNodeName(flags.node, (await client.call('GET /api/v1/nodes')).nodes);
   await hintAtShares(io, client, job.plan.local);
   const upload = new RunUpload(io, client, flags.requestKey === undefined);
   const { spec, sent } = await compile(io, client, job, upload);
@@ -264,7 +280,8 @@ async function run(session: Session, job: Job): Promise<number> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   await upload.begin(spec, requestKey);
   const submit = async (): Promise<string> => {
-    const submitted = flags.local === true ? spec : await withReaderNode(client, spec);
+    const placed = await withRequiredPrograms(io, client, job, spec);
+    const submitted = flags.local === true ? spec : await withReaderNode(client, placed);
     const { runId } = await upload
       .submit(() => postRun(client, submitted, requestKey))
       .catch((error: unknown) => {
@@ -275,7 +292,7 @@ async function run(session: Session, job: Job): Promise<number> {
   const ended =
     flags.allNodes === true
       ? session.follow(async () => followAllNodes(session, job, spec, await submit()))
-      : session.run(job, sent, submit);
+      : session.run(job, sent, submit, upload);
   return ended.finally(() => upload.stop());
 }
 

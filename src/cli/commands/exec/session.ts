@@ -5,7 +5,7 @@ import { isSkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../../client/client.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
-import { line, type CliIo, type StopSignal } from '../../io.ts';
+import { isLive, line, type CliIo, type StopSignal } from '../../io.ts';
 import { warningLines } from '../../output/module-warnings.ts';
 import type { Batch } from './batches/batch.ts';
 import type { Compiled, Plan } from './compile.ts';
@@ -14,10 +14,15 @@ import { layoutOfPlan } from './delivery/layout.ts';
 import { reportFailures } from './outcome.ts';
 import { mixedBuildsWarning, recordPins } from './batches/packages.ts';
 import { Delivery } from './delivery/results.ts';
-import { resumeCommand, warnOfEditedInputs } from './batches/resume.ts';
+import { say, resumeCommand, warnOfEditedInputs } from './batches/resume.ts';
 import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './delivery/stdout.ts';
 import { cancelRun, watchRun } from './watch.ts';
+import { checkUnedited } from './batches/share-items.ts';
+import { removedInputsNote } from './delivery/removed-inputs.ts';
+import { BatchProgress } from './progress.ts';
+import { summaryText } from './progress-text.ts';
+import type { RunUpload } from '../../client/submission/run-upload.ts';
 
 /** The commands that are to run. */
 export interface Job {
@@ -41,8 +46,12 @@ export class Session {
   readonly #abandoned = Promise.withResolvers<undefined>();
   /** The run that this process has submitted. */
   #shortId: string | undefined;
+  /** Only a batch on a terminal has a progress line and a summary. */
+  #progress: BatchProgress | undefined;
+  #summary: string | undefined;
   #isFollowing = false;
   #needsOtherCommand = false;
+  #held: ReadonlySet<number> = new Set();
 
   constructor(io: CliIo, client: Client, batch: Batch, numbers: readonly number[]) {
     this.io = io;
@@ -62,6 +71,11 @@ export class Session {
     return this.#interrupt.signal;
   }
 
+  /** Notes the unfinished items that must not run, and so keep the batch from succeeding. */
+  hold(numbers: ReadonlySet<number>): void {
+    this.#held = numbers;
+  }
+
   /**
    * Returns the exit code of `work`, or 128 plus the number of a stop signal. A second signal ends
    * the wait for `work`.
@@ -76,6 +90,7 @@ export class Session {
         if (name === 'SIGHUP' && (io.ignoresHangup || signalled !== undefined)) return;
         if (signalled !== undefined || !this.#isFollowing) this.#abandoned.resolve(undefined);
         signalled ??= 128 + constants.signals[name];
+        this.#progress?.stop();
         this.#interrupt.abort();
       }),
     );
@@ -88,7 +103,9 @@ export class Session {
       if (signalled === undefined || isSkeinError(error)) throw error;
       return signalled;
     } finally {
+      this.#progress?.stop();
       await this.#close(signalled !== undefined, code === undefined);
+      if (this.#summary !== undefined) say(io, this.#summary);
       for (const off of offs) off();
     }
   }
@@ -107,7 +124,7 @@ export class Session {
     const finished = `${this.#numbers.length - left} of ${formatCount(this.#numbers.length, 'item')}`;
     if (isSignalled) line(io.stderr, `skein: interrupted; ${finished} finished`);
     if (this.#needsOtherCommand && left === this.#numbers.length) return;
-    if (left > 0 || (isSignalled && !this.#numbers.every(isDelivered)))
+    if (left > this.#held.size || (isSignalled && !this.#numbers.every(isDelivered)))
       line(io.stderr, `skein: to run the rest: ${resumeCommand(io)}`);
   }
 
@@ -115,9 +132,15 @@ export class Session {
    * Submits the run, follows it, delivers its results and returns the exit code.
    * @param submit Returns the ID of the run.
    */
-  async run(job: Job, sent: Compiled['sent'], submit: () => Promise<string>): Promise<number> {
+  async run(
+    job: Job,
+    sent: Compiled['sent'],
+    submit: () => Promise<string>,
+    upload: RunUpload,
+  ): Promise<number> {
     const { io, batch } = this;
     this.signal.throwIfAborted();
+    checkUnedited(batch, job.plan.tasks, sent);
     this.#isFollowing = true;
     const runId = await submit();
     const shortId = runId.split('-')[0]!;
@@ -126,6 +149,14 @@ export class Session {
     batch.add({ type: 'run', layout, foundMs: job.foundMs, packages: job.plan.packages });
     this.delivery.begin(layout);
     this.#stdout.advance();
+    if (job.plan.local.items !== undefined && isLive(io, io.stderr))
+      this.#progress = new BatchProgress({
+        io,
+        client: this.client,
+        batch,
+        tasks: job.plan.tasks,
+        upload,
+      });
     try {
       const final = await watchRun(io, this.client, {
         ...job.invocation,
@@ -134,6 +165,7 @@ export class Session {
         isLocal: job.flags.local === true,
         hasPackages: job.plan.packages !== undefined,
         signal: this.signal,
+        progress: this.#progress,
         onEnded: (module) => this.delivery.offer(module),
       });
       return await (final === undefined
@@ -162,7 +194,7 @@ export class Session {
     const warning = mixedBuildsWarning(this.batch);
     if (warning !== undefined) line(this.io.stderr, `skein: ${warning}`);
     await this.#stdout.finish();
-    return isComplete;
+    return isComplete && this.#held.size === 0;
   }
 
   async #cancel({ plan, flags }: Job, runId: string): Promise<number> {
@@ -184,7 +216,7 @@ export class Session {
   }
 
   async #conclude(
-    { plan, invocation, flags }: Job,
+    { plan, invocation, flags, foundMs }: Job,
     runId: string,
     final: RunJson,
   ): Promise<number> {
@@ -199,14 +231,22 @@ export class Session {
       result: results.get(task.module) ?? results.get(task.module.split('[')[0]!)!,
     }));
     await this.delivery.complete(ended.map(({ module, result }) => ({ ...result, name: module })));
+    this.#progress?.stop();
     const command = typedCommand(invocation, flags, final.runId);
     await this.delivery.sweep({ action: flags.leftovers, command });
     const isComplete = await this.finish();
+    const note = removedInputsNote(final.moduleList);
+    if (note !== undefined) say(io, note);
     for (const warning of warningLines(final, (_colour, text) => text))
       line(io.stderr, `skein: ${warning}`);
     const { code, needsOtherCommand } = reportFailures({ io, plan, ended }, invocation);
     this.#needsOtherCommand = needsOtherCommand;
     await warnOfEditedInputs(io, this.batch, runId);
+    if (this.#progress !== undefined)
+      this.#summary = summaryText(
+        ended.map(({ result }) => result),
+        io.now() - foundMs,
+      );
     return isComplete ? code : EXEC_FAILED;
   }
 }

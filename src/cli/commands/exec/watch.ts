@@ -1,4 +1,4 @@
-/** Follows the run of `skein exec` and shows its output. It prints nothing else while all is well. */
+/** Follows the run of `skein exec`, and shows its output and why it waits. */
 import { isSkeinError, usageError } from '../../../errors.ts';
 import type { RunEventJson } from '../../../http/views/events.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
@@ -15,6 +15,7 @@ import { LogLines } from '../../output/log-lines.ts';
 import type { Task } from './compile.ts';
 import type { Announced } from './delivery/results.ts';
 import { PreparationLines } from '../../output/preparation-lines.ts';
+import type { BatchProgress } from './progress.ts';
 
 /** The log of an item is followed once it has run for this long. Shorter items need no request. */
 const ITEM_LOG_DELAY_MS = 500;
@@ -27,6 +28,7 @@ export interface Watched {
   readonly isLocal: boolean;
   readonly hasPackages: boolean;
   readonly signal: AbortSignal;
+  readonly progress?: BatchProgress | undefined;
   /** Called for each module that succeeds or fails, possibly more than once. */
   readonly onEnded: (module: Announced) => void;
 }
@@ -79,6 +81,7 @@ export async function watchRun(
     PLACEMENT_CHECK_MS,
   );
   outages.start();
+  watched.progress?.start(tracker);
   try {
     for await (const { event, data } of client.runEvents(runId, signal, true)) {
       outages.heard();
@@ -91,7 +94,8 @@ export async function watchRun(
       }
       const change = JSON.parse(data) as RunEventJson;
       if (change.type === 'module') logs.onModuleEvent(change);
-      tracker.apply(change);
+      const transition = tracker.apply(change);
+      if (transition !== undefined) watched.progress?.record(transition);
       const { type, module: name, phase, result } = change;
       if (type === 'module' && (phase === 'succeeded' || phase === 'failed'))
         watched.onEnded({ name, phase, files: result?.files });

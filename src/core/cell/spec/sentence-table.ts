@@ -66,6 +66,7 @@ export const notes = {
       'needs {module}, which was executed in spite of a failure or a skipped module before it',
     shown: 'needs {module}, which ran although an earlier module failed or was skipped',
   },
+  inputRemoved: { stored: 'the command removed its input {path}' },
   failFast: { stored: '{module} failed (fail-fast)' },
   warning: { stored: 'warning: {warning}' },
   withWarning: { stored: '{note}; warning: {warning}' },

@@ -7,6 +7,12 @@ export interface ExecItem {
   readonly number: number;
 }
 
+/**
+ * The output value with the stamp that an item's file on a share had after the command, or '' if the
+ * file was gone. A command that succeeds without changing the file has no such value.
+ */
+export const ITEM_STAMP = 'itemStamp';
+
 /** The environment variable behind each placeholder. */
 export const placeholderVariables = {
   '{}': 'SKEIN_ITEM',

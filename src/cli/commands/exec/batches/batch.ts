@@ -63,6 +63,13 @@ export interface Ended {
   readonly problems?: readonly string[];
 }
 
+/** The stamps of an item's file on a share, around the last run that included it. */
+export interface ShareItem {
+  readonly before: string;
+  /** It is '' for a removed file, null if the report was lost, and absent without a report. */
+  after?: string | null;
+}
+
 /** A regular file that receives standard output. */
 export interface OutputFile {
   /** Its device and inode. */
@@ -93,6 +100,7 @@ export type Entry =
     }
   | { readonly type: 'takenBack'; readonly path: string; readonly problem?: string | undefined }
   | ({ readonly type: 'ended' } & Ended)
+  | { readonly type: 'stamped'; readonly number: number; readonly stamp: string | null }
   /** The items must run again. Earlier runs cannot provide their results. */
   | { readonly type: 'redo'; readonly numbers: readonly number[] }
   /** The offsets of standard outputs in the journal's spool, by CID. */
@@ -123,6 +131,8 @@ export class Batch {
   /** The items whose files have been delivered. */
   readonly ended = new Map<number, Ended>();
   readonly results = new Map<string, PathResults>();
+  /** Unlike `ended`, this outlasts a failure and a `redo`, as an edit on a share does. */
+  readonly shareItems = new Map<number, ShareItem>();
   readonly spooled = new Map<string, number>();
   /** The items whose standard output has been written. */
   readonly written = new Set<number>();
@@ -165,7 +175,13 @@ export class Batch {
         return this.#forgetUnfinished();
       case 'run':
         this.runs.set(entry.layout.runId, entry);
-        for (const { number } of entry.layout.tasks) this.runOf.set(number, entry.layout.runId);
+        for (const { number, stamp } of entry.layout.tasks) {
+          this.runOf.set(number, entry.layout.runId);
+          if (stamp !== undefined) this.shareItems.set(number, { before: stamp });
+        }
+        return;
+      case 'stamped':
+        this.shareItems.get(entry.number)!.after = entry.stamp;
         return;
       case 'pins':
         return void this.pins.set(entry.runId, entry.pins);
@@ -178,7 +194,7 @@ export class Batch {
         });
         return;
       case 'ended':
-        return void this.ended.set(entry.number, entry);
+        return this.#addEnded(entry);
       case 'redo':
         for (const number of entry.numbers) {
           this.ended.delete(number);
@@ -209,6 +225,13 @@ export class Batch {
       default:
         return unreachable(entry);
     }
+  }
+
+  #addEnded(ended: Ended): void {
+    this.ended.set(ended.number, ended);
+    const item = this.shareItems.get(ended.number);
+    if (ended.hasSucceeded && item !== undefined && item.after === undefined)
+      item.after = item.before;
   }
 
   #addResult({ path, writer, placement, problem }: Of<'result'>): void {

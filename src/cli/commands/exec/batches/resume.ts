@@ -21,6 +21,7 @@ import { recordPins } from './packages.ts';
 import type { Delivery } from '../delivery/results.ts';
 import { isSpooled, outputFileOf } from '../delivery/stdout.ts';
 import { cancelRun } from '../watch.ts';
+import { recordStamp } from './share-items.ts';
 
 /** The options that can change a command's results. The others may differ on `--resume`. */
 const DEFINING = [
@@ -377,6 +378,8 @@ export async function collectEarlier(
     const tasks = undelivered.filter(
       ({ number }) => wanted.has(number) && batch.runOf.get(number) === runId,
     );
+    const modules = new Map(view?.moduleList.map((module) => [module.name, module]));
+    for (const { number, module } of tasks) recordStamp(batch, number, modules.get(module) ?? {});
     delivery.begin({ ...layout, tasks });
     await delivery.complete(
       view?.moduleList.filter(({ phase }) => phase === 'succeeded') ?? [],

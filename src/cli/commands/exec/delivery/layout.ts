@@ -10,6 +10,8 @@ export interface SentFile {
   readonly cid: string;
   readonly size: number;
   readonly executable: boolean;
+  /** The permission bits. The records of earlier versions lack them. */
+  readonly mode?: number | undefined;
   /** The local file's modification time when it was sent, if that is known. */
   readonly modifiedNs?: string;
   readonly link?: string;
@@ -51,11 +53,20 @@ export function layoutOfPlan(
   { local, outputs, tasks }: Plan,
   sent: Compiled['sent'],
 ): Layout {
-  const sentFile = ({ path, file, size, executable, modifiedNs, link }: FoundFile): SentFile => ({
+  const sentFile = ({
+    path,
+    file,
+    size,
+    executable,
+    marks,
+    modifiedNs,
+    link,
+  }: FoundFile): SentFile => ({
     path,
     cid: sent.get(file)!.cid,
     size,
     executable,
+    mode: marks.mode,
     modifiedNs: String(modifiedNs),
     ...(link !== undefined && { link }),
   });

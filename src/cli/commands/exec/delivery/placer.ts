@@ -25,6 +25,7 @@ import { line, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
 import type { Batch, Placement, Writer } from '../batches/batch.ts';
 import { nameOf, type SentFile } from './layout.ts';
+import { applyAccess, type FileAccess } from './file-access.ts';
 
 /** A copy on another file system may have a slightly different time. */
 const TIME_ROUNDING_MS = 1;
@@ -38,6 +39,8 @@ export interface Result {
   readonly link: string | undefined;
   /** The local file that was sent to this path, if any. */
   readonly original: SentFile | undefined;
+  /** The permissions that the command left. */
+  readonly mode?: number | undefined;
 }
 
 export interface PlacerInit {
@@ -98,6 +101,21 @@ export class Placer {
       }
     batch.add({ type: 'result', path: target, writer, problem });
     await this.putAside(result.staged, writer);
+  }
+
+  /** Applies a command's `chmod` to the file that it was sent. Returns the problem, if any. */
+  async changeMode(original: SentFile, mode: number): Promise<string | undefined> {
+    const { home, isConfined } = this.#init;
+    const failure = `the mode of ${path.relative(home, original.path)} was not set to ${mode.toString(8)}`;
+    if (isConfined === true && !(isWithin(home, original.path) && pathExists(original.path)))
+      return undefined;
+    try {
+      if (!(await isAsSent(original))) return `${failure}, because the file has changed meanwhile`;
+      fs.chmodSync(original.path, mode);
+      return undefined;
+    } catch (error) {
+      return `${failure}: ${errorMessage(error)}`;
+    }
   }
 
   /** Moves a file to the separate directory, under another name if its own is taken. */
@@ -190,6 +208,7 @@ export class Placer {
     const { staged, target, writer, link, original } = result;
     const there = tryOr(() => fs.lstatSync(target, { throwIfNoEntry: false }), undefined);
     let how: Pick<Placement, 'real' | 'replaced' | 'kept'> = {};
+    let access: FileAccess | undefined;
     if (there === undefined) await this.#createDirectory(path.dirname(target));
     else {
       if (!there.isFile() && (link === undefined || !there.isSymbolicLink()))
@@ -199,10 +218,13 @@ export class Placer {
         const isThroughLink = there.isSymbolicLink() && (link ?? original.link) === undefined;
         const real = isThroughLink ? fs.realpathSync(target) : target;
         how = { real, replaced: 'input', kept: await this.#keep(real) };
+        const { uid, gid } = fs.lstatSync(real);
+        access = { uid, gid, mode: result.mode };
       } else if (!isBytecode(target)) {
         const made = await backUpExisting(this.#init.io, staged, target);
         if (made === 'same') how = { replaced: made };
         else if (made !== undefined) how = { replaced: 'other', kept: made.backup };
+        access = { uid: there.uid, gid: there.gid };
       }
     }
     const { size, mtimeMs } = fs.lstatSync(how.replaced === 'same' ? target : staged);
@@ -210,7 +232,7 @@ export class Placer {
     this.#init.batch.add({ type: 'result', path: target, writer, placement });
     beforeMove?.();
     if (how.replaced === 'same') fs.rmSync(staged);
-    else await moveFile(staged, how.real ?? target);
+    else await moveFile(staged, how.real ?? target, access);
   }
 
   async #createDirectory(directory: string): Promise<void> {
@@ -225,7 +247,10 @@ export class Placer {
     const kept = this.#staging.newPath();
     const link = (): boolean => (fs.linkSync(file, kept), true);
     // On macOS, a hard link to a symlink follows it.
-    if (!(mayLink && fs.lstatSync(file).isFile() && tryOr(link, false))) await copyFile(file, kept);
+    if (!(mayLink && fs.lstatSync(file).isFile() && tryOr(link, false))) {
+      await copyFile(file, kept);
+      applyAccess(kept, fs.lstatSync(file));
+    }
     return kept;
   }
 
@@ -246,7 +271,7 @@ export class Placer {
         say(
           `keeps the result of ${nameOf(writers[0]!)}, because the file that it replaced is gone`,
         );
-      else if (kept !== undefined) await moveFile(kept, real);
+      else if (kept !== undefined) await moveFile(kept, real, fs.lstatSync(kept));
       else if (replaced === undefined) this.#remove(real);
       if (replaced === 'other' && !pathExists(kept!)) say('has its earlier content again');
     }
@@ -291,8 +316,9 @@ function copyFile(from: string, to: string): Promise<void> {
 }
 
 /** Moves a file so that `to` is never partial, even on another file system. */
-export async function moveFile(from: string, to: string): Promise<void> {
+export async function moveFile(from: string, to: string, access?: FileAccess): Promise<void> {
   if (!pathExists(path.dirname(to))) await ensureDirectory(path.dirname(to));
+  if (access !== undefined) applyAccess(from, access);
   try {
     fs.renameSync(from, to);
   } catch (error) {
@@ -300,6 +326,7 @@ export async function moveFile(from: string, to: string): Promise<void> {
     const copy = path.join(path.dirname(to), `.skein-${randomBytes(6).toString('hex')}.part`);
     try {
       await copyFile(from, copy);
+      if (access !== undefined) applyAccess(copy, access);
       await rename(copy, to);
     } finally {
       await rm(copy, { force: true });

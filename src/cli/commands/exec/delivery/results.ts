@@ -13,18 +13,19 @@ import { Staging } from '../../../download/staging.ts';
 import { Trees } from '../../../../client/download/trees.ts';
 import { line } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
-import { mirroredPath, nameOf, type Layout, type RunTask } from './layout.ts';
+import { mirroredPath, nameOf, type Layout, type RunTask, type SentFile } from './layout.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
 import { spoolStdout } from './stdout.ts';
+import { recordStamp, type StampReport } from '../batches/share-items.ts';
 
 const PROBLEMS_SHOWN_MAX = 10;
 /** The number of items that are downloaded together when the run has ended. */
 const GROUP_MAX = 500;
 
 /** A command that has ended. */
-export type Finished = Pick<ModuleJson, 'name' | 'phase' | 'files'>;
+export type Finished = Pick<ModuleJson, 'name' | 'phase' | 'files'> & StampReport;
 /** An older node sends no `files` with its events. */
 export type Announced = Omit<Finished, 'files'> & { readonly files: Finished['files'] | undefined };
 
@@ -35,7 +36,9 @@ interface Listed {
   readonly task: RunTask;
   readonly finished: Finished;
   readonly changes: readonly Change[];
-  readonly problems: readonly string[];
+  /** The new permissions of the inputs that are otherwise unchanged. */
+  readonly modes: ReadonlyMap<SentFile, number>;
+  readonly problems: string[];
 }
 
 interface DeliveryInit extends PlacerInit {
@@ -185,8 +188,9 @@ export class Delivery {
   async #deliverEarly(group: readonly Announced[]): Promise<void> {
     const known: Finished[] = [];
     await inParallel(group, async ({ name, phase, files }) => {
+      // An event lacks the output values, which have the stamp of an item on a share.
       const module =
-        files === undefined
+        files === undefined || this.#run.tasks.get(name)!.stamp !== undefined
           ? await this.#init.client.call('GET /api/v1/runs/{run}/modules/{module}', {
               run: this.#run.layout.runId,
               module: name,
@@ -251,6 +255,7 @@ export class Delivery {
     const task = tasks.get(finished.name)!;
     const local = (remote: string): string => mirroredPath(home, layout.directory, remote);
     const changes = new Map<string, Change>();
+    const modes = new Map<SentFile, number>();
     const problems: string[] = [];
     for (const [output, pattern] of Object.entries(layout.outputs)) {
       const ref = finished.files[output];
@@ -271,7 +276,12 @@ export class Delivery {
           link !== undefined || file === undefined
             ? link === links.get(target)
             : original?.executable === file.executable && original.cid === file.cid;
-        if (isUnchanged) continue;
+        const mode = link === undefined ? file?.marks?.mode : undefined;
+        if (isUnchanged) {
+          if (mode !== undefined && original?.mode !== undefined && mode !== original.mode)
+            modes.set(original, mode);
+          continue;
+        }
         const writer = {
           number: task.number,
           argument: task.argument,
@@ -279,10 +289,10 @@ export class Delivery {
           isChange: original !== undefined,
           aside: asidePath(remote),
         };
-        changes.set(target, { target, file, link, original, writer });
+        changes.set(target, { target, file, link, original, mode, writer });
       }
     }
-    return { task, finished, changes: [...changes.values()], problems };
+    return { task, finished, changes: [...changes.values()], modes, problems };
   }
 
   #place(listed: readonly Listed[]): Promise<void> {
@@ -301,16 +311,21 @@ export class Delivery {
    * An item's own input is replaced last, and only after the item has been recorded as ended. Its
    * content then tells `--resume` whether a killed process got that far.
    */
-  async #placeItem({ task, finished, changes, problems }: Listed): Promise<void> {
+  async #placeItem({ task, finished, changes, modes, problems }: Listed): Promise<void> {
     const { batch } = this.#init;
     const { number } = task;
     const hasSucceeded = finished.phase === 'succeeded';
     const stdout = stdoutOf(finished);
+    recordStamp(batch, number, finished);
     const end = (): void => {
       if (batch.ended.has(number)) return;
       const more = { ...(stdout && { stdout }), ...(problems.length > 0 && { problems }) };
       batch.add({ type: 'ended', number, runId: this.#run.layout.runId, hasSucceeded, ...more });
     };
+    for (const [original, mode] of hasSucceeded ? modes : []) {
+      const problem = await this.#placer.changeMode(original, mode);
+      if (problem !== undefined) problems.push(problem);
+    }
     const isInput = ({ target }: Change): boolean => target === task.file?.path;
     for (const change of changes.toSorted((a, b) => Number(isInput(a)) - Number(isInput(b)))) {
       const staged = await this.#stagedFile(change);

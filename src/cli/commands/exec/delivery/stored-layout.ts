@@ -47,11 +47,12 @@ export async function storedLayout(
   const first = spec.modules[0]!;
   const directory = directoryOf(first)!;
   const local = (remote: string): string => mirroredPath(home, directory, remote);
-  const sentFile = ({ path, cid, size, executable, link }: DownloadFile): SentFile => ({
+  const sentFile = ({ path, cid, size, executable, marks, link }: DownloadFile): SentFile => ({
     path: local(path),
     cid,
     size,
     executable,
+    mode: marks?.mode,
     ...(link !== undefined && { link: local(link) }),
   });
   const treeOf = async (param: string): Promise<Tree> =>

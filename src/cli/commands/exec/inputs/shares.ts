@@ -1,7 +1,6 @@
 /** The items and `--in` paths of `skein exec` that stay on a share. */
 import path from 'node:path';
 import { shareOfTool, sharePathText } from '../../../../core/cell/spec/shares/share-path.ts';
-import { formatCount } from '../../../../core/text/count.ts';
 import { usageError } from '../../../../errors.ts';
 import { hasPattern } from '../../../../pipeline/files/params/find-files.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
@@ -16,7 +15,8 @@ import type { Batch } from '../batches/batch.ts';
 import type { ExecFlags } from '../flags.ts';
 import type { LocalFiles } from './local-files.ts';
 import { say } from '../batches/resume.ts';
-import { listOne, queryOf } from './share-listing.ts';
+import { listOne } from './share-listing.ts';
+import { mayHaveEdited } from '../batches/share-items.ts';
 
 /** A smaller upload is not worth a request for the node's shares. */
 const HINTED_BYTES_MIN = 1024 * 1024;
@@ -104,18 +104,11 @@ export async function expandPatterns(
   return items;
 }
 
-/**
- * Marks the items whose files have changed to run again.
- * @throws SkeinError OPTION_INVALID if the remaining items would get other files of `--in`
- */
-export async function checkStamps(
-  io: CliIo,
-  place: BlobPlace,
-  batch: Batch,
-  wanted: ReadonlySet<number>,
-): Promise<void> {
+/** @throws SkeinError OPTION_INVALID if the remaining items would get other files of `--in` */
+export async function checkStamps(place: BlobPlace, batch: Batch): Promise<void> {
   const layouts = Array.from(batch.runs.values(), ({ layout }) => layout);
   for (const [text, stamp] of layouts.at(-1)?.stamps ?? []) {
+    if (mayHaveEdited(batch, text)) continue;
     if ((await listOne('--in', text, 'any', place)).cid === stamp) continue;
     if (batch.ended.size > 0)
       throw usageError(
@@ -124,24 +117,6 @@ export async function checkStamps(
       );
     batch.add({ type: 'redo', numbers: [...batch.runOf.keys()] });
   }
-  const tasks = layouts.flatMap(({ runId, tasks: all }) =>
-    all.filter(
-      ({ number, stamp }) => stamp && wanted.has(number) && batch.runOf.get(number) === runId,
-    ),
-  );
-  if (tasks.length === 0) return;
-  const now = await place.shares!.list(tasks.map(({ argument }) => queryOf(argument!)));
-  // As with local files, an input that has been deleted cannot give another result.
-  const changed = tasks.filter(({ stamp }, at) => {
-    const ref = now[at]!;
-    return 'problem' in ref ? ref.isMissing !== true : ref.cid !== stamp;
-  });
-  if (changed.length === 0) return;
-  say(
-    io,
-    `repeating ${formatCount(changed.length, 'item')} whose input has changed, such as ${changed[0]!.argument}`,
-  );
-  batch.add({ type: 'redo', numbers: changed.map(({ number }) => number) });
 }
 
 /** Says so if files that are about to be uploaded lie below the path of one of the node's shares. */

@@ -1,0 +1,21 @@
+/** Which programs a command of `skein exec` needs on its node. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { programsOf } from '../../../../src/cli/commands/exec/programs.ts';
+
+test('finds the programs of a command, behind wrappers and in shell scripts', () => {
+  const cases: readonly (readonly [command: string | string[], programs: string])[] = [
+    [['flac', 'best', '{}'], 'flac'],
+    [['nice', '-n', '19', 'timeout', '5m', '7z', 'a'], 'nice timeout 7z'],
+    [['./convert.sh', 'flac'], ''],
+    [['{}'], ''],
+    [['env', 'PATH=/opt/bin', 'flac'], ''],
+    [['sh', '-c', 'flac {}'], 'sh flac'],
+    ['cd in && LANG=C flac -dc {} | lame - {.}.mp3; echo "oggenc"', 'flac lame'],
+    ['command -v flac || ./own/lame', ''],
+  ];
+  for (const [command, programs] of cases) {
+    const found = programsOf({ words: [command].flat(), isShell: typeof command === 'string' });
+    assert.equal(found.join(' '), programs);
+  }
+});
