@@ -12,7 +12,7 @@ const ITEM_COLUMNS_MIN = 12;
 const NODES_SHOWN_MAX = 12;
 
 export interface ActiveItem {
-  readonly kind: 'running' | 'fetching' | 'preparing';
+  readonly kind: 'running' | 'fetching' | 'preparing' | 'copying';
   readonly item: string;
   readonly node: string;
   readonly forMs: number;
@@ -37,6 +37,7 @@ export interface Progress {
 const ITEM_WORDS: Record<ActiveItem['kind'], readonly [verb: string, preposition: string]> = {
   running: ['running', 'on'],
   fetching: ['sending', 'to'],
+  copying: ['copying results of', 'from'],
   preparing: ['preparing', 'on'],
 };
 

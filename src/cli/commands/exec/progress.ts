@@ -120,5 +120,7 @@ export class BatchProgress {
 function stageOf(tracker: RunTracker, { name }: TrackedModule): ActiveItem['kind'] {
   const report = tracker.progressOf(name);
   if (report?.isPreparing === true) return 'preparing';
+  // The cluster reports an item as complete while its results wait for a second copy.
+  if (report?.fraction === 1) return 'copying';
   return report?.filesAt === null ? 'fetching' : 'running';
 }
