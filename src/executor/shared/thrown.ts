@@ -18,6 +18,7 @@ const REPORT_DEPTH = 5;
 const UNPRINTABLE = 'threw a value that cannot be converted to text';
 /** Stack frames in this directory are Skein's own: the executor's sources, or the flat `dist`. */
 const OWN_FOLDER = new URL(import.meta.url.endsWith('.ts') ? '..' : '.', import.meta.url).href;
+const NODE_FRAME = /[ (]node:/;
 const FRAME = /^\s+(at|->) /;
 /** The content of a Buffer, an ArrayBuffer or a Uint8Array, as `inspect` prints it. */
 const PRINTED_BYTES = /(<Buffer |\[Uint8Contents\]: <|Uint8Array\(\d+\) \[)[\da-f,\s]+/g;
@@ -45,10 +46,14 @@ export function thrownReport(thrown: unknown, hasSecrets: boolean, folder = ''):
 
 /** Removes Skein's own frames and directory from the stack traces in a text. */
 export function userStack(text: string, folder: string): string {
-  const kept = text.replaceAll(/\n +at .*[\d)]/g, (frame) =>
-    frame.includes(OWN_FOLDER) || frame.includes('node:internal/async_local_storage') ? '' : frame,
-  );
-  return withoutFolder(kept, folder);
+  return withoutFolder(text.replaceAll(/(?:\n +at .*[\d)])+/g, withoutOwnFrames), folder);
+}
+
+/** Also drops the frames of Node.js through which Skein has called the function. */
+function withoutOwnFrames(trace: string): string {
+  if (!trace.includes(OWN_FOLDER)) return trace;
+  const lines = trace.split('\n').filter((line) => !line.includes(OWN_FOLDER));
+  return lines.slice(0, lines.findLastIndex((line) => !NODE_FRAME.test(line)) + 1).join('\n');
 }
 
 function withoutFolder(text: string, folder: string): string {
@@ -97,7 +102,7 @@ function isInPackage(frame: string): boolean {
 function framesOf(error: unknown): string[] {
   const lines = isError(error) && typeof error.stack === 'string' ? error.stack.split('\n') : [];
   return lines.filter(
-    (line) => FRAME.test(line) && !/[ (]node:/.test(line) && !line.includes(OWN_FOLDER),
+    (line) => FRAME.test(line) && !NODE_FRAME.test(line) && !line.includes(OWN_FOLDER),
   );
 }
 

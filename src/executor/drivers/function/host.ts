@@ -145,12 +145,16 @@ let patienceMs = UNAWAITED_FILES_MS;
 
 /** The bundle's directory. Stack traces name the source files as if they were in it. */
 const codeFolder = join(home, 'code');
+let loadError: unknown;
 let ownFiles: OwnFiles | undefined;
 let byImports: readonly string[] = [];
 
 const loading = load(process.argv[2] ?? '').then(
   () => '',
-  (error: unknown) => thrownMessage(error, codeFolder),
+  (error: unknown) => {
+    loadError = error;
+    return thrownMessage(error, codeFolder);
+  },
 );
 
 /** Imports a private copy of the bundle, so that no other process sees files beside it. */
@@ -301,6 +305,7 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
   if (exports === undefined) {
     const problem = await loading;
     if (problem !== '') {
+      capture(`${thrownReport(loadError, hasSecrets, codeFolder)}\n`);
       end('MODULE_SPAWN', `${head.sourceName} could not be loaded: ${problem}`);
       return;
     }

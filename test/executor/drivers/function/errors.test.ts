@@ -43,6 +43,7 @@ test('errors of functions in a warm process', async (t) => {
     assert.equal(error.message, 'as ***');
     assert.match(error.stack!, /task \(\w+\.mjs:16:/);
     assert.partialDeepStrictEqual({ ...error.cause! }, { status: 404, sent: { '***': '***' } });
+    assert.doesNotMatch(error.stack!, /node:|host/);
     assert.match(outcome.tail, /status: 404/);
     assert.doesNotMatch(JSON.stringify(outcome), /s3cr3t|73 33 63|115, ?51/);
   });
@@ -76,4 +77,9 @@ test('errors of functions in a warm process', async (t) => {
     assert.match(other.remark!, /after module timer .*tick/);
     assert.notDeepEqual((await call('atOnce')).values, other.values);
   });
+});
+
+test('the log has the fields of an error that an import throws [full]', async (t) => {
+  const source = 'throw Object.assign(new Error("no"), { port: 5432 })';
+  assert.match((await bench(t).run(bundled(source, 'f'))).tail, /^Error: no\n.*port: 5432/s);
 });
