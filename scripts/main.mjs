@@ -29,6 +29,7 @@ const dist = path.join(root, 'dist');
 const entries = {
   node: 'src/node.ts',
   library: 'src/index.ts',
+  tasks: 'src/tasks/index.ts',
   supported: 'src/supported.ts',
   builder: 'src/pipeline/builder.ts',
   host: 'src/executor/drivers/function/host.ts',
@@ -170,6 +171,12 @@ async function bundle() {
     plugins: [requiredBuiltins],
     metafile: true,
   });
+  // This file becomes part of each bundle of tasks.
+  await build({
+    ...options,
+    entryPoints: { 'task-runtime': 'src/tasks/node/index.ts' },
+    banner: {},
+  });
   for (const [name, included] of Object.entries(bundledCommands))
     await build({
       ...options,
@@ -235,7 +242,7 @@ function copyPythonClient() {
 }
 
 /**
- * Emits only the declarations that are reachable from `index.d.ts`. Fails if one of them imports a
+ * Emits only the declarations that are reachable from the exports. Fails if one of them imports a
  * package, because packages are bundled and their types are not installed with Skein. Checking
  * the sources is left to `npm run types`.
  */
@@ -251,7 +258,7 @@ function writeTypes() {
     '--outDir',
     all,
   ]);
-  const reached = new Set([path.join(all, 'index.d.ts')]);
+  const reached = new Set([path.join(all, 'index.d.ts'), path.join(all, 'tasks/index.d.ts')]);
   for (const file of reached) {
     const text = readFileSync(file, 'utf8');
     const [, name] = /^(?:import|export) .*from '(?!\.|node:)(.+)';$/m.exec(text) ?? [];

@@ -19,6 +19,8 @@ const sources = {
   'small-io-thread': './io/blobs/small-io-thread.ts',
   'submission-thread': './http/submissions/submission-thread.ts',
   supervisor: './executor/supervisor/supervisor.ts',
+  'task-runtime': './tasks/node/index.ts',
+  tasks: './tasks/index.ts',
   'workbook-thread': './pipeline/tables/workbook/workbook-thread.ts',
 } as const;
 

@@ -856,6 +856,8 @@ export interface PipelineDefinition<
 export interface DefinedPipeline {
   readonly [definitionMark]: true;
   readonly definition: unknown;
+  /** For a task, the file that defines it. Paths are relative to it, whichever file exports it. */
+  readonly file?: string;
 }
 
 /**

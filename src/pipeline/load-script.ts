@@ -15,6 +15,7 @@ import { isFile } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
 import { refuseFile } from './text/problems.ts';
 import { importModule } from './import-module.ts';
+import { inPlacePlugin, tasksPlugin } from './load-tasks.ts';
 
 /** @throws SkeinError PIPELINE_INVALID, BUNDLE_FAILED */
 export async function importPipelineScript(file: string): Promise<DefinedPipeline> {
@@ -34,7 +35,20 @@ export async function importPipelineScript(file: string): Promise<DefinedPipelin
   }
 }
 
+/** Whether a file has tasks shows only while it is bundled, so such a file is bundled twice. */
 async function bundleScript(file: string): Promise<string> {
+  let hasTasks = false;
+  const tasks = tasksPlugin(() => (hasTasks = true));
+  try {
+    const code = await bundleWith(file, [tasks]);
+    if (!hasTasks) return code;
+  } catch (error) {
+    if (!hasTasks) throw error;
+  }
+  return bundleWith(file, [tasks, inPlacePlugin]);
+}
+
+async function bundleWith(file: string, plugins: readonly Plugin[]): Promise<string> {
   const url = JSON.stringify(pathToFileURL(file).href);
   const { build } = await import('esbuild');
   try {
@@ -51,7 +65,7 @@ async function bundleScript(file: string): Promise<string> {
       banner: {
         js: `import { createRequire as skeinCreateRequire } from 'node:module'; const require = skeinCreateRequire(${url});`,
       },
-      plugins: [builderPlugin, ownPlacesPlugin],
+      plugins: [builderPlugin, ...plugins, ownPlacesPlugin],
     });
     return result.outputFiles[0]?.text ?? '';
   } catch (error) {
@@ -139,6 +153,17 @@ async function findDefinition(
 ): Promise<DefinedPipeline> {
   const found: unknown = await exports['default'];
   if (isDefinedPipeline(found)) return found;
+  // The default export of a CommonJS file is its whole `module.exports`.
+  const inner = (found as { default?: unknown } | null | undefined)?.default;
+  if (isDefinedPipeline(inner)) return inner;
+  const tasks = Object.entries({ ...(found as object), ...exports }).flatMap(([name, value]) =>
+    isDefinedPipeline(value) && value.file !== undefined ? name : [],
+  );
+  if (tasks.length > 0)
+    refuseFile(
+      file,
+      `the file does not say which task to run; add \`export default NAME\` with one of ${tasks.join(', ')}`,
+    );
   const names = Object.keys(exports);
   const hint = names.length === 0 ? 'the file exports nothing' : `it exports ${names.join(', ')}`;
   return refuseFile(

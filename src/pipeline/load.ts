@@ -279,9 +279,13 @@ class Loader {
 }
 
 async function fromDefinition(
-  { definition }: DefinedPipeline,
-  { file, directory }: Place,
+  { definition, file: own }: DefinedPipeline,
+  place: Place,
 ): Promise<Pipeline> {
+  const { file, directory } =
+    own === undefined
+      ? place
+      : { file: path.relative(baseDirectory(), own), directory: path.dirname(own) };
   const source: CheckOptions = { file, directory, text: '', defaultName: nameOf(file) };
   const root = guarded(file, () => readValue(definition));
   const modules = (definition as { modules?: unknown } | null)?.modules;

@@ -117,6 +117,16 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/executor',
     'src/start',
   ],
+  'src/tasks': [
+    'src/client',
+    'src/executor',
+    'src/pipeline',
+    'src/process',
+    'src/ports',
+    'src/core',
+    'src/records',
+    'src/errors.ts',
+  ],
   'src/node.ts': ['src/cli', 'src/node-version.ts'],
   // Apart from the formatters, mostly types: what it runs is in its own bundle.
   'src/web': ['src/core/text', 'src/api', 'src/http', 'src/io', 'sim'],

@@ -2,6 +2,7 @@
 import { own } from '../../core/lib/own.ts';
 import type { RunResultsJson } from '../../http/views/results.ts';
 import { csv } from './csv.ts';
+import { withJoinedElements } from '../../core/text/task-elements.ts';
 
 export type ResultRow = RunResultsJson['rows'][number];
 
@@ -30,10 +31,12 @@ export function columnsOf(rows: readonly ResultRow[], itemKeys: readonly string[
   const column = (part: 'item' | 'values', key: string): ResultColumn => {
     const head = taken.has(key) ? `${part === 'item' ? 'item' : 'outputs'}.${key}` : key;
     taken.add(head);
-    return { head, part, cell: (row) => cellText(own(row[part], key)) };
+    const fieldsOf = (row: ResultRow) =>
+      part === 'item' ? row.item : withJoinedElements(row.values);
+    return { head, part, cell: (row) => cellText(own(fieldsOf(row), key)) };
   };
   const used = new Set(rows.flatMap(({ item }) => Object.keys(item)));
-  const outputs = new Set(rows.flatMap(({ values }) => Object.keys(values)));
+  const outputs = new Set(rows.flatMap(({ values }) => Object.keys(withJoinedElements(values))));
   return [
     { head: 'module', cell: ({ name }) => name },
     ...itemKeys.filter((key) => used.has(key)).map((key) => column('item', key)),

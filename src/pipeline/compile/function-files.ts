@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { SkeinError } from '../../errors.ts';
 import { fileActionOf, isPythonPath } from '../fields/module/action/action.ts';
-import { BUNDLES_MAX } from '../limits.ts';
+import { BUNDLE_BYTES_MAX, BUNDLES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { bundlePython, type PythonBundle } from '../python/bundle.ts';
 import { filesOnDisk, type PythonFiles } from '../python/python-files.ts';
@@ -13,6 +13,8 @@ import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../tex
 import { suggest } from '../text/suggest.ts';
 import { currentBoundary } from '../disk.ts';
 import { bundleWithin, type Bundle } from '../files/bundles/bundle.ts';
+import { taskBundleOptions } from '../files/bundles/task-entry.ts';
+import { TASK_EXPORT } from '../files/bundles/task-export.ts';
 
 export interface FunctionFileOptions {
   /**
@@ -54,7 +56,7 @@ export async function bundleFiles(
     if (!byFile.has(file)) {
       const made = isPythonPath(file)
         ? await pythonBundle(file, action.file, sent?.files ?? filesOnDisk, report)
-        : await scriptBundle(file, action.file, name, report);
+        : await scriptBundle(file, action, name, report);
       // A node does not ask its own Python, whose version says nothing about the workers.
       if (made !== undefined && isPython(made) && (sent ?? currentBoundary()) === undefined)
         await checkSyntax(made, action.file, pipeline, warn);
@@ -81,11 +83,20 @@ function isPython(bundle: Bundle): bundle is PythonBundle {
 
 async function scriptBundle(
   file: string,
-  written: string,
+  { file: written, export: name }: { readonly file: string; readonly export: string },
   module: string,
   report: Report,
 ): Promise<Bundle | undefined> {
-  if (await isFile(file)) return bundleWithin(file, module, written);
+  // The pipeline of a followed repository cannot have tasks, and all its reads stay confined.
+  const isTask = name === TASK_EXPORT && currentBoundary() === undefined;
+  if (await isFile(file))
+    return bundleWithin(
+      file,
+      module,
+      written,
+      BUNDLE_BYTES_MAX,
+      isTask ? taskBundleOptions(file) : {},
+    );
   const hint = await suggestFile(file, written, /\.(?:[cm]?[jt]s|py)$/);
   report(`file ${quote(written)} does not exist`, { hint });
   return undefined;

@@ -20,6 +20,14 @@ export interface Bundle {
   readonly exports: readonly string[];
 }
 
+export interface BundleOptions {
+  /** A generated entry that replaces the file. */
+  readonly contents?: string;
+  readonly plugins?: readonly Plugin[];
+  readonly define?: Record<string, string>;
+  readonly keepNames?: boolean;
+}
+
 /** The maximum number of bundler errors in one message. */
 const SHOWN_MAX = 5;
 /**
@@ -35,8 +43,12 @@ const SHRINKS_AT_MOST = 4;
  *
  * @throws SkeinError BUNDLE_FAILED with the bundler's messages and positions.
  */
-export async function bundleModuleFile(file: string, wishedBytes: number): Promise<Bundle> {
-  const { code, map, exports } = await buildOnce(file, false);
+export async function bundleModuleFile(
+  file: string,
+  wishedBytes: number,
+  options: BundleOptions = {},
+): Promise<Bundle> {
+  const { code, map, exports } = await buildOnce(file, options, false);
   const mapped = bundleOf(
     `${code}//# sourceMappingURL=data:application/json;base64,${Buffer.from(map).toString('base64')}\n`,
     exports,
@@ -44,7 +56,7 @@ export async function bundleModuleFile(file: string, wishedBytes: number): Promi
   if (mapped.bytes <= wishedBytes) return mapped;
   const plain = bundleOf(code, exports);
   if (plain.bytes <= wishedBytes || plain.bytes > SHRINKS_AT_MOST * wishedBytes) return plain;
-  return bundleOf((await buildOnce(file, true)).code, exports);
+  return bundleOf((await buildOnce(file, options, true)).code, exports);
 }
 
 /**
@@ -58,8 +70,9 @@ export async function bundleWithin(
   module: string,
   sourceName: string,
   bytesMax = BUNDLE_BYTES_MAX,
+  options: BundleOptions = {},
 ): Promise<Bundle> {
-  const bundle = await bundleModuleFile(file, bytesMax);
+  const bundle = await bundleModuleFile(file, bytesMax, options);
   if (bundle.bytes <= bytesMax) return bundle;
   const message = `module ${quote(module)}: the bundle of ${quote(sourceName)} is ${sizeText(bundle.bytes)}; the limit is ${sizeText(bytesMax)}. Pass data as a parameter of type \`file\` instead of importing it, or call a program with \`run\``;
   throw new SkeinError('REQUEST_TOO_LARGE', message, {
@@ -86,11 +99,19 @@ interface Built {
   readonly exports: readonly string[];
 }
 
-async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Built> {
+async function buildOnce(
+  file: string,
+  options: BundleOptions,
+  minify: boolean,
+  banner = '',
+): Promise<Built> {
   const { build } = await import('esbuild');
   try {
     const result = await build({
-      entryPoints: [file],
+      ...(options.contents === undefined
+        ? { entryPoints: [file] }
+        : { stdin: { contents: options.contents, resolveDir: path.dirname(file) } }),
+      define: options.define ?? {},
       bundle: true,
       write: false,
       metafile: true,
@@ -98,7 +119,7 @@ async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Bu
       platform: 'node',
       target: 'node22',
       minify,
-      keepNames: minify,
+      keepNames: minify || options.keepNames === true,
       sourcemap: minify ? false : 'external',
       sourcesContent: false,
       legalComments: 'none',
@@ -107,14 +128,14 @@ async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Bu
       absWorkingDir: path.dirname(file),
       // Nothing is written to this directory. It only makes the paths in the source map relative.
       outdir: path.dirname(file),
-      plugins: [builderStubPlugin, ...boundaryPlugins()],
+      plugins: [...(options.plugins ?? []), builderStubPlugin, ...boundaryPlugins()],
     });
     const textOf = (ending: string): string =>
       result.outputFiles.find((output) => output.path.endsWith(ending))?.text ?? '';
     const code = textOf('.js');
     // Rebuild instead of prepending the banner, so that the source map accounts for it.
     if (banner === '' && code.includes('Dynamic require of'))
-      return await buildOnce(file, minify, REQUIRE_BANNER);
+      return await buildOnce(file, options, minify, REQUIRE_BANNER);
     // The bundler silently replaces invalid UTF-8 with U+FFFD.
     if (/\ufffd|\\uFFFD/i.test(code))
       await refuseOldText(Object.keys(result.metafile.inputs), path.dirname(file));

@@ -9,6 +9,7 @@ import { isFileName } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
 import type { Bundle } from './bundle.ts';
 import type { BlobPlace } from '../params/param-files.ts';
+import { TASK_EXPORT } from './task-export.ts';
 
 /**
  * A bundle in the form stored in a run specification: inline source code, or a reference to a blob.
@@ -40,10 +41,12 @@ export async function putBundles(
 
 async function putBundle(
   file: string,
-  { hash, source, bytes }: Bundle,
+  { hash, source, bytes, exports }: Bundle,
   place: BlobPlace | undefined,
 ): Promise<AttachedBundle> {
-  if (bytes <= BUNDLE_IN_LOG_BYTES_MAX) return { name: hash, carried: source };
+  // A program may submit thousands of runs of one task, and each would add the code to the log.
+  const isShared = place !== undefined && exports.includes(TASK_EXPORT);
+  if (bytes <= BUNDLE_IN_LOG_BYTES_MAX && !isShared) return { name: hash, carried: source };
   const what = `the bundle of ${quote(file)}`;
   if (place === undefined)
     throw new SkeinError(

@@ -16,6 +16,7 @@ import { CommandPane } from './command-pane.tsx';
 import { CloseButton, closeDrawer, DrawerHead } from './drawer-head.tsx';
 import { NodePane } from './node-pane.tsx';
 import { Values } from './values.tsx';
+import { withJoinedElements } from '../../../core/text/task-elements.ts';
 
 const panes = {
   logs: 'Logs',
@@ -98,7 +99,8 @@ function Module({ model, position }: { model: RunModel; position: number }) {
   );
   const module = loaded.value;
   const pane = Object.hasOwn(panes, query('pane')) ? query('pane') : 'logs';
-  const [files, values] = [Object.keys(module?.files ?? {}), Object.entries(module?.values ?? {})];
+  const files = Object.keys(module?.files ?? {});
+  const values = Object.entries(withJoinedElements(module?.values ?? {}));
   const counts: Record<string, number> = { artifacts: files.length, outputs: values.length };
   const yet = state === 'running' || state === 'ready' || state === 'waiting' ? ' yet' : '';
   const content = () => {

@@ -1,0 +1,19 @@
+/** The entry point `skein/tasks`. On a node, `node/index.ts` takes its place. */
+export { defineTasks } from './define-tasks.ts';
+export { runLocally } from './local/run-locally.ts';
+export { TaskError } from './task-error.ts';
+export type {
+  Artifact,
+  Exec,
+  ExecOptions,
+  ExecResult,
+  InputOf,
+  ItemContext,
+  LocalOptions,
+  PipelineOptions,
+  ResultOf,
+  Task,
+  TaskBuilder,
+  TaskContext,
+  TaskWithFiles,
+} from './types.ts';

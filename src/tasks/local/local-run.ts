@@ -1,0 +1,252 @@
+/** Runs the modules of a task's pipeline in this process, through the same `callTask` as a node. */
+import { randomUUID } from 'node:crypto';
+import path from 'node:path';
+import { errorMessage } from '../../errors.ts';
+import { decodeError, encodeError } from '../../executor/shared/error-value.ts';
+import { valuesOfReturn } from '../../executor/shared/values.ts';
+import { OutputProblem } from '../../executor/workdir/find-outputs.ts';
+import { foundSource } from '../../pipeline/files/source/submit-source.ts';
+import { loadPipeline } from '../../pipeline/load.ts';
+import type { Pipeline, PipelineModule } from '../../pipeline/model.ts';
+import type { ModuleContext, NeededModule } from '../../ports/module-function.ts';
+import { definitionOf, dependenciesOf, type TaskDefinition } from '../definition.ts';
+import { INPUT_FILE, INPUT_PARAM, RESULT_OUTPUT } from '../names.ts';
+import { callTask, encodeElements, neededResult, type Outputs } from '../node/call.ts';
+import { conditionName, pipelineOf, tasksOfRun } from '../pipeline.ts';
+import { TaskError } from '../task-error.ts';
+import type { AnyTask, LocalOptions } from '../types.ts';
+import { encode } from '../values/encode.ts';
+import { findArtifacts, LocalFiles, placeOutput, type Artifacts } from './local-files.ts';
+import { withProcessState } from './process-state.ts';
+
+interface Ended extends NeededModule {
+  /** Whether the task or one upstream of it has failed the run. */
+  readonly hasFailure?: boolean;
+  /** The artifacts of each successful call. It is absent if the task has no files to pass on. */
+  readonly calls?: readonly Artifacts[];
+}
+
+interface Call {
+  readonly task: TaskDefinition;
+  readonly module: PipelineModule;
+  readonly item?: string;
+  readonly index?: number;
+}
+
+interface Returned {
+  readonly outputs: Outputs;
+  readonly artifacts: Artifacts;
+}
+
+const SKIPPED: Ended = { outputs: {}, result: 'skipped', outcome: 'skipped' };
+
+/** @param input The encoded input. */
+export async function runInProcess(
+  task: AnyTask,
+  input: string,
+  options: LocalOptions,
+): Promise<unknown> {
+  const final = definitionOf(task);
+  const names = tasksOfRun(final).map(({ name }) => name);
+  const stray = Object.keys(options.results ?? {}).find((name) => !names.includes(name));
+  if (stray !== undefined)
+    throw new TypeError(
+      `\`results\` names "${stray}", but the tasks of this run are ${names.join(', ')}`,
+    );
+  // Another run may have changed the current directory for the length of a call.
+  const out = await withProcessState('', {}, async () => options.out && path.resolve(options.out));
+  const pipeline = await loadPipeline(pipelineOf(final));
+  const files = await LocalFiles.create(await foundSource(pipeline, { out }));
+  try {
+    const ended = await new LocalRun(pipeline, input, files, options).run(final);
+    if (out !== undefined && ended.calls !== undefined)
+      for (const output of Object.keys(final.module.outputs ?? {}))
+        await placeOutput(final, ended.calls, output, out);
+    return neededResult(final, ended);
+  } finally {
+    await files.remove();
+  }
+}
+
+class LocalRun {
+  readonly #id = randomUUID();
+  readonly #pipeline: Pipeline;
+  readonly #modules: ReadonlyMap<string, PipelineModule>;
+  readonly #input: string;
+  readonly #files: LocalFiles;
+  readonly #replaced: ReadonlyMap<string, unknown>;
+  readonly #signal: AbortSignal;
+  readonly #ended: Record<string, Ended> = Object.create(null);
+  #failure: TaskError | undefined;
+
+  constructor(pipeline: Pipeline, input: string, files: LocalFiles, options: LocalOptions) {
+    this.#pipeline = pipeline;
+    this.#modules = new Map(pipeline.modules.map((module) => [module.name, module]));
+    this.#input = input;
+    this.#files = files;
+    this.#replaced = new Map(Object.entries(options.results ?? {}));
+    this.#signal = options.signal ?? new AbortController().signal;
+  }
+
+  async run(final: TaskDefinition): Promise<Ended> {
+    const ended = await this.#once(final);
+    this.#signal.throwIfAborted();
+    if (this.#failure !== undefined) throw this.#failure;
+    return ended;
+  }
+
+  async #once(task: TaskDefinition): Promise<Ended> {
+    return (this.#ended[task.name] ??= await this.#runTask(task));
+  }
+
+  async #runTask(task: TaskDefinition): Promise<Ended> {
+    const { name, condition } = task;
+    if (this.#replaced.has(name))
+      return { outputs: { [RESULT_OUTPUT]: encode(this.#replaced.get(name), `results.${name}`) } };
+    const needs = dependenciesOf(task);
+    for (const earlier of [...needs, ...task.after]) await this.#once(earlier);
+    const hasFailure = needs.some((need) => this.#ended[need.name]!.hasFailure);
+    const isDue = condition === 'always()' || hasFailure === (condition === 'failure()');
+    if (!isDue) return { ...SKIPPED, hasFailure };
+    if (typeof condition === 'function') {
+      const verdict = await this.#retry({ task, module: this.#modules.get(conditionName(task))! });
+      if (verdict instanceof TaskError) return { ...this.#fail(verdict), ...SKIPPED };
+      if (verdict.outputs[RESULT_OUTPUT] !== true) return SKIPPED;
+    }
+    const call = { task, module: this.#modules.get(name)! };
+    return {
+      hasFailure,
+      ...(await (task.list ? this.#runItems(call, task.list) : this.#runOne(call))),
+    };
+  }
+
+  async #runOne(call: Call): Promise<Ended> {
+    const returned = await this.#retry(call);
+    if (!(returned instanceof TaskError))
+      return { outputs: returned.outputs, calls: [returned.artifacts] };
+    return call.module.continueOnError ? { outputs: {}, outcome: 'failure' } : this.#fail(returned);
+  }
+
+  async #runItems(call: Call, list: TaskDefinition): Promise<Ended> {
+    const items = encodeElements(
+      neededResult(list, this.#ended[list.name]!),
+      `results.${list.name}`,
+    );
+    const succeeded: Returned[] = [];
+    let failed: Ended | undefined;
+    for (const [index, item] of items.entries()) {
+      const returned = await this.#retry({ ...call, item, index });
+      if (!(returned instanceof TaskError)) succeeded.push(returned);
+      else if (!call.module.continueOnError) failed = this.#fail(returned);
+      if (failed !== undefined && call.task.module['fail-fast'] !== false) break;
+    }
+    const results = succeeded.map(({ outputs }) => outputs[RESULT_OUTPUT]!);
+    return (
+      failed ?? {
+        outputs: { [RESULT_OUTPUT]: results },
+        calls: succeeded.map(({ artifacts }) => artifacts),
+      }
+    );
+  }
+
+  #fail(error: TaskError): Ended {
+    this.#failure ??= error;
+    return { outputs: {}, result: 'failure', outcome: 'failure', hasFailure: true };
+  }
+
+  async #retry(call: Call): Promise<Returned | TaskError> {
+    const checkpointDir =
+      call.task.module.checkpoint === undefined ? '' : await this.#files.newDirectory();
+    for (let attempt = 1; ; attempt++) {
+      this.#signal.throwIfAborted();
+      const returned = await this.#attempt(call, attempt, checkpointDir);
+      if (!(returned instanceof TaskError) || attempt >= call.module.retry.attempts)
+        return returned;
+    }
+  }
+
+  async #attempt(
+    call: Call,
+    attempt: number,
+    checkpointDir: string,
+  ): Promise<Returned | TaskError> {
+    const { task, module, item, index } = call;
+    const name = index === undefined ? module.name : `${module.name}[${index}]`;
+    const isCondition = module.name !== task.name;
+    const directory = await this.#files.newDirectory();
+    const hasSource = await this.#files.placeSource(module, directory);
+    const hasFiles = hasSource || module.files.inputs.length + module.files.outputs.length > 0;
+    const context: ModuleContext = {
+      params: { [INPUT_PARAM]: this.#input },
+      needs: this.#ended,
+      env: this.#envOf(call),
+      inputs: isCondition ? {} : await this.#placeInputs(task),
+      workDir: hasFiles ? directory : '',
+      checkpointDir,
+      attempt,
+      fence: attempt,
+      runId: this.#id,
+      runName: this.#pipeline.name,
+      module: name,
+      idempotencyKey: `${this.#id}/${name}`,
+      item,
+      signal: this.#signal,
+      log: console.log,
+      progress: () => undefined,
+    };
+    const called = withProcessState(context.workDir, { ...context.env, ...context.inputs }, () =>
+      callTask(task, context, directory),
+    );
+    try {
+      const outputs = await called;
+      const checked = valuesOfReturn(outputs);
+      if (!checked.ok) throw new OutputProblem(checked.message);
+      return { outputs, artifacts: isCondition ? new Map() : await findArtifacts(task, directory) };
+    } catch (error) {
+      const reason =
+        error instanceof OutputProblem
+          ? { code: 'MODULE_OUTPUT' }
+          : { code: 'MODULE_THREW', cause: decodeError(encodeError(error)) };
+      return new TaskError(`${name} failed: ${errorMessage(error)}`, {
+        runId: this.#id,
+        task: task.name,
+        module: name,
+        index,
+        ...reason,
+      });
+    }
+  }
+
+  #envOf({ task, module }: Call): Record<string, string> {
+    const { [INPUT_FILE]: _input, ...env } = { ...this.#pipeline.env, ...module.env };
+    const computed = Object.keys(env).filter((name) => env[name]!.includes('${{'));
+    for (const name of [computed, task.module.secrets ?? []].flat()) {
+      const value = process.env[name];
+      if (value === undefined)
+        throw new Error(
+          `task "${task.name}" gets ${name} from the cluster; for runLocally, set that environment variable`,
+        );
+      env[name] = value;
+    }
+    return env;
+  }
+
+  async #placeInputs(task: TaskDefinition): Promise<Record<string, string>> {
+    const paths: Record<string, string> = {};
+    for (const [key, from] of task.inputs) {
+      if (typeof from === 'string' || this.#replaced.has(from.task.name))
+        throw new Error(
+          `task "${task.name}": inputs.${key} comes from a share or a replaced task, so runLocally has no files for it; replace "${task.name}" in \`results\``,
+        );
+      const { calls } = this.#ended[from.task.name]!;
+      if (calls !== undefined)
+        paths[key] = await placeOutput(
+          from.task,
+          calls,
+          from.output,
+          await this.#files.newDirectory(),
+        );
+    }
+    return paths;
+  }
+}

@@ -1,0 +1,22 @@
+import type { LocalOptions, Task } from '../types.ts';
+import { encode } from '../values/encode.ts';
+
+/**
+ * Runs a task and all that it needs in this process, one call at a time. Values, files and errors
+ * are passed as on a cluster. A task with files runs in a temporary directory, which is the current
+ * directory of the process during the call. Secrets, and `env` values with expressions, come from
+ * the environment variables of the same names. Retries do not wait, and the options for timeouts,
+ * placement, caching and publishing have no effect.
+ */
+export async function runLocally<I, R>(
+  task: Task<I, R>,
+  ...[input, options]: LocalArguments<NoInfer<I>>
+): Promise<R> {
+  const text = encode(input, 'input');
+  const { runInProcess } = await import('./local-run.ts');
+  return (await runInProcess(task, text, options ?? {})) as R;
+}
+
+type LocalArguments<I> = undefined extends I
+  ? [input?: I, options?: LocalOptions]
+  : [input: I, options?: LocalOptions];

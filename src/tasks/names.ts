@@ -1,0 +1,20 @@
+/** The names by which the modules of tasks, their bundles and clients exchange data. */
+
+/** The parameter with the run's input. */
+export const INPUT_PARAM = 'input';
+/** The key in `inputs` of an input that is too large for a text parameter. */
+export const INPUT_FILE = '_SKEIN_INPUT';
+/** The environment variable with the name of the task. */
+export const TASK_VARIABLE = '_SKEIN_TASK';
+/** The environment variable with the module's `Mode`. */
+export const MODE_VARIABLE = '_SKEIN_TASK_MODE';
+/** The output with a task's result, or with the verdict of its condition. */
+export const RESULT_OUTPUT = 'value';
+
+/**
+ * What a module returns instead of just the task's result.
+ * - `condition`: the verdict of its `if`.
+ * - `elements`: the result as a list of texts, for a `foreach`.
+ * - `both`: that list and the result. An item does not receive the list that it iterates over.
+ */
+export type Mode = 'condition' | 'elements' | 'both';

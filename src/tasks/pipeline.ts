@@ -1,0 +1,196 @@
+/** Translates a task and all that it needs into an ordinary pipeline of `uses` modules. */
+import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { ELEMENTS_OUTPUT } from '../core/text/task-elements.ts';
+import { SkeinError } from '../errors.ts';
+import {
+  definePipeline,
+  type DefinedPipeline,
+  type ModuleDefinition,
+} from '../pipeline/builder.ts';
+import { TASK_EXPORT } from '../pipeline/files/bundles/task-export.ts';
+import { dependenciesOf, type TaskDefinition } from './definition.ts';
+import {
+  INPUT_FILE,
+  INPUT_PARAM,
+  MODE_VARIABLE,
+  RESULT_OUTPUT,
+  TASK_VARIABLE,
+  type Mode,
+} from './names.ts';
+import { moduleKeys, pipelineKeys } from './types.ts';
+
+/** How a run gets its input: in a parameter of either type, or as the items of a map. */
+export type InputForm = 'text' | 'file' | 'items';
+
+/** Unlike the default, `success()`, this condition holds after a dependency was skipped. */
+const NOTHING_FAILED = '!failure() && !cancelled()';
+const INPUT_EXPRESSION = `\${{ params.${INPUT_PARAM} }}`;
+const taskKeys = [
+  'fn',
+  'needs',
+  'after',
+  'if',
+  'inputs',
+  'outputs',
+  'continue-on-error',
+  ...moduleKeys,
+];
+
+const paramsByForm = {
+  text: { [INPUT_PARAM]: { default: 'undefined', description: 'The input of the tasks, as JSON' } },
+  file: { [INPUT_PARAM]: { type: 'file' } },
+  items: {},
+} as const;
+
+interface Layout {
+  readonly directory: string;
+  readonly form: InputForm;
+  readonly modes: ReadonlyMap<TaskDefinition, Mode>;
+  readonly hasConditions: boolean;
+}
+
+/**
+ * The last module is that of `final`. For a map, its `foreach` has one placeholder item.
+ * @throws SkeinError PIPELINE_INVALID
+ */
+export function pipelineOf(final: TaskDefinition, form: InputForm = 'text'): DefinedPipeline {
+  const tasks = tasksOfRun(final);
+  for (const task of tasks) checkOptions(task, final);
+  const layout: Layout = {
+    directory: path.dirname(final.file),
+    form,
+    modes: modesOf(tasks),
+    hasConditions: tasks.some(({ condition }) => condition !== undefined),
+  };
+  const modules = tasks.flatMap((task) => [
+    ...(typeof task.condition === 'function' ? [conditionModule(task, layout)] : []),
+    taskModule(task, layout),
+  ]);
+  const params = paramsByForm[form];
+  return {
+    ...definePipeline({ ...final.pipeline, name: final.name, params, modules }),
+    file: final.file,
+  };
+}
+
+/** Returns the tasks of a run, each after its dependencies. */
+export function tasksOfRun(final: TaskDefinition): TaskDefinition[] {
+  const byName = new Map<string, TaskDefinition>();
+  const visit = (task: TaskDefinition): void => {
+    if (byName.get(task.name) === task) return;
+    for (const earlier of [...dependenciesOf(task), ...task.after]) visit(earlier);
+    const other = byName.get(task.name);
+    if (other !== undefined) refuse(task, `${other.file} has a task of the same name; rename one`);
+    byName.set(task.name, task);
+  };
+  visit(final);
+  return [...byName.values()];
+}
+
+function checkOptions(task: TaskDefinition, final: TaskDefinition): void {
+  const checkKeys = (options: object, allowed: readonly string[], of: string): void => {
+    const unknown = Object.keys(options).find((key) => !allowed.includes(key));
+    if (unknown !== undefined)
+      refuse(task, `\`${unknown}\` is not an option of ${of}; allowed: ${allowed.join(', ')}`);
+  };
+  checkKeys(task.module, taskKeys, 'a task');
+  checkKeys(task.pipeline, pipelineKeys, 'defineTasks');
+  // A run has one `source`, and its paths are relative to one directory.
+  const { source } = task.pipeline;
+  const isBeside = path.dirname(task.file) === path.dirname(final.file);
+  if (source !== undefined && !(isBeside && isDeepStrictEqual(source, final.pipeline.source)))
+    refuse(
+      task,
+      `its \`source\` differs from that of ${final.file}, which applies to the whole run; give both files the same \`source\` and directory`,
+    );
+}
+
+function refuse({ file, name }: TaskDefinition, problem: string): never {
+  throw new SkeinError('PIPELINE_INVALID', `${file}: task "${name}": ${problem}`, { hint: '' });
+}
+
+function modesOf(tasks: readonly TaskDefinition[]): Map<TaskDefinition, Mode> {
+  const modes = new Map<TaskDefinition, Mode>();
+  for (const { list, needs } of tasks) {
+    if (list === undefined) continue;
+    if (needs.some(([, need]) => need === list)) modes.set(list, 'both');
+    // The results of `task.each` are gathered into a list of texts anyway.
+    else if (!modes.has(list) && list.list === undefined) modes.set(list, 'elements');
+  }
+  return modes;
+}
+
+/** Returns the keys that a task's module shares with that of its condition. */
+function commonKeys(task: TaskDefinition, layout: Layout, mode: Mode | undefined) {
+  const relative = (file: string): string =>
+    `./${path.relative(layout.directory, path.resolve(path.dirname(task.file), file)).replaceAll(path.sep, '/')}`;
+  const { module, pipeline } = task;
+  const needs = dependenciesOf(task);
+  const after = task.after.filter((earlier) => !needs.includes(earlier));
+  const envFiles = [pipeline['env-file'] ?? [], module['env-file'] ?? []].flat();
+  return {
+    uses: `${relative(task.file)}#${TASK_EXPORT}`,
+    needs: needs.map(({ name }) => name),
+    ...(after.length > 0 && { after: after.map(({ name }) => name) }),
+    ...(needs.length > 0 && { 'failed-values': 'omit' as const }),
+    ...(layout.hasConditions && needs.length > 0 && { if: NOTHING_FAILED }),
+    ...(layout.form === 'file' && { inputs: { [INPUT_FILE]: INPUT_EXPRESSION } }),
+    ...(envFiles.length > 0 && { 'env-file': envFiles.map(relative) }),
+    ...(module.secrets !== undefined && { secrets: module.secrets }),
+    ...(module.retry !== undefined && { retry: module.retry }),
+    env: {
+      ...pipeline.env,
+      ...module.env,
+      [TASK_VARIABLE]: task.name,
+      ...(mode && { [MODE_VARIABLE]: mode }),
+      // A strict cache withholds the parameters that no expression names.
+      ...(module.cache === 'strict' &&
+        layout.form === 'text' && { [INPUT_FILE]: INPUT_EXPRESSION }),
+    },
+  } satisfies ModuleDefinition;
+}
+
+export function conditionName({ name }: TaskDefinition): string {
+  return `${name}:if`;
+}
+
+function conditionModule(task: TaskDefinition, layout: Layout): ModuleDefinition {
+  return { name: conditionName(task), ...commonKeys(task, layout, 'condition'), source: false };
+}
+
+function taskModule(task: TaskDefinition, layout: Layout): ModuleDefinition {
+  const { name, condition } = task;
+  const { 'max-parallel': _parallel, 'fail-fast': _failFast, ...withoutItems } = task.module;
+  const common = commonKeys(task, layout, layout.modes.get(task));
+  const foreach = foreachOf(task, layout);
+  const inputs = task.inputs.map(
+    ([key, from]) =>
+      [
+        key,
+        typeof from === 'string' ? from : `\${{ ${outputOf(from.task.name, from.output)} }}`,
+      ] as const,
+  );
+  return {
+    name,
+    ...(foreach === undefined ? withoutItems : { ...task.module, foreach }),
+    ...common,
+    ...(inputs.length > 0 && { inputs: { ...common.inputs, ...Object.fromEntries(inputs) } }),
+    ...(typeof condition === 'string' && { if: condition }),
+    ...(typeof condition === 'function' && {
+      needs: [...common.needs, conditionName(task)],
+      if: `${NOTHING_FAILED} && ${outputOf(conditionName(task), RESULT_OUTPUT)} == true`,
+    }),
+  };
+}
+
+function foreachOf({ list }: TaskDefinition, { form, modes }: Layout): ModuleDefinition['foreach'] {
+  if (form === 'items') return ['undefined'];
+  return (
+    list && `\${{ ${outputOf(list.name, modes.has(list) ? ELEMENTS_OUTPUT : RESULT_OUTPUT)} }}`
+  );
+}
+
+function outputOf(module: string, output: string): string {
+  return `needs['${module}'].outputs['${output}']`;
+}

@@ -1,0 +1,72 @@
+/** Reads the results of tasks from a run, and writes the input of a trigger. */
+import { sizeText } from '../core/text/size.ts';
+import { SkeinError } from '../errors.ts';
+import { VALUE_BYTES_MAX } from '../pipeline/limits.ts';
+import { INPUT_PARAM, RESULT_OUTPUT } from './names.ts';
+import { decode } from './values/decode.ts';
+import { encode } from './values/encode.ts';
+
+interface EndedModule {
+  readonly name: string;
+  readonly phase: string;
+  readonly item: { readonly of: string; readonly index: number } | null;
+  readonly items: number | null;
+  readonly values: Readonly<Record<string, unknown>>;
+  readonly valuesUnavailable?: true | undefined;
+}
+
+interface SucceededRun {
+  readonly moduleList: readonly EndedModule[];
+}
+
+/** Returns the result of the task that a run was submitted for. */
+export function resultOf(run: SucceededRun): unknown {
+  const final = finalModule(run);
+  if (final.items === null || final.phase === 'skipped') return valueOf(final);
+  return itemsOf(run, final)
+    .filter(({ phase }) => phase === 'succeeded')
+    .map(valueOf);
+}
+
+/** Returns one result for each input of a map. */
+export function mapResultsOf(run: SucceededRun): unknown[] {
+  return itemsOf(run, finalModule(run)).map(valueOf);
+}
+
+/** The compiler appends modules such as `publish build`. No task has a space in its name. */
+function finalModule({ moduleList }: SucceededRun): EndedModule {
+  return moduleList.findLast(({ item, name }) => item === null && !name.includes(' '))!;
+}
+
+function itemsOf({ moduleList }: SucceededRun, { name }: EndedModule): EndedModule[] {
+  return moduleList
+    .filter(({ item }) => item?.of === name)
+    .sort((a, b) => a.item!.index - b.item!.index);
+}
+
+/** Returns the result of one task or item. */
+export function valueOf({
+  name,
+  phase,
+  values,
+  valuesUnavailable,
+}: Omit<EndedModule, 'item' | 'items'>): unknown {
+  if (phase !== 'succeeded') return undefined;
+  if (valuesUnavailable)
+    throw new SkeinError('BLOB_NOT_FOUND', `no online node has the result of "${name}"`);
+  const text = values[RESULT_OUTPUT] ?? 'undefined';
+  if (typeof text !== 'string') throw new TypeError(`module "${name}" is not a task`);
+  return decode(text, `the result of "${name}"`);
+}
+
+/** Returns the parameters that start a registered task with an input. */
+export function inputParams(input: unknown): Record<string, string> {
+  if (input === undefined) return {};
+  const text = encode(input, 'input');
+  const bytes = Buffer.byteLength(text);
+  if (bytes <= VALUE_BYTES_MAX) return { [INPUT_PARAM]: text };
+  throw new SkeinError(
+    'REQUEST_TOO_LARGE',
+    `the input is ${sizeText(bytes)}; the limit for a trigger is ${sizeText(VALUE_BYTES_MAX)}. Pass the address of the data instead`,
+  );
+}
