@@ -36,6 +36,7 @@ import {
   storeOutputFiles,
   simBlobOf,
   requiredBlobsOf,
+  type SimBlob,
 } from '../workload/files.ts';
 import type { Kernel, Process } from '../kernel/kernel.ts';
 import type { ExecutionEnd, ExecutionRecord, Ledger } from '../ledger.ts';
@@ -65,6 +66,11 @@ export const INDEXED_VARIABLE = 'SIM_INDEXED';
  */
 const ORPHAN_MS = 100;
 
+export interface SimJob {
+  readonly durationMs: number;
+  readonly output: SimBlob;
+}
+
 interface Running {
   readonly execution: Execution;
   readonly record: ExecutionRecord;
@@ -86,8 +92,10 @@ interface Running {
 }
 
 export class SimExecutor implements Executor {
-  /** Returns the factor by which an execution takes longer than its behaviour says. */
-  slowness: (execution: Execution) => number = () => 1;
+  /** Returns the factor by which executions take longer on this machine. */
+  slowness = (): number => 1;
+  /** Gives executions an exact duration and one output file, in place of their usual behaviour. */
+  job: ((execution: Execution) => SimJob) | undefined;
   readonly #kernel: Kernel;
   readonly #process: Process;
   readonly #modules: Process;
@@ -216,7 +224,9 @@ export class SimExecutor implements Executor {
     const leftMs = Math.max(
       0,
       begun === undefined
-        ? durationMs * this.slowness(execution) * this.#random.between(0.8, 1.2) - doneMs
+        ? (this.job?.(execution).durationMs ?? durationMs * this.#random.between(0.8, 1.2)) *
+            this.slowness() -
+            doneMs
         : begun + durationMs - startedAt,
     );
     running.timer = this.#modules.setTimer(leftMs, () => this.#finish(running, ok));
@@ -436,9 +446,7 @@ export class SimExecutor implements Executor {
     const text = textOutput(Number(spec.env[TEXT_VARIABLE] ?? 0), sum);
     const values = { sum, ...listOutput(spec.env, sum), ...(text !== '' && { text }) };
     const content = spec.env[UNIQUE_FILES_VARIABLE] === undefined ? sum : this.#kernel.now;
-    const files = ok
-      ? storeOutputFiles(this.#shelf, spec, content, this.#process.wall(), this.#added)
-      : {};
+    const files = ok ? this.#storeOutputs(running.execution, content) : {};
     // If the node cannot store the outputs, the module is requeued for another node.
     if (files === undefined)
       return this.#tell(running, {
@@ -458,6 +466,18 @@ export class SimExecutor implements Executor {
       ...(ok && spec.cache === true ? { unread: sum % (ALL_UNREAD + 1) } : {}),
       ...(text === '' ? this.#leaveLog(running) : { tail: text.slice(-TAIL_LENGTH_MAX) }),
     });
+  }
+
+  #storeOutputs(execution: Execution, content: number): Record<string, FilesRef> | undefined {
+    const at = this.#process.wall();
+    const output = this.job?.(execution).output;
+    if (output === undefined)
+      return storeOutputFiles(this.#shelf, execution.spec, content, at, this.#added);
+    if (!storeSimBlob(this.#shelf, output, at, this.#added, false)) return undefined;
+    const { name } = execution.spec.files!.outputs[0]!;
+    return {
+      [name]: { kind: 'file', cid: output.cid, name, size: output.bytes.byteLength, count: 1 },
+    };
   }
 
   /** Stores what an execution printed as a blob, if it is long enough and the disk has space. */

@@ -2,7 +2,6 @@
  * Output files of simulated modules. Their content is derived from the module's name and output
  * value, so that corruption is detectable.
  */
-import { sha256 } from '@noble/hashes/sha2.js';
 import type { FilesRef, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
@@ -10,6 +9,7 @@ import type { Execution } from '../../src/ports/executor.ts';
 import { cidOf, readCid } from '../../src/protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
 import { encodeTree } from '../../src/protocol/blobs/tree-codec.ts';
+import { sha256 } from '../kernel/sha256.ts';
 import { ownName } from './behaviour.ts';
 import type { BlobDisk } from '../ports/blob-store.ts';
 
@@ -92,6 +92,11 @@ export function listedCid(list: Cid | undefined, position: number): Cid | undefi
 export function blobsOfList(cid: Cid | undefined): SimBlob[] {
   const known = lists.get(cid);
   return known === undefined ? [] : [...known.files, known.list];
+}
+
+/** Frees the memory of a list that no run uses any more. */
+export function forgetList(cid: Cid): void {
+  lists.delete(cid);
 }
 
 /** Notifies the node of a new blob on its disk. */

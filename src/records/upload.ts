@@ -1,11 +1,13 @@
 /** The progress of a client that uploads the files of a run while the run is in progress. */
 import { NAME_LENGTH_MAX } from './limits.ts';
-import { list, struct, text, values, whole, type Infer } from './shape.ts';
+import { added, list, struct, text, values, whole, type Infer } from './shape.ts';
 
 /** The number of file lists that one run can upload while it runs. */
 export const UPLOAD_LISTS_MAX = 16;
 /** The number of files of one list that the client can give up on without giving up on the rest. */
 export const UPLOAD_FAILURES_MAX = 256;
+/** The number of unusually large files of one list that are uploaded before their turn. */
+export const UPLOAD_OUTLIERS_MAX = 64;
 /** The length of the reason why a client has stopped uploading, in characters. */
 export const UPLOAD_PROBLEM_LENGTH_MAX = 500;
 
@@ -19,6 +21,8 @@ const uploadedList = struct({
   arrived: count,
   /** The positions of the files that will not arrive. */
   failed: values(whole(0, 2 ** 31), UPLOAD_FAILURES_MAX),
+  /** The positions of the outliers beyond `arrived` that are synced too. */
+  early: added(8, values(whole(0, 2 ** 31), UPLOAD_OUTLIERS_MAX)),
 });
 
 export const uploadFields = {

@@ -77,6 +77,7 @@ import { Resealer } from './secrets/resealer.ts';
 import { HttpWorkers } from '../features/http-workers/runtime/http-workers.ts';
 import { Elastic } from '../features/elastic/runtime/elastic.ts';
 import { otherMembers } from './member/other-members.ts';
+import { listSizeReader } from './blobs/list-sizes.ts';
 import { StateBlobs } from './blobs/state-blobs.ts';
 import { PackStore } from './packs/pack-store.ts';
 import { CutOff } from './takeover/cut-off.ts';
@@ -331,6 +332,7 @@ export class NodeRuntime {
       inventory: this.blobs.inventories,
       packs: this.#packs,
       stateBlobs: this.#stateBlobs,
+      readSizes: listSizeReader(this.context, this.blobs),
       applied: (index, events) => this.#applied(index, events),
       replaced: (state) => this.feed.reset(state),
       role: () => finder.followLeader(),

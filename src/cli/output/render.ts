@@ -323,10 +323,12 @@ export function placementLines(placement: ModuleExplanationJson['placement']): s
   if (placement === null || placement.nodes.length === 0) return [];
   const { node, why, nodes } = placement;
   const shown = nodes.slice(0, EXPLAINED_NODES_MAX);
+  const hasResults = shown.some(({ returnMs = 0 }) => returnMs > 0);
+  const columns = estimateColumns.filter((column) => hasResults || column.head !== 'RETURN');
   const head = `placement: ${node === '' ? '' : `${oneLine(node)}, since `}${oneLine(why)}`;
   return [
     head,
-    ...table(shown, estimateColumns, false)
+    ...table(shown, columns, false)
       .split('\n')
       .map((text) => `  ${text}`),
   ];
@@ -340,6 +342,7 @@ const estimateColumns: Column<NonNullable<ModuleExplanationJson['placement']>['n
     { head: 'BANDWIDTH', cell: ({ bytesPerSecond }) => `${sizeText(bytesPerSecond)}/s` },
     { head: 'FETCH', cell: ({ moveMs }) => spanText(moveMs) },
     { head: 'PREDICTED', cell: ({ predictedMs }) => spanText(predictedMs) },
+    { head: 'RETURN', cell: ({ returnMs = 0 }) => spanText(returnMs) },
     { head: 'TOTAL', cell: ({ sumMs }) => spanText(sumMs) },
   ];
 

@@ -3,7 +3,7 @@
  * fills the queues. The work is done in short slices so that a large graph does not block the
  * leader. Small runs are prepared before large ones.
  */
-import { isRunFinal, type CellState, type RunRecord } from '../cell/state/state.ts';
+import { isFinal, isRunFinal, type CellState, type RunRecord } from '../cell/state/state.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { Slice } from '../lib/slice.ts';
 import { expectedDurationsOf, remainingInSlices } from './durations.ts';
@@ -35,9 +35,13 @@ export class Arrivals {
   private readonly slice = new Slice(0);
   private readonly stepsPerSlice: number;
   private readonly ready: ReadyModules;
-  private readonly placer: Pick<Placer, 'executes'>;
+  private readonly placer: Pick<Placer, 'executes' | 'batches'>;
 
-  constructor(ready: ReadyModules, placer: Pick<Placer, 'executes'>, stepsPerSlice: number) {
+  constructor(
+    ready: ReadyModules,
+    placer: Pick<Placer, 'executes' | 'batches'>,
+    stepsPerSlice: number,
+  ) {
     this.ready = ready;
     this.placer = placer;
     this.stepsPerSlice = stepsPerSlice;
@@ -92,6 +96,7 @@ export class Arrivals {
     first: number,
     count: number,
   ): Generator<undefined, void> {
+    if (count > 0) this.placer.batches.open(modules[first]!, state.now);
     for (let at = first; at < first + count; at++) {
       this.ready.enqueue(state, modules[at]!);
       if (this.slice.spent(QUEUE_STEPS)) yield undefined;
@@ -120,6 +125,7 @@ export class Arrivals {
     this.ready.add(state, run, remainingMs, averageMs);
     let since = run.submittedAt;
     for (const module of modules) {
+      if (module.item !== -1 && !isFinal(module.phase)) this.placer.batches.open(module, state.now);
       if (module.startedAt > since) since = module.startedAt;
       if (module.phase === 'ready') this.ready.enqueue(state, module);
       else if (module.nodeId !== '') this.placer.executes(module, module.nodeId);

@@ -1,7 +1,6 @@
 /**
- * The estimated cost of running a module on a node: waiting for capacity, fetching missing inputs,
- * and the work itself. The node with the lowest sum wins, as in Dask's worker selection (occupancy,
- * then bytes divided by bandwidth).
+ * The estimate of when a module's result would be home from a node: after waiting for capacity, fetching
+ * the missing inputs, the work itself, and sending the result to its reader or its second copy.
  */
 import { BYTES_PER_SECOND_UNKNOWN } from './limits.ts';
 
@@ -10,19 +9,20 @@ export interface Estimate {
   readonly waitMs: number;
   /** Size of the inputs that the node does not have. */
   readonly bytes: number;
-  /** The node's measured download rate, or BYTES_PER_SECOND_UNKNOWN. */
+  /** The lower of the node's download rate and the sender's upload rate. */
   readonly bytesPerSecond: number;
   /** Time to fetch the missing inputs, including the wait for transfers already in progress. */
   readonly moveMs: number;
-  /**
-   * The module's expected duration, which is the same on every node. It is declared, learned from
-   * earlier runs, or else the average over the run's modules.
-   */
+  /** The module's expected duration on this node. */
   readonly predictedMs: number;
+  /** How many times as long as the fastest nodes this one takes for such modules. */
+  readonly slowness: number;
+  /** Time from the end of the module until its result is home. */
+  readonly returnMs: number;
   readonly sumMs: number;
 }
 
-/** Returns the measured download rate, or a default if it is 0 (not measured yet). */
-export function knownSpeed(bytesPerSecond: number): number {
+/** Returns a measured rate, or a default if it is 0 (not measured yet). */
+export function knownSpeed(bytesPerSecond = 0): number {
   return bytesPerSecond > 0 ? bytesPerSecond : BYTES_PER_SECOND_UNKNOWN;
 }

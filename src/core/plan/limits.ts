@@ -36,6 +36,8 @@ export const HOLDER_WAITS_MAX = 100;
  * Maximum time that a module waits for another node if it has already failed on every free node.
  */
 export const ELSEWHERE_WAIT_MS_MAX = 10_000;
+/** Maximum number of batches that one planner call forecasts. Further items are placed one by one. */
+export const FORECASTS_MAX = 16;
 /** Interval at which the planner reconsiders modules that are waiting for a better node. */
 export const HOLDER_RECHECK_MS = 250;
 /** The leader does not track which nodes have fetched an input smaller than this. */

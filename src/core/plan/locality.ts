@@ -7,6 +7,7 @@ import type { FilesRef, ResultItem } from '../cell/spec/types.ts';
 import type { Cid, NodeId } from '../lib/ids.ts';
 import { trimOldest } from '../lib/collections/trim-oldest.ts';
 import { own } from '../lib/own.ts';
+import type { FileSources } from './batches/file-sources.ts';
 import { FETCHED_BYTES_MIN, FETCHED_FILES_MAX, FETCHED_NODES_MAX } from './limits.ts';
 import { producersFor } from '../cell/state/lists/same-row.ts';
 
@@ -31,10 +32,7 @@ export type Arriving = ReadonlyMap<ModuleRecord, Pick<ResultItem, 'outcome' | 'h
 
 interface Input {
   readonly files: FilesRef;
-  /**
-   * The nodes that have the files according to the log. Empty if the files were submitted with the
-   * run.
-   */
+  /** The nodes that have the files according to the log, or that received them with the run. */
   readonly holders: readonly NodeId[];
 }
 
@@ -42,12 +40,16 @@ interface Input {
  * Yields the inputs of a module. For a `foreach` item, the item's own file from the list is not
  * included, and neither are files on a share, which no node fetches.
  */
-function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Generator<Input> {
+function* inputsOf(
+  module: ModuleRecord,
+  arriving: Arriving | undefined,
+  origins: readonly NodeId[] = [],
+): Generator<Input> {
   const { run } = module;
   for (const input of filesOf(specOf(module)).inputs) {
     if ('param' in input) {
       const files = filesOfParam(run.spec.params, input.param);
-      if (files !== undefined && files.share === undefined) yield { files, holders: [] };
+      if (files !== undefined && files.share === undefined) yield { files, holders: origins };
       continue;
     }
     for (const source of producersFor(module, input.module)) {
@@ -61,11 +63,15 @@ function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Genera
 /**
  * Locates the inputs of a module.
  * @param fetched Copies that nodes have fetched but that the log does not record.
+ * @param sources Knows the node that has the submitted files.
+ * @param fileBytes The size of an item's own file, if it is known.
  */
 export function inputLocations(
   module: ModuleRecord,
   arriving?: Arriving,
   fetched?: FetchedFiles,
+  sources?: Pick<FileSources, 'originOf'>,
+  fileBytes?: number,
 ): InputLocations {
   const file = module.item === -1 ? undefined : listedFile(module);
   if (filesOf(specOf(module)).inputs.length === 0 && file === undefined) return nowhere;
@@ -76,7 +82,9 @@ export function inputLocations(
     totalBytes += size;
     for (const node of nodes) here.set(node, (here.get(node) ?? 0) + size);
   };
-  for (const { files, holders } of inputsOf(module, arriving)) {
+  const origin = sources?.originOf(module.run);
+  const origins = origin === undefined ? [] : [origin];
+  for (const { files, holders } of inputsOf(module, arriving, origins)) {
     add(files.size, holders);
     for (const [node, at] of fetched?.nodesOf(files.cid) ?? []) {
       if (holders.includes(node)) continue;
@@ -84,10 +92,18 @@ export function inputLocations(
       thereAt.set(node, Math.max(at, thereAt.get(node) ?? 0));
     }
   }
-  // The log does not record the size of each file in a list, so use the average.
   if (file !== undefined && file.files.share === undefined)
-    add(file.files.size / Math.max(1, file.files.count), file.holders);
+    add(
+      fileBytes ?? averageFileBytes(module),
+      file.producer === undefined ? origins : file.holders,
+    );
   return { totalBytes, here, thereAt };
+}
+
+/** Returns the size of an item's file as far as the log knows it, or 0 if there is no such file. */
+export function averageFileBytes(module: ModuleRecord): number {
+  const files = module.item === -1 ? undefined : listedFile(module)?.files;
+  return files === undefined ? 0 : files.size / Math.max(1, files.count);
 }
 
 export function missingBytes(

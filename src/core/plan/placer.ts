@@ -6,37 +6,39 @@
  * capacity and the time to fetch missing inputs. If that node is full, the module waits up to
  * HOLDER_WAIT_MS_MAX. Other modules are placed in the meantime, so the wait leaves no usable
  * capacity idle. A node that the module's `affinity` prefers goes before all of this.
+ *
+ * The items of a batch are not set aside one by one. A forecast of the whole batch says which nodes
+ * may take the next one (batches/DESIGN.md).
  */
 import type { PlacementPolicy } from '../../records/placement.ts';
-import { placementPolicyOf } from '../cell/tables/placement.ts';
 import { specOf } from '../cell/state/accessors.ts';
-import { sessionFits } from '../cell/state/scheduling/node-capacity.ts';
-import { isFinal, type CellState, type ModuleRecord } from '../cell/state/state.ts';
+import { expansionOf } from '../cell/state/foreach.ts';
+import { isFinal, type ModuleRecord } from '../cell/state/state.ts';
 import type { ResultItem } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
+import { getOrCreate } from '../lib/collections/get-or-create.ts';
 import { trimOldest } from '../lib/collections/trim-oldest.ts';
 import { mutant } from '../lib/mutants.ts';
 import { preferenceOf, type AffinityVerdict, type Preference } from './affinity.ts';
 import { Backlog, remainingMs, type Release } from './backlog.ts';
+import { Batches, keepsOrder, type Batch } from './batches/batches.ts';
+import { Estimator } from './batches/estimator.ts';
+import type { FileSources } from './batches/file-sources.ts';
+import type { Forecast, Objection, Verdict } from './batches/forecast.ts';
+import { estimateOn } from './demand.ts';
 import type { Estimate } from './estimates.ts';
-import type { FailingNodes } from './failing-nodes.ts';
+import { choicesFor, type PlanContext } from './plan-context.ts';
 import type { PendingResults } from './pending-results.ts';
 import {
   ELSEWHERE_WAIT_MS_MAX,
+  FORECASTS_MAX,
   HOLDER_RECHECK_MS,
   HOLDER_WAIT_MS_MAX,
   HOLDER_WAITS_MAX,
-  MOVE_MS_MIN,
   PLACEMENT_NODES_MAX,
   PLACEMENTS_MAX,
 } from './limits.ts';
-import {
-  FetchedFiles,
-  inputLocations,
-  missingBytes,
-  moveTimeMs,
-  type InputLocations,
-} from './locality.ts';
+import { FetchedFiles, missingBytes, type InputLocations } from './locality.ts';
 import { gpusOn } from '../cell/spec/matching.ts';
 import {
   Choices,
@@ -49,7 +51,7 @@ import {
 import type { Proposals } from './proposals.ts';
 import type { Queue } from './queues.ts';
 import type { ReadyModules } from './ready.ts';
-import { preferKeeper, pullLocalItem } from './spread/local-items.ts';
+import { preferKeeper, pullLocalItem, runsAnywhere } from './spread/local-items.ts';
 import type { Spreads } from './spread/spreads.ts';
 import { triedNodes } from './tried.ts';
 import { isQueued } from '../cell/state/scheduling/queued-ahead.ts';
@@ -57,6 +59,8 @@ import { isQueued } from '../cell/state/scheduling/queued-ahead.ts';
 export interface NodeEstimate extends Estimate {
   readonly node: string;
   readonly nodeId: NodeId;
+  /** Set if the node has capacity, but the forecast of the batch passes it over. */
+  readonly objection?: Objection | undefined;
 }
 
 /** A placement decision and the alternatives that were considered. */
@@ -80,38 +84,17 @@ export interface Placement {
   /** Total size of the module's inputs. */
   readonly inputBytes: number;
   /**
-   * Whether the inputs are large enough to compare nodes by locality. If not, `policy` chooses
+   * Whether large files or slow nodes make it worth comparing estimates. If not, `policy` chooses
    * among the nodes with capacity.
    */
   readonly isCompared: boolean;
   readonly policy: PlacementPolicy;
   /** The candidate nodes, sorted by total estimated time. Large clusters list only a subset. */
   readonly nodes: readonly NodeEstimate[];
+  /** For an item, the forecast time until the results of all waiting items are home. */
+  readonly batchEndMs?: number | undefined;
   /** Set if the module has `affinity`. */
   readonly affinity?: (Preference & { readonly verdict: AffinityVerdict }) | undefined;
-}
-
-/** State shared by all placements within one planner call. */
-export interface PlanContext {
-  readonly state: CellState;
-  readonly now: number;
-  readonly policy: PlacementPolicy;
-  readonly rooms: readonly NodeCapacity[];
-  readonly failing: FailingNodes;
-  /**
-   * `avoiding` names the pipelines that keep failing on some node. `narrowed` caches the nodes that
-   * those pipelines may still use, by pipeline and requirement.
-   */
-  readonly avoiding: Set<string>;
-  readonly narrowed: Map<string, Choices>;
-  /**
-   * The smallest input size that affects placement, derived from the download rate of the slowest
-   * node.
-   */
-  readonly bytesMin: number;
-  readonly backlogs: Map<NodeCapacity, Backlog>;
-  /** Number of modules left waiting for a better node in this call. */
-  waits: number;
 }
 
 interface Decision {
@@ -119,6 +102,13 @@ interface Decision {
   readonly waits: boolean;
   readonly hasFailed: boolean;
   readonly affinity?: Placement['affinity'];
+  readonly judged?: Judged;
+}
+
+/** What the forecast of a batch says about one item on each node. */
+interface Judged {
+  readonly forecast: Forecast;
+  readonly verdicts: ReadonlyMap<NodeCapacity, Verdict>;
 }
 
 interface Wait {
@@ -127,41 +117,18 @@ interface Wait {
   lookedAt: number;
 }
 
-export function newPlanContext(
-  state: CellState,
-  now: number,
-  rooms: readonly NodeCapacity[],
-  failing: FailingNodes,
-): PlanContext {
-  const slowest = rooms.reduce(
-    (least, { bytesPerSecond }) => Math.min(least, bytesPerSecond),
-    Infinity,
-  );
-  return {
-    state,
-    now,
-    policy: placementPolicyOf(state),
-    rooms,
-    failing,
-    avoiding: failing.avoiding(now),
-    narrowed: new Map(),
-    bytesMin: (slowest * MOVE_MS_MIN) / 1000,
-    backlogs: new Map(),
-    waits: 0,
-  };
-}
-
 export class Placer {
   /**
    * Proposed results that have artifacts. Until they are applied, the log does not show where those
    * artifacts are.
    */
   readonly arriving = new Map<ModuleRecord, ResultItem>();
+  readonly batches: Batches;
+  private readonly estimator: Estimator;
   private readonly fetched = new FetchedFiles();
   private readonly placements = new Map<ModuleRecord, Placement>();
   private waits = new WeakMap<ModuleRecord, Wait>();
   private readonly proposals: Proposals;
-  private readonly ready: ReadyModules;
   private readonly foresight: PendingResults;
   private readonly spreads: Spreads;
 
@@ -170,16 +137,29 @@ export class Placer {
     ready: ReadyModules,
     foresight: PendingResults,
     spreads: Spreads,
+    sources: FileSources,
   ) {
     this.proposals = proposals;
-    this.ready = ready;
     this.foresight = foresight;
     this.spreads = spreads;
+    this.batches = new Batches(sources);
+    const { batches, arriving, fetched } = this;
+    this.estimator = new Estimator({
+      sources,
+      batches,
+      ready,
+      proposals,
+      foresight,
+      arriving,
+      fetched,
+    });
   }
 
   clear(): void {
     this.arriving.clear();
     this.fetched.clear();
+    this.batches.clear();
+    this.estimator.transfers.clear();
     this.placements.clear();
     this.waits = new WeakMap();
   }
@@ -194,6 +174,7 @@ export class Placer {
   /** Discards the placement record of a module that is no longer running. */
   ended(module: ModuleRecord): void {
     this.placements.delete(module);
+    this.estimator.transfers.delete(module);
   }
 
   forgetEnded(): void {
@@ -201,32 +182,35 @@ export class Placer {
   }
 
   /**
-   * Chooses a node for the module and reserves capacity there.
-   * @returns 'wait' if the module should wait for a full node, or undefined if no node has
-   * capacity.
+   * Chooses a node for the first module of a queue, and reserves capacity there.
+   * @returns 'wait' if the module should wait for a full node, 'skip' if the whole queue should, or
+   * undefined if no node has capacity.
    */
   chooseNode(
     look: PlanContext,
     choices: Choices,
-    module: ModuleRecord,
-  ): NodeCapacity | 'wait' | undefined {
+    queue: Queue,
+  ): NodeCapacity | 'wait' | 'skip' | undefined {
+    const module = queue.modules.peek()!;
+    const best = choices.best();
+    if (best === undefined) return undefined;
+    if (this.awaitsSizes(look, module)) return 'skip';
     const places = this.placesOf(look, module);
-    const compared = isCompared(look, places) || specOf(module).affinity !== undefined;
+    const compared = this.isCompared(look, module, places) || specOf(module).affinity !== undefined;
     const spread = this.spreads.ofItem(module);
     const orKeeper = (room: NodeCapacity): NodeCapacity =>
       spread === undefined ? room : preferKeeper(spread, module, places, choices, room);
-    if (!compared) {
-      const room = choices.best();
-      if (room === undefined || costsOn(look, module, places).failures(room) === 0)
-        return room && choices.use(orKeeper(room));
-    }
+    if (!compared && failuresOf(look, module)(best) === 0) return choices.use(orKeeper(best));
     const decision = this.decide(look, choices, module, places);
     if (decision === undefined) return undefined;
+    if (decision.waits && decision.judged !== undefined) return this.stall(look, queue);
     if (decision.waits) {
       this.wait(look, module, places, decision.room);
       return 'wait';
     }
-    const room = orKeeper(decision.room);
+    const keeper = orKeeper(decision.room);
+    const room =
+      decision.judged?.verdicts.get(keeper)?.objection === undefined ? keeper : decision.room;
     if (!compared) return choices.use(room);
     this.placements.set(
       module,
@@ -240,10 +224,16 @@ export class Placer {
    * Returns the module that gets the capacity reserved for the queue's first: that one, or a later
    * item whose file the node keeps. Pass it to `ReadyModules.take`.
    */
-  chooseModule({ state, now }: PlanContext, queue: Queue, room: NodeCapacity): ModuleRecord {
+  chooseModule(look: PlanContext, queue: Queue, room: NodeCapacity): ModuleRecord {
+    const { state, now } = look;
     const first = queue.modules.peek()!;
     const spread = this.spreads.ofItem(first);
-    const local = spread && pullLocalItem(state, now, spread, queue, room.record.nodeId);
+    if (spread === undefined) return first;
+    const suitsNode = (item: ModuleRecord): boolean =>
+      !this.placements.has(first) ||
+      this.judge(look, item, this.placesOf(look, item))?.verdicts.get(room)?.objection ===
+        undefined;
+    const local = pullLocalItem(state, now, spread, queue, room.record.nodeId, suitsNode);
     if (local === undefined) return first;
     const placement = this.placements.get(first);
     this.placements.delete(first);
@@ -254,13 +244,19 @@ export class Placer {
   /** Updates the node's backlog and fetched files after a module was placed on it. */
   placed(look: PlanContext, module: ModuleRecord, room: NodeCapacity): void {
     look.backlogs.get(room)?.begin(module.requirement, this.lastsMs(look, module, room));
-    if (this.placements.has(module))
-      this.fetched.add(
-        module,
-        room.record.nodeId,
-        look.now + this.movesMs(module, room),
-        this.arriving,
-      );
+    const batch = this.batches.of(module);
+    if (batch !== undefined) {
+      batch.firstClaimAt ??= look.now;
+      batch.stalledSince = undefined;
+    }
+    if (!this.placements.has(module)) return;
+    this.estimator.placed(look, module, room);
+    this.fetched.add(
+      module,
+      room.record.nodeId,
+      look.now + this.movesMs(module, room),
+      this.arriving,
+    );
   }
 
   /**
@@ -280,16 +276,116 @@ export class Placer {
     );
   }
 
-  /** Whether no other node has much more of the module's inputs than this one. */
-  isNearest(look: PlanContext, module: ModuleRecord, { record }: NodeCapacity): boolean {
-    const { here } = this.placesOf(look, module);
-    const own = here.get(record.nodeId) ?? 0;
-    return [...here.values()].every((bytes) => bytes - own < look.bytesMin);
+  /** Decides whether a module may wait in the queue of a full node, and records why if it may. */
+  admitAhead(look: PlanContext, module: ModuleRecord, room: NodeCapacity): boolean {
+    if (this.awaitsSizes(look, module)) return false;
+    const places = this.placesOf(look, module);
+    if (!this.isCompared(look, module, places)) return true;
+    const judged = this.judge(look, module, places);
+    if (judged === undefined) {
+      const own = places.here.get(room.record.nodeId) ?? 0;
+      const isSlow = (this.batches.of(module)?.speeds.slownessOf(room.record.nodeId) ?? 1) > 1;
+      return !isSlow && [...places.here.values()].every((bytes) => bytes - own < look.bytesMin);
+    }
+    if (judged.verdicts.get(room)?.objection !== undefined) return false;
+    const decision = { room, waits: false, hasFailed: false, judged };
+    this.placements.set(
+      module,
+      this.compared(look, choicesFor(look, module), module, places, decision),
+    );
+    trimOldest(this.placements, PLACEMENTS_MAX);
+    return true;
+  }
+
+  /** Returns a test of whether an idle node would bring a queued module's result home sooner. */
+  soonerThanQueued(look: PlanContext, module: ModuleRecord): (idle: NodeCapacity) => boolean {
+    const judged = this.judge(look, module, this.placesOf(look, module));
+    if (judged === undefined) return () => true;
+    const queuedMs = judged.forecast.claimsMs.get(module) ?? Infinity;
+    const sooner = [...judged.verdicts].filter(
+      ([, { objection, costMs }]) => objection === undefined && costMs < queuedMs,
+    );
+    return ({ record }) => sooner.some(([room]) => room.record === record);
   }
 
   /** Whether the module is waiting, or has waited, for a better node. */
   hasWaited(module: ModuleRecord): boolean {
-    return this.waits.has(module);
+    return this.waits.has(module) || this.batches.of(module)?.stalledSince !== undefined;
+  }
+
+  private awaitsSizes({ now }: PlanContext, module: ModuleRecord): boolean {
+    return now < (this.batches.of(module)?.heldUntil ?? 0);
+  }
+
+  private isCompared(look: PlanContext, module: ModuleRecord, places: InputLocations): boolean {
+    return (
+      this.estimator.hasLargeInputs(look, places) || this.estimator.hasUnequalNodes(look, module)
+    );
+  }
+
+  /** Applies the forecast of its batch to an item. Other modules are placed one by one. */
+  private judge(
+    look: PlanContext,
+    module: ModuleRecord,
+    places: InputLocations,
+  ): Judged | undefined {
+    const batch = this.batches.of(module);
+    if (batch === undefined || look.policy !== 'least-loaded' || look.rooms.length < 2)
+      return undefined;
+    if (!this.isCompared(look, module, places) || !this.isInterchangeable(look, module, places))
+      return undefined;
+    const forecasts = (look.forecasts ??= new Map<Batch, Forecast>());
+    if (!forecasts.has(batch) && forecasts.size >= FORECASTS_MAX) return undefined;
+    const forecast = getOrCreate(forecasts, batch, () =>
+      this.estimator.forecast(look, module, choicesFor(look, module).all()),
+    );
+    const stalledMs = look.now - (batch.stalledSince ?? look.now);
+    return {
+      forecast,
+      verdicts: forecast.judge(this.estimator.demand(look, module, places), stalledMs),
+    };
+  }
+
+  /** Whether the nodes that suit this item suit the others too. Large artifacts tie it to their holders. */
+  private isInterchangeable(
+    look: PlanContext,
+    item: ModuleRecord,
+    places: InputLocations,
+  ): boolean {
+    const { foreach, files } = specOf(item);
+    const readsArtifacts =
+      foreach?.source.type === 'files' || files?.inputs.some((input) => 'module' in input) === true;
+    return (
+      runsAnywhere(item) &&
+      item.requirement === item.run.modules[item.template]!.requirement &&
+      !(readsArtifacts && this.estimator.hasLargeInputs(look, places))
+    );
+  }
+
+  /** Lets a batch pass over the free nodes. Other modules in its queue may still want them. */
+  private stall(look: PlanContext, { modules }: Queue): 'wait' | 'skip' {
+    const item = modules.peek()!;
+    this.batches.of(item)!.stalledSince ??= look.now;
+    const { open, claimed } = expansionOf(item);
+    const hasOthers = modules.size + look.waits > open - claimed;
+    if (!hasOthers || keepsOrder(item) || look.waits >= HOLDER_WAITS_MAX) return 'skip';
+    look.waits++;
+    return 'wait';
+  }
+
+  /** Returns the costs of a module on each node, beyond the work that it is on any of them. */
+  private costsOn(look: PlanContext, module: ModuleRecord, places: InputLocations): PlacementCosts {
+    const failures = failuresOf(look, module);
+    if (!this.isCompared(look, module, places)) return { failures, ms: () => 0, bytes: () => 0 };
+    const demand = this.estimator.demand(look, module, places);
+    return {
+      failures,
+      ms: (room) => {
+        const { moveMs, predictedMs, returnMs } = estimateOn(demand, room);
+        return moveMs + (predictedMs - demand.workMs) + returnMs;
+      },
+      bytes: ({ record }) => missingBytes(places, record.nodeId),
+    };
   }
 
   private expected(
@@ -300,7 +396,7 @@ export class Placer {
   ): Decision | undefined {
     const decision = this.decide(look, choices, module, places);
     if (decision !== undefined) return decision;
-    const moves = movesTo(look, module, places);
+    const moves = this.costsOn(look, module, places);
     const first = choices.nearestFull(moves, Infinity, (full) =>
       this.waitMs(look, full, module),
     )?.room;
@@ -317,7 +413,9 @@ export class Placer {
     module: ModuleRecord,
     places: InputLocations,
   ): Decision | undefined {
-    const moves = costsOn(look, module, places);
+    const judged = choices.best() && this.judge(look, module, places);
+    if (judged !== undefined) return decideByForecast(choices, judged);
+    const moves = this.costsOn(look, module, places);
     const open = choices.nearest(moves);
     if (open === undefined) return undefined;
     const waitedMs = look.now - (this.waits.get(module)?.since ?? look.now);
@@ -395,10 +493,11 @@ export class Placer {
       this.waits.set(module, { since: look.now, places, lookedAt: look.now });
     look.waits++;
     const backlog = this.backlogOf(look, room);
+    const { moveMs, predictedMs } = estimateOn(this.estimator.demand(look, module, places), room);
     backlog.queue(
       module.requirement,
       this.waitMs(look, room, module),
-      costsOn(look, module, places).ms(room) + this.ready.expectedMs(look.state, module),
+      (this.isCompared(look, module, places) ? moveMs : 0) + predictedMs,
     );
   }
 
@@ -406,10 +505,11 @@ export class Placer {
    * Locates the inputs of a module. The result is cached briefly for a waiting module, because the
    * module may have many inputs and every planner call looks them up.
    */
-  private placesOf({ now }: PlanContext, module: ModuleRecord): InputLocations {
+  private placesOf(look: PlanContext, module: ModuleRecord): InputLocations {
+    const { now } = look;
     const wait = this.waits.get(module);
     if (wait !== undefined && now - wait.lookedAt < HOLDER_RECHECK_MS) return wait.places;
-    const places = inputLocations(module, this.arriving, this.fetched);
+    const places = this.estimator.locate(look, module);
     if (wait !== undefined) Object.assign(wait, { places, lookedAt: now });
     return places;
   }
@@ -462,8 +562,8 @@ export class Placer {
   }
 
   /** Estimates the time from claim to completion, including fetching the inputs. */
-  private lastsMs({ state }: PlanContext, module: ModuleRecord, room: NodeCapacity): number {
-    return this.movesMs(module, room) + this.ready.expectedMs(state, module);
+  private lastsMs(look: PlanContext, module: ModuleRecord, room: NodeCapacity): number {
+    return this.movesMs(module, room) + this.estimator.durationMs(look, module, room);
   }
 
   /** Returns the fetch time that was estimated when the module was placed on this node. */
@@ -482,30 +582,20 @@ export class Placer {
     decision: Decision | undefined,
   ): Placement {
     const { requirement } = module;
-    const predictedMs = this.ready.expectedMs(look.state, module);
-    const moves = movesTo(look, module, places);
+    const demand = this.estimator.demand(look, module, places);
     const isMany = look.rooms.length > PLACEMENT_NODES_MAX;
     const nodes: NodeEstimate[] = [];
     for (const room of choices.all()) {
       const { nodeId, name: node } = room.record;
-      if (
-        isMany &&
-        room !== decision?.room &&
-        (nodes.length >= PLACEMENT_NODES_MAX || !places.here.has(nodeId))
-      )
+      const isFree = hasCapacity(room, requirement);
+      const verdict = decision?.judged?.verdicts.get(room);
+      const objection = isFree ? verdict?.objection : undefined;
+      const isNotable = places.here.has(nodeId) || objection !== undefined;
+      if (isMany && room !== decision?.room && (nodes.length >= PLACEMENT_NODES_MAX || !isNotable))
         continue;
-      const waitMs = hasCapacity(room, requirement) ? 0 : this.waitMs(look, room, module);
-      const moveMs = moves.ms(room);
-      nodes.push({
-        node,
-        nodeId,
-        waitMs,
-        bytes: moves.bytes(room),
-        bytesPerSecond: room.bytesPerSecond,
-        moveMs,
-        predictedMs,
-        sumMs: waitMs + moveMs + predictedMs,
-      });
+      const estimate =
+        verdict?.estimate ?? estimateOn(demand, room, isFree ? 0 : this.waitMs(look, room, module));
+      nodes.push({ node, nodeId, objection, ...estimate });
     }
     nodes.sort((a, b) => a.sumMs - b.sumMs);
     const since = this.waits.get(module)?.since;
@@ -516,7 +606,8 @@ export class Placer {
       hasFailed: decision?.hasFailed ?? false,
       waitedMs: since === undefined ? 0 : look.now - since,
       inputBytes: places.totalBytes,
-      isCompared: isCompared(look, places),
+      isCompared: this.isCompared(look, module, places),
+      batchEndMs: decision?.judged?.forecast.endMs,
       policy: look.policy,
       nodes,
       affinity: decision?.affinity,
@@ -524,61 +615,21 @@ export class Placer {
   }
 }
 
-/**
- * Returns the names of the free nodes that the module avoids because modules keep failing on them.
- * The list is empty unless every free node is avoided and some other node meets the module's
- * requirements.
- */
-export function onlyAvoided(
-  { rooms, failing, now }: PlanContext,
-  { requirement, run }: ModuleRecord,
-): readonly string[] {
-  const fitting = rooms.filter(({ record }) => sessionFits(record, requirement));
-  const isAvoided = (room: NodeCapacity): boolean =>
-    room.isAvoided || failing.avoids(room.record.nodeId, run.spec.name, now);
-  const open = fitting.filter((room) => hasCapacity(room, requirement));
-  return open.every(isAvoided) && !fitting.every(isAvoided)
-    ? open.map(({ record }) => record.name)
-    : [];
-}
-
-/**
- * Returns the candidate nodes for a module. Nodes where its pipeline keeps failing are excluded,
- * unless no other node can run the module.
- */
-export function choicesFor({ rooms, failing, now }: PlanContext, module: ModuleRecord): Choices {
-  const { name } = module.run.spec;
-  return new Choices(
-    rooms,
-    module.requirement,
-    (room) => room.isAvoided || failing.avoids(room.record.nodeId, name, now),
-  );
-}
-
-/**
- * Returns the per-node costs of placing a module. Fetching counts as free if the inputs are too
- * small to affect placement.
- */
-function costsOn(look: PlanContext, module: ModuleRecord, places: InputLocations): PlacementCosts {
-  const moves = movesTo(look, module, places);
-  return isCompared(look, places) ? moves : { ...moves, ms: () => 0, bytes: () => 0 };
-}
-
-function movesTo(
-  { state, now }: PlanContext,
-  module: ModuleRecord,
-  places: InputLocations,
-): PlacementCosts {
-  const tried = mutant(state.hooks, 'retry-anywhere')
-    ? new Map<NodeId, number>()
-    : triedNodes(module);
-  return {
-    failures: ({ record }) => tried.get(record.nodeId) ?? 0,
-    ms: ({ record, bytesPerSecond }) => moveTimeMs(places, record.nodeId, bytesPerSecond, now),
-    bytes: ({ record }) => missingBytes(places, record.nodeId),
+/** Chooses the best free node that the forecast allows, or else the best one to wait for. */
+function decideByForecast(choices: Choices, judged: Judged): Decision | undefined {
+  const ms = (room: NodeCapacity): number => {
+    const verdict = judged.verdicts.get(room);
+    return verdict === undefined || verdict.objection !== undefined ? Infinity : verdict.costMs;
   };
+  const costs = { failures: () => 0, bytes: () => 0, ms };
+  const open = choices.nearest(costs);
+  if (open === undefined) return undefined;
+  const full =
+    open.startsInMs === Infinity ? choices.nearestFull(costs, Infinity, () => 0) : undefined;
+  return { room: (full ?? open).room, waits: full !== undefined, hasFailed: false, judged };
 }
 
-function isCompared({ bytesMin }: PlanContext, { totalBytes }: InputLocations): boolean {
-  return totalBytes > 0 && totalBytes >= bytesMin;
+function failuresOf({ state }: PlanContext, module: ModuleRecord): PlacementCosts['failures'] {
+  const tried = mutant(state.hooks, 'retry-anywhere') ? undefined : triedNodes(module);
+  return ({ record }) => tried?.get(record.nodeId) ?? 0;
 }

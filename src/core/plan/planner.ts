@@ -14,6 +14,7 @@ import type { LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { STEPS_PER_SLICE } from '../lib/slice.ts';
 import { Arrivals } from './arrivals.ts';
+import { noFileSources, type FileSources } from './batches/file-sources.ts';
 import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
@@ -29,7 +30,8 @@ import {
   type PlannableSession,
   type NodeCapacity,
 } from './placement.ts';
-import { choicesFor, newPlanContext, onlyAvoided, Placer, type PlanContext } from './placer.ts';
+import { choicesFor, newPlanContext, onlyAvoided, type PlanContext } from './plan-context.ts';
+import { Placer } from './placer.ts';
 import { Proposals, type Proposal } from './proposals.ts';
 import type { Bucket, Queue } from './queues.ts';
 import { ReadyModules, type DeferredModule } from './ready.ts';
@@ -88,6 +90,9 @@ export class Planner {
   private readonly ahead: ClaimsAhead;
   /** Whether the last plan left modules waiting for full nodes. */
   private areWaiting = false;
+  /** Whether the last plan let a whole batch pass over free nodes. */
+  private areStalled = false;
+  private readonly sources: FileSources;
   /** The capacity that the last plan withheld for starving modules. */
   private holds: GpuHold[] = [];
 
@@ -96,13 +101,18 @@ export class Planner {
    * @param sight Pending claims, pending results and failing nodes. `planFirst` passes them to its
    * temporary planner.
    */
-  constructor(stepsPerSlice = STEPS_PER_SLICE, sight: SharedState = newSharedState()) {
+  constructor(
+    stepsPerSlice = STEPS_PER_SLICE,
+    sources = noFileSources,
+    sight: SharedState = newSharedState(),
+  ) {
+    this.sources = sources;
     this.unapplied = sight.unapplied;
     this.foresight = sight.foresight;
     this.failing = sight.failing;
     this.ranks = sight.ranks;
     this.ready = new ReadyModules(this.unapplied, this.foresight);
-    this.placer = new Placer(this.proposals, this.ready, this.foresight, this.spreads);
+    this.placer = new Placer(this.proposals, this.ready, this.foresight, this.spreads, sources);
     this.arrivals = new Arrivals(this.ready, this.placer, stepsPerSlice);
     this.first = new FirstClaims(this.unapplied);
     this.stragglers = new Stragglers(this.unapplied, this.foresight);
@@ -174,6 +184,7 @@ export class Planner {
         }
         case 'runSubmitted': {
           // A merge may have replaced the record of a live run.
+          this.placer.batches.drop(event.run, state.now);
           this.arrivals.drop(event.run);
           this.ready.drop(state, event.run);
           const run = state.runs.get(event.run);
@@ -186,6 +197,7 @@ export class Planner {
           break;
         }
         case 'runFinal':
+          this.placer.batches.drop(event.run, state.now);
           this.arrivals.drop(event.run);
           this.ready.drop(state, event.run);
           break;
@@ -279,7 +291,7 @@ export class Planner {
     // The temporary planner would not know about held capacity.
     if (this.holds.length > 0) return [];
     const { unapplied, foresight, failing, ranks } = this;
-    const scratch = new Planner(Infinity, { unapplied, foresight, failing, ranks });
+    const scratch = new Planner(Infinity, this.sources, { unapplied, foresight, failing, ranks });
     scratch.arrivals.add(state, run);
     const items = scratch.plan(state, submit.now, sessions, max);
     scratch.ready.drop(state, run.number);
@@ -312,6 +324,7 @@ export class Planner {
   ): ClaimItem[] {
     for (const proposal of this.proposals.takePlanned()) this.takeBack(state, proposal);
     this.advance();
+    for (const items of this.placer.batches.takeOutliers()) this.ready.promote(items);
     this.ready.wake(now);
     const items: ClaimItem[] = [];
     if (max <= 0) return items;
@@ -426,7 +439,7 @@ export class Planner {
    * planner is busy, and Infinity if nothing is scheduled.
    */
   nextWakeAt(now: number): number {
-    const lookAt = this.areWaiting ? now + HOLDER_RECHECK_MS : Infinity;
+    const lookAt = this.areWaiting || this.areStalled ? now + HOLDER_RECHECK_MS : Infinity;
     return this.busy
       ? now
       : Math.max(
@@ -488,6 +501,8 @@ export class Planner {
     if (module === undefined) return;
     const isOnNode = module.nodeId !== '' && !isForWorkers(module);
     if (isOnNode) this.failing.onModule(state, module, event);
+    if (isOnNode && event.phase === 'succeeded')
+      this.placer.batches.succeeded(module, module.nodeId, state.now);
     this.ahead.onModule(state, module);
     if (!mutant(state.hooks, 'foresight-kept')) this.foresight.drop(module);
     this.placer.arriving.delete(module);
@@ -521,6 +536,7 @@ export class Planner {
     sessions: readonly PlannableSession[],
   ): Generator<Choice, void> {
     this.areWaiting = false;
+    this.areStalled = false;
     if (this.holds.length > 0) this.holds = [];
     if (queueIsPaused(state) || sessions.length === 0) return;
     const fronts = this.fronts(state, now);
@@ -542,9 +558,12 @@ export class Planner {
         }
         const narrowed = this.narrowed(seen, queue);
         const choices = narrowed ?? (front.choices ??= new Choices(rooms, bucket.requirement));
-        const room = this.placer.chooseNode(seen, choices, queue.modules.peek()!);
+        const room = this.placer.chooseNode(seen, choices, queue);
         if (room === 'wait') asides.push(this.ready.setAside(queue, now));
-        else if (room !== undefined) yield { queue, room, seen };
+        else if (room === 'skip') {
+          this.areStalled = true;
+          this.ready.passOver(queue, now);
+        } else if (room !== undefined) yield { queue, room, seen };
         // Only this pipeline avoids the free nodes. Skip its queue, because other runs in the
         // bucket can still use them.
         else if (narrowed !== undefined && passedOver++ < SKIPPED_RUNS_MAX)
@@ -651,6 +670,7 @@ export class Planner {
   /** Ends a proposal: releases its reservation and requeues the module if it is still ready. */
   private takeBack(state: CellState, { module, holding }: Proposal): void {
     this.unapplied.unclaim(holding);
+    if (module.phase !== 'claimed') this.placer.ended(module);
     this.ready.putBack(state, module);
   }
 }

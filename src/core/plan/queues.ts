@@ -129,6 +129,8 @@ export interface PlannedRun {
    * queued.
    */
   readonly raises: boolean;
+  /** The outliers among the items, each with a number that replaces its index in the order. */
+  readonly turns: Map<ModuleRecord, number>;
   readonly before: (a: ModuleRecord, b: ModuleRecord) => boolean;
   /** Whether all ready modules of the run have been enqueued. */
   complete: boolean;
@@ -146,9 +148,12 @@ export function plannedRun(
   remainingMs: Float64Array,
   averageMs: number,
 ): PlannedRun {
+  const turns = new Map<ModuleRecord, number>();
   const before = (a: ModuleRecord, b: ModuleRecord): boolean => {
     const difference = remainingMs[a.template]! - remainingMs[b.template]!;
-    return difference === 0 ? a.index < b.index : difference > 0;
+    if (difference !== 0) return difference > 0;
+    if (turns.size === 0) return a.index < b.index;
+    return (turns.get(a) ?? a.index) < (turns.get(b) ?? b.index);
   };
   return {
     record,
@@ -160,6 +165,7 @@ export function plannedRun(
     queued: 0,
     queues: new Map(),
     raises: record.spec.modules.some(({ retry }) => retry.memoryFactor !== undefined),
+    turns,
     before,
     complete: false,
     parked: false,

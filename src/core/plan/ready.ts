@@ -342,6 +342,30 @@ export class ReadyModules {
     else if (queue.modules.peek() === module) this.queues.place(queue, now);
   }
 
+  /** Moves these items of one batch in front of its other items, in the given order. */
+  promote(items: readonly ModuleRecord[]): void {
+    const run = items[0] && this.runs.get(items[0].run.number);
+    if (run === undefined || run.record !== items[0]?.run) return;
+    // The turns lie between the index of the batch's first item and the index before it.
+    for (const [at, item] of items.entries())
+      run.turns.set(item, item.index - item.item - 1 / (at + 2));
+    for (const { modules } of run.queues.values()) modules.reorder();
+    this.uploads.promote(items);
+    this.touched.add(run);
+  }
+
+  /** Counts the ready modules of a module's run, and those of other runs with its requirement. */
+  countCompeting(module: ModuleRecord): number {
+    const run = this.runs.get(module.run.number);
+    let count = run?.queued ?? 0;
+    for (const { requirement, users } of this.queues.all()) {
+      if (requirement.key !== module.requirement.key) continue;
+      for (const { queues } of users.all())
+        for (const queue of queues.all()) if (queue.run !== run) count += queue.modules.size;
+    }
+    return count;
+  }
+
   /** Skips this queue for the rest of the current plan. */
   passOver(queue: Queue, now: number): void {
     this.queues.takeOut(queue, now);

@@ -28,13 +28,19 @@ const placementSchema = z
             .meta({ description: 'Time until the node has capacity; null if unknown' }),
           bytesToMove: z.number().meta({ description: 'Input bytes that the node does not have' }),
           bytesPerSecond: z.number().meta({
-            description: 'Download speed of the node: measured, or a default until then',
+            description: 'Speed from the sender to the node: measured, or a default until then',
           }),
           moveMs: ms,
           predictedMs: ms.meta({
             description:
-              'Expected duration: declared, learned from earlier runs, or the average of the run',
+              'Expected duration on the node: declared, learned, or the average of the run',
           }),
+          slowness: z.number().exactOptional().meta({
+            description: 'How many times as long as the fastest nodes it takes for such items',
+          }),
+          returnMs: ms
+            .exactOptional()
+            .meta({ description: 'Time to send the result to its reader or its second copy' }),
           sumMs: ms.nullable(),
         }),
       )

@@ -4,6 +4,7 @@
  */
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid } from '../../core/lib/ids.ts';
+import { outliersOf } from '../../core/plan/batches/outliers.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import type { UploadedList } from '../../records/upload.ts';
 import type { Timer } from '../../ports/clock.ts';
@@ -36,6 +37,8 @@ interface Cursor {
   readonly files: readonly Cid[];
   /** This process has checked the files before this position. */
   arrived: number;
+  /** The positions of the files that the client may send before their turn. */
+  readonly outliers: readonly number[];
 }
 
 interface Tracked {
@@ -82,7 +85,14 @@ export class RunUploads {
       if (cursor instanceof Error) return cursor;
       tracked.cursors.set(cid, cursor);
       yield* this.#advance(cursor, sent, new Set(failed));
-      lists.push({ cid, count: cursor.files.length, arrived: cursor.arrived, failed });
+      const early = yield* this.#earlyFiles(cursor);
+      lists.push({
+        cid,
+        count: cursor.files.length,
+        arrived: cursor.arrived,
+        failed,
+        ...(early.length > 0 && { early }),
+      });
     }
     const node = this.#context.self;
     const refusal = yield* attempt((done) =>
@@ -116,9 +126,26 @@ export class RunUploads {
     if (lack instanceof Error) return lack;
     return yield* attempt<Cursor>((done) =>
       readTree(this.#context, this.#blobs, list, (error, files) =>
-        done(error, { files: files.map(({ cid }) => cid), arrived: 0 }),
+        done(error, {
+          files: files.map(({ cid }) => cid),
+          arrived: 0,
+          outliers: outliersOf(Float64Array.from(files, ({ size }) => size)),
+        }),
       ),
     );
+  }
+
+  /** Returns the positions of the outliers beyond the cursor that are synced on this node. */
+  *#earlyFiles({ files, arrived, outliers }: Cursor): Flow<number[]> {
+    const early = outliers.filter(
+      (at) => at >= arrived && this.#blobs.get(files[at]!) !== undefined,
+    );
+    if (early.length === 0) return [];
+    const cids = early.map((at) => files[at]!);
+    const lack = yield* attempt((done) =>
+      fetchAll(this.#blobs, cids, { trustsSeal: true }, (error) => done(error)),
+    );
+    return lack instanceof Error ? [] : early;
   }
 
   /**

@@ -9,6 +9,8 @@ import type { CellEvent, ClaimItem, Command, ResultItem } from '../../core/cell/
 import { fenceAt } from '../../core/cell/state/lineage/lineage.ts';
 import type { Fence, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import { STEPS_PER_SLICE } from '../../core/lib/slice.ts';
+import type { FileSources } from '../../core/plan/batches/file-sources.ts';
 import type { PlacementSource } from '../../core/plan/explain/placement.ts';
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import { Planner, type PlannableSession } from '../../core/plan/planner.ts';
@@ -19,7 +21,7 @@ import type { Replica } from '../member/replica.ts';
 import type { Assigner } from './claims/assigner.ts';
 import type { LeaderSessions } from './sessions/leader-sessions.ts';
 import { RestartDelay } from './restart-delay.ts';
-import { plannable } from './plannable.ts';
+import { coarse, plannable } from './plannable.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { Recalls } from './ahead/recalls.ts';
@@ -35,14 +37,16 @@ export interface PlanningInit {
   readonly replica: Replica;
   readonly sessions: LeaderSessions;
   readonly assigner: Assigner;
+  readonly originOf: FileSources['originOf'];
+  readonly readSizes: FileSources['readSizes'];
   /** Claims modules for the polls of HTTP workers, after each plan for the nodes. */
   dispatch(planner: Planner, now: number): void;
 }
 
 export class Planning {
   readonly #init: PlanningInit;
-  readonly #planner = new Planner();
-  readonly spreads: Spreads = this.#planner.spreads;
+  readonly #planner: Planner;
+  readonly spreads: Spreads;
   readonly #lookAround: RestartDelay;
   readonly #recalls: Recalls;
   #isDue = false;
@@ -56,6 +60,24 @@ export class Planning {
 
   constructor(init: PlanningInit) {
     this.#init = init;
+    this.#planner = new Planner(STEPS_PER_SLICE, {
+      originOf: init.originOf,
+      ratesOf: (node) => {
+        const session = init.sessions.ofNode(node);
+        return (
+          session && {
+            send: coarse(session.sendBytesPerSecond),
+            receive: coarse(session.receiveBytesPerSecond),
+          }
+        );
+      },
+      readSizes: (list, holders, done) =>
+        init.readSizes(list, holders, (sizes) => {
+          done(sizes);
+          this.planSoon();
+        }),
+    });
+    this.spreads = this.#planner.spreads;
     this.#lookAround = new RestartDelay(init.context, init.replica);
     this.#recalls = new Recalls(init.context, init.replica.cell);
   }

@@ -313,6 +313,8 @@ test("`skein explain` shows each node's estimated cost and why a node was chosen
     bytesPerSecond: BYTES_PER_SECOND_UNKNOWN,
     moveMs,
     predictedMs: 7_000,
+    slowness: 1,
+    returnMs: 0,
     sumMs: 7_000 + moveMs,
   });
   const nodes = [

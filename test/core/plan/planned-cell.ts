@@ -2,6 +2,7 @@
 import { strict as assert } from 'node:assert';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
+import type { FileSources } from '../../../src/core/plan/batches/file-sources.ts';
 import { Planner, type PlannableSession } from '../../../src/core/plan/planner.ts';
 import { TestCell } from '../cell/support/cells.ts';
 
@@ -14,10 +15,11 @@ export function offers(state: CellState, load = 0): PlannableSession[] {
 }
 
 export class PlannedCell extends TestCell {
-  readonly planner = new Planner();
+  readonly planner: Planner;
 
-  constructor() {
+  constructor(sources?: FileSources) {
     super(false);
+    this.planner = new Planner(undefined, sources);
     this.found();
   }
 

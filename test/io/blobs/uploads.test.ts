@@ -204,3 +204,16 @@ test('the client gives up on a node that keeps losing a file, and says why', asy
   await assert.rejects(sending, /does not keep/);
   assert.match(bed.reports.at(-1)!.problem, /does not keep/);
 });
+
+test('an unusually large file is uploaded first and only once, unless the order matters', async (t) => {
+  for (const mayReorder of [true, false]) {
+    const bed = new Bed(t);
+    const { cid, blobs } = await bed.list(5);
+    const file = bed.write(1_000_000);
+    const large = { ...(await hashBytes(readFileSync(file))), file };
+    const missing = t.mock.method(bed, 'missing');
+    await bed.sender([{ cid, blobs: [...blobs, large], mayReorder }]).send();
+    assert.equal(missing.mock.calls[0]!.arguments[0][0] === large.cid, mayReorder);
+    assert.deepEqual([bed.stored.size, bed.requests], [6, 2]);
+  }
+});

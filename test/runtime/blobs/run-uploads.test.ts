@@ -35,6 +35,7 @@ function specOf(): RunSpec {
 
 class Lab extends Scene {
   sequence = 0;
+  list = list;
 
   constructor(setup: StageSetup = { nodes: 3 }) {
     super({ seed: '1', mutants: new Set() }, setup);
@@ -56,7 +57,7 @@ class Lab extends Scene {
   /** Returns the position that the node has recorded. */
   report(node: SimNode, sent: number, failed: number[] = [], problem = ''): number {
     let answer: number[] | Error | undefined;
-    const lists = [{ cid: list.cid, sent, failed }];
+    const lists = [{ cid: this.list.cid, sent, failed }];
     node.incarnation!.process.run(() =>
       node.runtime!.uploads.report(
         { requestKey: KEY, sequence: this.sequence++, lists, problem },
@@ -290,3 +291,24 @@ test('the node that received the files counts as one of their two copies [full]'
       );
     }
 });
+
+for (const [level, phases] of [
+  [7, 'r rrrrrr'],
+  [8, 'r rrrrrs'],
+] as const)
+  test(`an outlier that arrives first ${level < 8 ? 'waits' : 'starts'} at level ${level} [full]`, () => {
+    const lab = new Lab({ nodes: 3, level });
+    const node = lab.others(lab.leader)[0]!;
+    const large = simBlobOf(new Uint8Array(300_000));
+    lab.list = listOf(files.with(-1, large));
+    const films = { kind: 'tree', cid: lab.list.cid, name: '', size: 300_030, count: COUNT };
+    lab.put(node, [lab.list]);
+    lab.report(node, 0);
+    lab.submitRun({ ...specOf(), params: { films } }, { key: KEY, node });
+    lab.put(node, [large]);
+    lab.report(node, 0);
+    lab.run(2000);
+    assert.equal(lab.phases(), phases);
+    lab.finish(node);
+    lab.demandFirstAttempts();
+  });

@@ -33,6 +33,7 @@ export function hostOf(context: NodeContext): CellHost {
     requests: { ask: () => () => undefined },
     packs: noPacks,
     stateBlobs: noStateBlobs,
+    readSizes: (_list, _holders, done) => done(),
     inventory: noInventory,
     worksFor: () => true,
   });

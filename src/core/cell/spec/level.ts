@@ -130,6 +130,7 @@
  * 8: Version 0.5.0.
  *    - The address book, in `peers.json`.
  *    - The warning `unhandledError` in a result's remark.
+ *    - The lists of an upload have `early`.
  *    - Text keeps a byte order mark at its start, which is written twice.
  *    - Stored item names have a fixed order for the keys that a list's `fields` omit.
  *    - The messages `askDigest` and `stateDigest`, and the event `state-differs` in `alert`.

@@ -43,6 +43,11 @@ export class Heap<T> {
   /** Removes the items for which `keep` returns false, in O(size). */
   filter(keep: (item: T) => boolean): void {
     this.items = this.items.filter(keep);
+    this.reorder();
+  }
+
+  /** Restores the heap order after any sort keys have changed, in O(size). */
+  reorder(): void {
     for (let i = (this.items.length >> 1) - 1; i >= 0; i--) this.siftDown(i);
   }
 

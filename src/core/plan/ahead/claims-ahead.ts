@@ -14,7 +14,8 @@ import type { NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { AHEAD_QUEUES_MAX, QUEUE_REST_MS, RECALL_CHECKS_PER_MS } from '../limits.ts';
 import { hasCapacity, type NodeCapacity } from '../placement.ts';
-import type { PlanContext, Placer } from '../placer.ts';
+import type { Placer } from '../placer.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { queueBefore, type Bucket, type Queue } from '../queues.ts';
 import type { ReadyModules } from '../ready.ts';
 import { advanceFront, frontOf, userOrder, type Front } from '../users/fronts.ts';
@@ -191,7 +192,7 @@ export class ClaimsAhead {
         queues.hasSpace(room, module.requirement, durationMs) &&
         queues.delayedBy(room, priority, module.run).length === 0 &&
         !avoids(seen, room, module) &&
-        this.init.placer.isNearest(seen, module, room)
+        this.init.placer.admitAhead(seen, module, room)
       )
         return room;
       rooms.pop();
@@ -258,16 +259,18 @@ export class ClaimsAhead {
     if (!waits || mutant(seen.state.hooks, 'queue-not-taken-over')) return false;
     const key = `${module.run.spec.name}\n${requirement.key}`;
     if (exhausted.has(key)) return false;
-    const taker = idle.find(
+    const able = idle.filter(
       (other) =>
         hasCapacity(other, requirement) &&
         sessionFits(other.record, requirement) &&
         !avoids(seen, other, module),
     );
-    if (taker === undefined) {
+    if (able.length === 0) {
       exhausted.add(key);
       return false;
     }
+    const taker = able.find(this.init.placer.soonerThanQueued(seen, module));
+    if (taker === undefined) return false;
     reserve(taker, module);
     reserve(room, module, -1);
     return true;

@@ -1,13 +1,12 @@
 /** Decides from measured durations which modules are short enough to be claimed ahead. */
 import { LEARNED_WEIGHT } from '../../cell/spec/limits.ts';
-import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { specOf } from '../../cell/state/accessors.ts';
 import { mayQueue } from '../../cell/state/scheduling/queued-ahead.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
-import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { MEASURED_KINDS_MAX, MEASUREMENT_VALID_MS, SHORT_MODULE_MS_MAX } from '../limits.ts';
+import { kindOfModule } from '../module-kinds.ts';
 
 /** The average time for which modules of one kind have held their slots, as of the time `at`. */
 interface Measurement {
@@ -15,18 +14,9 @@ interface Measurement {
   readonly at: number;
 }
 
-/**
- * Modules are of one kind if they have the same pipeline name, action and environment variables,
- * as the items of a list do. The durations in the state would not do: they go by the module's name,
- * which is the same for every `skein exec`, and they can be weeks old.
- */
+/** The durations in the state would not do: they go by the module's name, and can be weeks old. */
 export class ShortModules {
   private readonly measurements = new Map<string, Measurement>();
-  /** The kind that was last computed for each action. */
-  private readonly kinds = new WeakMap<
-    ModuleSpec['action'],
-    { readonly name: string; readonly env: ModuleSpec['env']; readonly kind: string }
-  >();
 
   clear(): void {
     this.measurements.clear();
@@ -36,7 +26,7 @@ export class ShortModules {
     const { outcome, reusedFrom, run } = module;
     // A finished run has dropped its actions.
     if (outcome === null || reusedFrom !== 0 || run.summary) return;
-    const kind = this.kindOf(module);
+    const kind = kindOfModule(module);
     const ms = outcome.durationMs + (outcome.beginning?.beganMs ?? 0);
     const before = this.measured(state, kind) ?? ms;
     this.measurements.set(kind, { ms: before + (ms - before) * LEARNED_WEIGHT, at: state.now });
@@ -45,7 +35,7 @@ export class ShortModules {
 
   /** Returns a module's measured duration, or undefined if it is long or was not measured lately. */
   durationMs(state: CellState, module: ModuleRecord): number | undefined {
-    const ms = this.measured(state, this.kindOf(module));
+    const ms = this.measured(state, kindOfModule(module));
     if (ms === undefined || mutant(state.hooks, 'long-module-queued')) return ms;
     return Math.max(ms, specOf(module).durationMs) <= SHORT_MODULE_MS_MAX ? ms : undefined;
   }
@@ -64,19 +54,6 @@ export class ShortModules {
   private measured({ now }: CellState, kind: string): number | undefined {
     const known = this.measurements.get(kind);
     return known !== undefined && now - known.at <= MEASUREMENT_VALID_MS ? known.ms : undefined;
-  }
-
-  private kindOf(module: ModuleRecord): string {
-    const { action, env } = specOf(module);
-    const { name } = module.run.spec;
-    const known = this.kinds.get(action);
-    if (known?.name === name && known.env === env) return known.kind;
-    const kind = new Hasher()
-      .text(JSON.stringify([name, action, env]))
-      .digest()
-      .join();
-    this.kinds.set(action, { name, env, kind });
-    return kind;
   }
 }
 

@@ -7,7 +7,7 @@ import { formatList } from '../../text/list.ts';
 import { sizeText } from '../../text/size.ts';
 import type { GpuHold } from '../gpus/hold.ts';
 import type { Reason } from './reason-code.ts';
-import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
+import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX, NAMES_SHOWN_MAX } from '../limits.ts';
 import type { NodeEstimate, Placement } from '../placer.ts';
 import { pluralize } from '../../text/count.ts';
 
@@ -38,6 +38,8 @@ export interface EstimateView {
   readonly bytesPerSecond: number;
   readonly moveMs: number;
   readonly predictedMs: number;
+  readonly slowness?: number;
+  readonly returnMs?: number;
   readonly sumMs: number | null;
 }
 
@@ -64,7 +66,7 @@ export function placementView(placement: Placement): PlacementView {
   return {
     node: chosen?.node ?? '',
     nodeId,
-    why: withAffinity(placement, why(placement, chosen)),
+    why: [withAffinity(placement, why(placement, chosen)), ...passedOver(placement)].join('; '),
     waits,
     waitedMs,
     inputBytes,
@@ -80,6 +82,8 @@ function shown({
   bytesPerSecond,
   moveMs,
   predictedMs,
+  slowness,
+  returnMs,
   sumMs,
 }: NodeEstimate): EstimateView {
   const known = Number.isFinite(waitMs);
@@ -91,6 +95,8 @@ function shown({
     bytesPerSecond,
     moveMs: Math.round(moveMs),
     predictedMs: Math.round(predictedMs),
+    slowness: Math.round(10 * slowness) / 10,
+    returnMs: Math.round(returnMs),
     sumMs: known ? Math.round(sumMs) : null,
   };
 }
@@ -117,7 +123,17 @@ const policyReasons: Readonly<Record<Placement['policy'], string>> = {
 };
 
 function why(
-  { waits, waitedMs, hasFailed, isCompared, policy, inputBytes, nodes, nodeId }: Placement,
+  {
+    waits,
+    waitedMs,
+    hasFailed,
+    isCompared,
+    policy,
+    inputBytes,
+    nodes,
+    nodeId,
+    batchEndMs,
+  }: Placement,
   chosen: NodeEstimate | undefined,
 ): string {
   if (chosen === undefined) return 'no node meets the requirements of the module';
@@ -129,6 +145,8 @@ function why(
     return inputBytes === 0
       ? `${policyReasons[policy]}, and the module has no input files`
       : `${policyReasons[policy]}, and the inputs are too small to affect placement`;
+  if (batchEndMs !== undefined)
+    return `the result is expected from there in ${secondsText(chosen.sumMs)}, which does not delay the batch`;
   const others = nodes.filter((one) => one.nodeId !== nodeId && Number.isFinite(one.sumMs));
   const [next] = others;
   const against =
@@ -140,6 +158,24 @@ function why(
   if (chosen.waitMs > 0)
     return `the module finishes soonest there once capacity is free: ${secondsText(chosen.sumMs)} in total${against}`;
   return `the module finishes soonest there: ${secondsText(chosen.sumMs)} in total${against}`;
+}
+
+/** Returns a clause for each free node that the forecast of a batch has passed over. */
+function passedOver({ nodes, batchEndMs = 0 }: Placement): string[] {
+  const clauseOf = (one: NodeEstimate): string =>
+    one.objection === 'link'
+      ? `${one.node} is free, but the link of the node with the files is the bottleneck, and sending this item away would delay the batch`
+      : `${one.node} is free, but its result would take ${secondsText(one.sumMs)}, because ${mainDelay(one)}, and the remaining items should be done in ${secondsText(batchEndMs)}`;
+  const passed = nodes.filter(({ objection }) => objection !== undefined);
+  return passed.slice(0, NAMES_SHOWN_MAX).map(clauseOf);
+}
+
+function mainDelay({ bytes, moveMs, predictedMs, slowness, returnMs }: NodeEstimate): string {
+  if (predictedMs - predictedMs / slowness > Math.max(moveMs, returnMs))
+    return `it takes ${slowness.toFixed(1)} times as long for such items`;
+  return moveMs >= returnMs
+    ? `it needs ${secondsText(moveMs)} to fetch ${sizeText(bytes)}`
+    : `it needs ${secondsText(returnMs)} to send the result`;
 }
 
 /** Explains that a module is waiting because free capacity is held for a module with GPUs. */
@@ -191,6 +227,13 @@ export function holderReason(placement: Placement): Reason[] {
       },
     ];
   }
+  if (placement.batchEndMs !== undefined)
+    return [{ code: 'holder', text: [`waiting for ${node}`, ...passedOver(placement)].join('; ') }];
+  const free = nodes.find((one) => one !== chosen && one.waitMs === 0);
+  if (free !== undefined && free.bytes <= bytes)
+    return [
+      { code: 'holder', text: `waiting for ${node}; ${free.node} is free, but ${mainDelay(free)}` },
+    ];
   const has =
     bytes === 0
       ? 'which already has all inputs'

@@ -3,12 +3,12 @@
  * a node without a nearby item of its own takes the first one, and fetches its file.
  */
 import { STRIPES } from '../../cell/spec/limits.ts';
-import { runPolicy } from '../../cell/spec/policy.ts';
 import { specOf } from '../../cell/state/accessors.ts';
 import { mayQueue } from '../../cell/state/scheduling/queued-ahead.ts';
 import { arrivalOf } from '../../cell/state/requests/uploads.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
+import { keepsOrder } from '../batches/batches.ts';
 import { missingBytes, type InputLocations } from '../locality.ts';
 import type { Choices, NodeCapacity } from '../placement.ts';
 import type { Queue } from '../queues.ts';
@@ -46,11 +46,12 @@ export function pullLocalItem(
   spread: Spread,
   queue: Queue,
   node: NodeId,
+  suitsNode: (item: ModuleRecord) => boolean,
 ): ModuleRecord | undefined {
   const { modules } = queue;
   const first = modules.peek()!;
   if (keeperOf(spread, first) === node || !spread.keepers.includes(node)) return undefined;
-  if (!runsAnywhere(first) || keepsOrder(queue)) return undefined;
+  if (!runsAnywhere(first) || keepsOrder(first) || queue.run.turns.has(first)) return undefined;
   const isNearby = ({ template, item }: ModuleRecord): boolean =>
     template === first.template && item - first.item <= OVERTAKING_ITEMS_MAX;
   // The planner has checked only the first item for a claim ahead.
@@ -64,7 +65,13 @@ export function pullLocalItem(
   let local: ModuleRecord | undefined;
   while (local === undefined && modules.size > 0 && isNearby(modules.peek()!)) {
     const item = modules.pop()!;
-    if (keeperOf(spread, item) === node && runsAnywhere(item) && isClaimable(item)) local = item;
+    if (
+      keeperOf(spread, item) === node &&
+      runsAnywhere(item) &&
+      isClaimable(item) &&
+      suitsNode(item)
+    )
+      local = item;
     else skipped.push(item);
   }
   for (const item of skipped) modules.push(item);
@@ -72,12 +79,6 @@ export function pullLocalItem(
 }
 
 /** Whether neither an earlier execution nor an affinity has a say in the item's node. */
-function runsAnywhere(item: ModuleRecord): boolean {
+export function runsAnywhere(item: ModuleRecord): boolean {
   return item.executions.length === 0 && specOf(item).affinity === undefined;
-}
-
-/** A user who limits how many items run at once may rely on their order. */
-function keepsOrder({ group, run }: Queue): boolean {
-  const { spec, slotsMax } = run.record;
-  return group!.bucket.limits.length > 0 || runPolicy(spec).parallelMax > 0 || slotsMax > 0;
 }

@@ -5,7 +5,8 @@
 import { hash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
-import type { BlobFile, RunSpec } from '../../../core/cell/spec/types.ts';
+import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
+import type { BlobFile, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
@@ -38,6 +39,8 @@ export interface ListedBlob extends NamedBlob {
 export interface UnsentList {
   readonly cid: Cid;
   readonly blobs: readonly ListedBlob[];
+  /** Whether unusually large files may be uploaded before their turn. @default false */
+  readonly mayReorder?: boolean;
 }
 
 export class DeferredUploads extends Uploads {
@@ -94,7 +97,12 @@ export class DeferredUploads extends Uploads {
   }
 
   /** Returns the lists with unsent files over which the run has a `foreach`, in the items' order. */
-  itemLists({ modules, params }: RunSpec): UnsentList[] {
+  itemLists(spec: RunSpec): UnsentList[] {
+    const { modules, params } = spec;
+    const isLimited = (module: ModuleSpec): boolean =>
+      module.foreach !== undefined &&
+      module.foreach.parallelMax + modulePolicy(module).limits.length > 0;
+    const mayReorder = runPolicy(spec).parallelMax === 0 && !modules.some(isLimited);
     const cids = modules.flatMap(({ foreach }) =>
       foreach?.source.type === 'param'
         ? (filesOfParam(params, foreach.source.param)?.cid ?? [])
@@ -105,6 +113,7 @@ export class DeferredUploads extends Uploads {
       .slice(0, UPLOAD_LISTS_MAX)
       .map((cid) => ({
         cid,
+        mayReorder,
         blobs: this.#lists
           .get(cid)!
           .toSorted(byPath)

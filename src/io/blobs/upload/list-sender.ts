@@ -4,6 +4,7 @@
  * src/io/blobs/upload/DESIGN.md.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { outliersOf } from '../../../core/plan/batches/outliers.ts';
 import { errorMessage, SkeinError } from '../../../errors.ts';
 import { UPLOAD_FAILURES_MAX, UPLOAD_PROBLEM_LENGTH_MAX } from '../../../records/upload.ts';
 import type { UploadReport } from '../../../runtime/blobs/run-uploads.ts';
@@ -38,6 +39,11 @@ export class ListSender {
   readonly #starts: number[] = [];
   /** For each list, the positions within it of the files that cannot be uploaded. */
   readonly #failed: Set<number>[];
+  /** The positions of the files that have yet to be sent before their turn. */
+  readonly #outliers: number[] = [];
+  /** Those that are being sent. */
+  readonly #early = new Map<number, Promise<void>>();
+  /** The groups being sent. An outlier's `first` is Infinity, since its turn is still to come. */
   readonly #inFlight = new Set<{ readonly first: number }>();
   readonly #stop = new AbortController();
   #sequence = 0;
@@ -53,7 +59,10 @@ export class ListSender {
     this.#blobs = init.lists.flatMap(({ blobs }) => blobs);
     this.#failed = init.lists.map(() => new Set());
     let start = 0;
-    for (const { blobs } of init.lists) {
+    for (const { blobs, mayReorder } of init.lists) {
+      if (mayReorder === true)
+        for (const at of outliersOf(Float64Array.from(blobs, ({ size }) => size)))
+          this.#outliers.push(start + at);
       this.#starts.push(start);
       start += blobs.length;
     }
@@ -115,10 +124,10 @@ export class ListSender {
   #fill(): void {
     while (this.#inFlight.size < GROUPS_IN_FLIGHT && this.#next < this.#blobs.length) {
       if (this.#stop.signal.aborted) return;
-      const group = { first: this.#next };
-      this.#next = groupEnd(this.#blobs, group.first);
+      const outlier = this.#outliers.shift();
+      const group = { first: outlier === undefined ? this.#next : Infinity };
       this.#inFlight.add(group);
-      this.#sendGroup(group.first, this.#next).then(
+      (outlier === undefined ? this.#sendNext() : this.#sendEarly(outlier)).then(
         () => {
           this.#inFlight.delete(group);
           this.#fill();
@@ -127,6 +136,22 @@ export class ListSender {
         (error: Error) => this.stop(error),
       );
     }
+  }
+
+  #sendEarly(position: number): Promise<void> {
+    const sent = this.#sendGroup(position, position + 1).finally(() =>
+      this.#early.delete(position),
+    );
+    this.#early.set(position, sent);
+    return sent;
+  }
+
+  async #sendNext(): Promise<void> {
+    const first = this.#next;
+    const end = (this.#next = groupEnd(this.#blobs, first));
+    // Once the node has an outlier, the group skips it.
+    for (const [position, sent] of this.#early) if (position >= first && position < end) await sent;
+    await this.#sendGroup(first, end);
   }
 
   async #sendGroup(first: number, end: number): Promise<void> {

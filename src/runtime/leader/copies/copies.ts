@@ -204,6 +204,8 @@ export class Copies {
     return this.#loose.originOf(item);
   }
 
+  readonly receiverOf: UntrackedCopies['receiverOf'] = (run) => this.#loose.receiverOf(run);
+
   /** Copies the files of a run whose upload to `node` has finished after the run began. */
   uploaded(run: RunNumber, node: NodeId): void {
     this.#loose.came(run, node);

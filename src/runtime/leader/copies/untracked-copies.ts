@@ -133,6 +133,12 @@ export class UntrackedCopies {
     this.#add(broughtWith(state, record, this.#holders));
   }
 
+  /** Returns the node that probably received a run's files. A later leader knows only the reader. */
+  receiverOf(run: RunRecord): NodeId | undefined {
+    const known = this.#holders.get(run) ?? this.#accepting.get(run.requestKey);
+    return known ?? (run.spec.readerNode as NodeId | undefined);
+  }
+
   /** Returns the node that received an item's submitted file, if it is known and online. */
   originOf(module: ModuleRecord): NodeId | undefined {
     const file = module.item === -1 ? undefined : listedFile(module);

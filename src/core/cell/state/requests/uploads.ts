@@ -48,8 +48,11 @@ export function withoutUnsent<Ref extends BlobRef>(
   );
 }
 
-/** An item needs its own file, and any module needs every file of the lists among its inputs. */
-export function arrivalOf(state: CellState, module: ModuleRecord): Arrival {
+/**
+ * An item needs its own file, and any module needs every file of the lists among its inputs.
+ * @param mayOvertake Whether an item's file counts if it has arrived before its turn.
+ */
+export function arrivalOf(state: CellState, module: ModuleRecord, mayOvertake = true): Arrival {
   const { requestKey, spec } = module.run;
   const upload = uploadOf(state, requestKey);
   if (upload === undefined || upload.lists.every(isWhole)) return 'arrived';
@@ -67,6 +70,7 @@ export function arrivalOf(state: CellState, module: ModuleRecord): Arrival {
   const source = module.item === -1 ? undefined : specOf(module).foreach?.source;
   const own = source?.type === 'param' ? listOf(source.param) : undefined;
   if (own?.failed.includes(module.item) === true) return 'failed';
-  isPending ||= own !== undefined && own.arrived <= module.item;
+  const isEarly = mayOvertake && own?.early?.includes(module.item) === true;
+  isPending ||= own !== undefined && own.arrived <= module.item && !isEarly;
   return isPending ? 'pending' : 'arrived';
 }

@@ -1,0 +1,69 @@
+/** Entry point of `npm run sim:batches -- FIRST LAST`. A single or missed case gets timelines. */
+import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
+import type { BatchResult } from './batch-cluster.ts';
+import { drawCase, type BatchCase } from './cases.ts';
+import { compare, type Comparison } from './comparison.ts';
+
+/** Another node may make a batch this much slower, except in `MISSED_SHARE_MAX` of the cases. */
+const ADDED_NODE_RATIO_MAX = 1.1;
+const MISSED_SHARE_MAX = 0.05;
+
+const print = (text: string): void => void stdout.write(`${text}\n`);
+const seconds = (ms: number): string => (ms / 1000).toFixed(1);
+const addedNodeRatio = ({ warm, smaller }: Comparison): number => warm.ms / smaller.ms;
+
+function printTimeline(name: string, { timeline }: BatchResult): void {
+  print(`${name}, as item@second:`);
+  for (const [host, starts] of Map.groupBy(timeline, (start) => start.host))
+    print(
+      `  host ${host}: ${starts.map(({ item, startMs }) => `${item}@${seconds(startMs)}`).join(' ')}`,
+    );
+}
+
+function printCase({ hosts, items }: BatchCase, result: Comparison): void {
+  for (const [at, host] of hosts.entries()) print(`host ${at}: ${JSON.stringify(host)}`);
+  print(`item 0: ${JSON.stringify(items[0])}`);
+  print(`sizes in kB: ${items.map(({ bytes }) => Math.round(bytes / 1000)).join(' ')}`);
+  for (const name of ['cold', 'warm', 'smaller'] as const) printTimeline(name, result[name]);
+}
+
+function printRatios(name: string, ratios: readonly number[]): void {
+  const sorted = ratios.toSorted((a, b) => a - b);
+  print(
+    `${name}: median ${sorted[sorted.length >> 1]!.toFixed(2)}, worst ${sorted.at(-1)!.toFixed(2)}`,
+  );
+}
+
+function main(): number {
+  const given = process.argv.slice(2).map(Number);
+  const [first = 1, last = given[0] ?? 100] = given;
+  if (given.length > 2 || !given.every(Number.isSafeInteger) || last < first) {
+    stderr.write('Usage: npm run sim:batches -- [FIRST_SEED [LAST_SEED]]\n');
+    return 2;
+  }
+  const results: Comparison[] = [];
+  for (let seed = first; seed <= last; seed++) {
+    const batch = drawCase(String(seed));
+    const result = compare(String(seed), batch);
+    const { cold, warm, smaller, pullMs } = result;
+    results.push(result);
+    print(
+      `seed ${seed}: cold ${seconds(cold.ms)} s, warm ${seconds(warm.ms)} s, smaller ${seconds(smaller.ms)} s, pull ${seconds(pullMs)} s`,
+    );
+    if (first === last || addedNodeRatio(result) > ADDED_NODE_RATIO_MAX) printCase(batch, result);
+  }
+  printRatios(
+    'cold / pull scheduler',
+    results.map(({ cold, pullMs }) => cold.ms / pullMs),
+  );
+  printRatios(
+    'warm / pull scheduler',
+    results.map(({ warm, pullMs }) => warm.ms / pullMs),
+  );
+  printRatios('warm / without the worst node', results.map(addedNodeRatio));
+  const missed = results.filter((result) => addedNodeRatio(result) > ADDED_NODE_RATIO_MAX).length;
+  print(`The worst node costs more than 10 % in ${missed} of ${results.length} cases.`);
+  return missed > MISSED_SHARE_MAX * results.length ? 1 : 0;
+}
+
+process.exitCode = main();

@@ -1,0 +1,282 @@
+/** Gathers the facts for estimates and forecasts from the state, the batches and the links. */
+import { gpusOn } from '../../cell/spec/matching.ts';
+import { specOf } from '../../cell/state/accessors.ts';
+import { copiesWanted } from '../../cell/state/files/copies.ts';
+import { expansionOf } from '../../cell/state/foreach.ts';
+import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
+import type { ModuleRecord } from '../../cell/state/state.ts';
+import { trimOldest } from '../../lib/collections/trim-oldest.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { Backlog, remainingMs, type Release } from '../backlog.ts';
+import { UNKNOWN_DURATION_MS } from '../durations.ts';
+import type { Demand } from '../demand.ts';
+import { knownSpeed } from '../estimates.ts';
+import { MOVE_MS_MIN, PLACEMENTS_MAX, SHORT_MODULE_MS_MAX } from '../limits.ts';
+import {
+  inputLocations,
+  missingBytes,
+  type Arriving,
+  type FetchedFiles,
+  type InputLocations,
+} from '../locality.ts';
+import type { PendingResults } from '../pending-results.ts';
+import type { NodeCapacity } from '../placement.ts';
+import type { PlanContext } from '../plan-context.ts';
+import type { Proposals } from '../proposals.ts';
+import type { ReadyModules } from '../ready.ts';
+import type { WaitingItems } from './batch-end.ts';
+import type { Batches } from './batches.ts';
+import type { FileSources } from './file-sources.ts';
+import { Forecast } from './forecast.ts';
+import { LinkQueues, type Transfer } from './link-queues.ts';
+import { NodeForecast, type ClaimedItem } from './node-forecast.ts';
+
+/** The average size of the waiting items is taken from this many at the end of the list. */
+const SIZED_ITEMS_MAX = 128;
+/** The most items that a forecast lets one node run at once. */
+const LANES_MAX = 1024;
+
+export interface EstimatorInit {
+  readonly sources: FileSources;
+  readonly batches: Batches;
+  readonly ready: ReadyModules;
+  readonly proposals: Proposals;
+  readonly foresight: PendingResults;
+  readonly arriving: Arriving;
+  readonly fetched: FetchedFiles;
+}
+
+/** An applied or proposed claim. */
+interface Claim {
+  readonly module: ModuleRecord;
+  readonly slot: ClaimedItem['slot'];
+}
+
+export class Estimator {
+  /** The transfers of the live claims whose nodes were compared. */
+  readonly transfers = new Map<ModuleRecord, Transfer>();
+  private readonly init: EstimatorInit;
+
+  constructor(init: EstimatorInit) {
+    this.init = init;
+  }
+
+  /** An explicit placement policy is not overruled by the node at which a run was submitted. */
+  locate(look: PlanContext, module: ModuleRecord, fileBytes?: number): InputLocations {
+    const { sources, batches, arriving, fetched } = this.init;
+    const submitted = look.policy === 'least-loaded' ? sources : undefined;
+    const bytes = fileBytes ?? batches.of(module)?.sizes?.[module.item];
+    return inputLocations(module, arriving, fetched, submitted, bytes);
+  }
+
+  /** Whether the inputs take long enough to fetch to affect the placement. */
+  hasLargeInputs({ bytesMin }: PlanContext, { totalBytes, here }: InputLocations): boolean {
+    if (totalBytes === 0) return false;
+    if (totalBytes >= bytesMin) return true;
+    for (const [node, bytes] of here) {
+      const rate = this.init.sources.ratesOf(node)?.send ?? 0;
+      if (rate > 0 && (1000 * bytes) / rate >= MOVE_MS_MIN) return true;
+    }
+    return false;
+  }
+
+  /** Whether the speeds of the nodes or the size of the result affect an item's placement. */
+  hasUnequalNodes(look: PlanContext, module: ModuleRecord): boolean {
+    const { batches, sources } = this.init;
+    const speeds = batches.of(module)?.speeds;
+    if (speeds === undefined || look.policy !== 'least-loaded') return false;
+    if (speeds.hasSlowNodes) return true;
+    if (specOf(module).files === undefined) return false;
+    look.resultBytesMin ??= look.rooms.reduce(
+      (least, { record }) =>
+        Math.min(least, (knownSpeed(sources.ratesOf(record.nodeId)?.send) * MOVE_MS_MIN) / 1000),
+      look.bytesMin,
+    );
+    return speeds.resultBytes(batches.bytesOf(module)) >= look.resultBytesMin;
+  }
+
+  demand(
+    look: PlanContext,
+    module: ModuleRecord,
+    places: InputLocations,
+    fileBytes = this.init.batches.bytesOf(module),
+  ): Demand {
+    const { sources, batches } = this.init;
+    const { spec } = module.run;
+    const links = (look.links ??= new LinkQueues(sources, this.transfers, look.now));
+    const speeds = look.policy === 'least-loaded' ? batches.of(module)?.speeds : undefined;
+    const named = spec.readerNode as NodeId | undefined;
+    const reader = named !== undefined && sources.ratesOf(named) !== undefined ? named : undefined;
+    const resultBytes = speeds?.resultBytes(fileBytes) ?? 0;
+    const isCopied = resultBytes > 0 && copiesWanted(spec, module.template) > 1;
+    const copyRates = isCopied
+      ? look.rooms
+          .filter(({ record }) => record.nodeId !== reader)
+          .map((room) => room.bytesPerSecond / 1000)
+      : [];
+    return {
+      now: look.now,
+      links,
+      places,
+      sender: this.senderOf(links, places),
+      workMs: this.workMs(look, module, fileBytes),
+      speeds,
+      resultBytes,
+      reader,
+      copyBytesPerMs: copyRates.length === 0 ? undefined : Math.max(...copyRates),
+    };
+  }
+
+  /** Returns the expected duration of a module on a node. */
+  durationMs(look: PlanContext, module: ModuleRecord, { record }: NodeCapacity): number {
+    const { batches } = this.init;
+    const slowness = batches.of(module)?.speeds.slownessOf(record.nodeId) ?? 1;
+    return slowness * this.workMs(look, module, batches.bytesOf(module));
+  }
+
+  /** Adds a module to the queues of the links, and to the forecast of its batch. */
+  placed(look: PlanContext, module: ModuleRecord, room: NodeCapacity): void {
+    const demand = this.demand(look, module, this.locate(look, module));
+    const { links, sender, places } = demand;
+    const { nodeId } = room.record;
+    const bytes = missingBytes(places, nodeId);
+    if (sender !== undefined && sender !== nodeId && bytes > 0)
+      links.add(module, sender, nodeId, bytes);
+    trimOldest(this.transfers, PLACEMENTS_MAX);
+    const batch = this.init.batches.of(module);
+    if (batch !== undefined)
+      look.forecasts?.get(batch)?.placed(demand, room, links.arrivalMs(module));
+  }
+
+  /** Forecasts the batch of an item on the nodes that can run it. */
+  forecast(look: PlanContext, item: ModuleRecord, rooms: readonly NodeCapacity[]): Forecast {
+    const { batches } = this.init;
+    const batch = batches.of(item)!;
+    const { speeds } = batch;
+    const waiting = this.waitingItems(look, item);
+    const { typical } = waiting;
+    const isOwn = ({ module }: Claim): boolean => batches.of(module) === batch;
+    const claimsMs = new Map<ModuleRecord, number>();
+    const nodes = rooms.map((room) => {
+      const claims = this.claimsOn(look, room);
+      const lanesMs = this.lanesBeside(
+        look,
+        room,
+        item,
+        claims.filter((claim) => !isOwn(claim)),
+      );
+      const node = new NodeForecast(
+        room,
+        lanesMs,
+        room.hasQueue && typical.workMs <= SHORT_MODULE_MS_MAX,
+      );
+      for (const { module, slot } of claims.filter(isOwn)) {
+        const bytes = batches.bytesOf(module);
+        const homeMs = node.add(typical, {
+          slot,
+          arrivalMs: typical.links.arrivalMs(module),
+          workMs: this.workMs(look, module, bytes),
+          resultBytes: speeds.resultBytes(bytes),
+        });
+        claimsMs.set(module, homeMs);
+      }
+      return node;
+    });
+    return new Forecast({ nodes, waiting, claimsMs, isWorkKnown: speeds.workMs !== undefined });
+  }
+
+  private workMs({ state, now }: PlanContext, module: ModuleRecord, fileBytes: number): number {
+    const batch = this.init.batches.of(module);
+    if (batch === undefined) return this.init.ready.expectedMs(state, module);
+    if (batch.speeds.workMs !== undefined) return batch.speeds.workMs(fileBytes);
+    // The duration in the state is that of any earlier `skein exec`, whatever its command was.
+    const isExec = specOf(module).invocation !== undefined;
+    const assumedMs = isExec ? UNKNOWN_DURATION_MS : this.init.ready.expectedMs(state, module);
+    // No item has ended yet, so they take at least as long as the first has run.
+    return Math.max(assumedMs, now - (batch.firstClaimAt ?? now));
+  }
+
+  /** Returns the online node with the most of the inputs, and among those the one that is done first. */
+  private senderOf(links: LinkQueues, { here, thereAt }: InputLocations): NodeId | undefined {
+    let best: { node: NodeId; bytes: number; ms: number } | undefined;
+    for (const [node, bytes] of here) {
+      const isFetching = (thereAt.get(node) ?? 0) > links.now;
+      if (isFetching || this.init.sources.ratesOf(node) === undefined) continue;
+      const { busyMs, bytesPerMs } = links.of(node).up;
+      const ms = busyMs + bytes / bytesPerMs;
+      if (best === undefined || bytes > best.bytes || (bytes === best.bytes && ms < best.ms))
+        best = { node, bytes, ms };
+    }
+    return best?.node;
+  }
+
+  private waitingItems(look: PlanContext, item: ModuleRecord): WaitingItems {
+    const { batches, ready } = this.init;
+    const { first, count } = expansionOf(item);
+    const sizes = item.run.modules
+      .slice(first + Math.max(0, count - SIZED_ITEMS_MAX), first + count)
+      .filter((other) => other !== item && other.phase === 'ready')
+      .concat(item)
+      .map((other) => batches.bytesOf(other));
+    const bytes = sizes.reduce((sum, size) => sum + size) / sizes.length;
+    const typical = this.demand(look, item, this.locate(look, item, bytes), bytes);
+    return {
+      count: Math.max(1, ready.countCompeting(item)),
+      typical,
+      fileBytes: Math.min(bytes, typical.places.totalBytes),
+    };
+  }
+
+  /** Lists the claims of a node whose results are not home yet, with the queued ones last. */
+  private claimsOn({ state, now }: PlanContext, { record }: NodeCapacity): Claim[] {
+    const started: Claim[] = [];
+    const queued: Claim[] = [];
+    for (const [fence, module] of record.claims) {
+      if (this.init.foresight.isEnding(module)) continue;
+      const { startedAt } = module.hedge?.fence === fence ? module.hedge : module;
+      if (state.awaitingCopies.has(fence)) started.push({ module, slot: 'released' });
+      else if (isQueued(module)) queued.push({ module, slot: 'queued' });
+      else started.push({ module, slot: startedAt - now });
+    }
+    for (const { module } of this.init.proposals.ofSession(record.id))
+      queued.push({ module, slot: 'queued' });
+    return [...started, ...queued];
+  }
+
+  /** Returns the times from which other claims leave a node capacity for one item, two, and so on. */
+  private lanesBeside(
+    look: PlanContext,
+    room: NodeCapacity,
+    { requirement }: ModuleRecord,
+    others: readonly Claim[],
+  ): number[] {
+    const { capabilities } = room.record;
+    const free = { milliCpu: room.totalMilliCpu, memory: capabilities.memory };
+    const releases: Release[] = [];
+    for (const { module, slot } of others) {
+      if (slot === 'released') continue;
+      const { milliCpu, memory } = module.requirement;
+      const inMs = remainingMs(
+        0,
+        slot === 'queued' ? 0 : slot,
+        this.durationMs(look, module, room),
+      );
+      releases.push({ inMs, milliCpu, memory });
+      free.milliCpu -= milliCpu;
+      free.memory -= memory;
+    }
+    const gpus = gpusOn(requirement, capabilities)?.count ?? 0;
+    const lanesMax = gpus === 0 ? LANES_MAX : (capabilities.gpuDevices?.length ?? 0) / gpus;
+    const backlog = new Backlog(free, releases);
+    const lanesMs: number[] = [];
+    for (let lanes = 1; lanes <= lanesMax; lanes++) {
+      const ms = backlog.waitMs({
+        milliCpu: lanes * requirement.milliCpu,
+        memory: lanes * requirement.memory,
+      });
+      if (ms === Infinity) break;
+      lanesMs.push(ms);
+    }
+    return lanesMs;
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Decides which nodes may take the next item of a batch: those from which its result is home before
+ * the batch would end anyway. A forecast is valid for one planner call.
+ */
+import type { ModuleRecord } from '../../cell/state/state.ts';
+import type { Demand } from '../demand.ts';
+import type { Estimate } from '../estimates.ts';
+import { HOLDER_WAIT_MS_MAX, MOVE_MS_MIN } from '../limits.ts';
+import type { NodeCapacity } from '../placement.ts';
+import { batchEnd, type WaitingItems } from './batch-end.ts';
+import type { NodeForecast } from './node-forecast.ts';
+
+/** Estimates that differ by less than this fraction count as equal. */
+const TOLERANCE = 0.05;
+/** The same as a time, while nothing is known about the work, which may take far longer. */
+const UNKNOWN_WORK_TOLERANCE_MS = 2000;
+
+/**
+ * Why a node is passed over. With `late`, the batch would have to wait for its result. With `link`,
+ * sending the item away would delay the other transfers of the node that has the files.
+ */
+export type Objection = 'late' | 'link';
+
+export interface Verdict {
+  readonly estimate: Estimate;
+  /** The estimate's sum, but equal for all nodes that are about as good as the best. */
+  readonly costMs: number;
+  readonly objection: Objection | undefined;
+}
+
+export interface ForecastInit {
+  readonly nodes: readonly NodeForecast[];
+  readonly waiting: WaitingItems;
+  /** When the result of each claimed item is home. */
+  readonly claimsMs: ReadonlyMap<ModuleRecord, number>;
+  readonly isWorkKnown: boolean;
+}
+
+export class Forecast {
+  /** The time from now until the results of all waiting items are home. */
+  readonly endMs: number;
+  readonly claimsMs: ForecastInit['claimsMs'];
+  private readonly nodes: readonly NodeForecast[];
+  private readonly isWorkKnown: boolean;
+  private awayLeft: number;
+
+  constructor({ nodes, waiting, claimsMs, isWorkKnown }: ForecastInit) {
+    const { endMs, awayMax } = batchEnd(nodes, waiting);
+    this.nodes = nodes;
+    this.claimsMs = claimsMs;
+    this.isWorkKnown = isWorkKnown;
+    this.endMs = endMs;
+    this.awayLeft = isWorkKnown ? awayMax : Infinity;
+  }
+
+  /**
+   * @param stalledMs The time for which the batch has passed over free nodes without getting any
+   * claim. Once that exceeds a node's estimate, the forecast has failed and the node is used.
+   */
+  judge(demand: Demand, stalledMs: number): Map<NodeCapacity, Verdict> {
+    const estimates = this.nodes.map((node) => node.estimate(demand));
+    const bestMs = estimates.reduce((best, { sumMs }) => Math.min(best, sumMs), Infinity);
+    const slackMs = this.isWorkKnown ? MOVE_MS_MIN : UNKNOWN_WORK_TOLERANCE_MS;
+    const goodMs = bestMs * (1 + TOLERANCE) + slackMs;
+    const deadlineMs = Math.max(goodMs, this.endMs);
+    const home = estimates[this.nodes.findIndex(({ room }) => isHome(demand, room))];
+    const staysHome = this.awayLeft < 1 && home !== undefined && home.sumMs <= deadlineMs;
+    const objectionTo = (estimate: Estimate): Objection | undefined => {
+      if (stalledMs >= Math.min(estimate.sumMs, HOLDER_WAIT_MS_MAX)) return undefined;
+      if (estimate.sumMs > deadlineMs) return 'late';
+      return staysHome && estimate !== home ? 'link' : undefined;
+    };
+    return new Map(
+      estimates.map((estimate, at) => [
+        this.nodes[at]!.room,
+        { estimate, costMs: Math.max(goodMs, estimate.sumMs), objection: objectionTo(estimate) },
+      ]),
+    );
+  }
+
+  /** Records that the node got an item, whose inputs arrive after `arrivalMs`. */
+  placed(demand: Demand, room: NodeCapacity, arrivalMs: number): void {
+    const { workMs, resultBytes } = demand;
+    const node = this.nodes.find((one) => one.room.record === room.record);
+    node?.add(demand, { slot: 'queued', arrivalMs, workMs, resultBytes });
+    if (!isHome(demand, room)) this.awayLeft--;
+  }
+}
+
+function isHome({ sender, reader }: Demand, { record }: NodeCapacity): boolean {
+  return record.nodeId === (sender ?? reader);
+}

@@ -1,0 +1,115 @@
+/**
+ * Learns how long the items of one kind take, how large their results are, and which nodes are
+ * slower at them. Nodes are compared only on items of the same batch, because unlike jobs mislead.
+ */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import { trimOldest } from '../../lib/collections/trim-oldest.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { COMPARED_NODES_MAX } from '../limits.ts';
+
+/** The number of recent items that are kept for each node. */
+const SAMPLES_MAX = 8;
+/** A node is the standard for the others only after this many items. */
+const STANDARD_SAMPLES_MIN = 3;
+/** A node is slow if this many of its latest items, or all that it has run, were slow. */
+const SLOW_SAMPLES = 3;
+/** An item is slow if it exceeds most items of the fastest node by this factor and this time. */
+const SLOW_FACTOR = 1.25;
+const SLOW_MS_MIN = 100;
+/** A rating that no item has confirmed for this long is dropped. */
+export const RATING_VALID_MS = 60 * 60_000;
+
+export interface Sample {
+  readonly ms: number;
+  /** The size of the item's own file, or 0. */
+  readonly bytes: number;
+  readonly resultBytes: number;
+}
+
+/** The latest successful items of one batch on each node, oldest first. */
+export type Samples = Map<NodeId, Sample[]>;
+
+export function addSample(samples: Samples, node: NodeId, sample: Sample): void {
+  const own = getOrCreate(samples, node, (): Sample[] => []);
+  own.push(sample);
+  if (own.length > SAMPLES_MAX) own.shift();
+  trimOldest(samples, COMPARED_NODES_MAX);
+}
+
+/** Predicts a quantity from the size of an item's file. */
+type BySize = (bytes: number) => number;
+
+export class Speeds {
+  /** The duration of an item on the fastest nodes. It is undefined until one has succeeded. */
+  workMs: BySize | undefined;
+  resultBytes: BySize = () => 0;
+  private readonly slow = new Map<NodeId, { readonly factor: number; readonly at: number }>();
+
+  get hasSlowNodes(): boolean {
+    return this.slow.size > 0;
+  }
+
+  /** Returns how many times as long as the fastest nodes this one takes. */
+  slownessOf(node: NodeId): number {
+    return this.slow.get(node)?.factor ?? 1;
+  }
+
+  expire(now: number): void {
+    for (const [node, { at }] of this.slow) if (now - at > RATING_VALID_MS) this.slow.delete(node);
+  }
+
+  /** @param samples They must not be empty. A node without samples keeps its rating. */
+  learn(samples: Samples, now: number): void {
+    const groups = [...samples.values()];
+    this.resultBytes = fit(groups, ({ resultBytes }) => resultBytes);
+    const usualMs = fit(groups, ({ ms }) => ms);
+    const paceOf = ({ ms, bytes }: Sample): number => ms / usualMs(bytes);
+    const paces = Array.from(samples, ([node, own]) => {
+      const all = own.map(paceOf);
+      return { node, own, all, median: quantile(all, 0.5) };
+    }).sort((a, b) => a.median - b.median);
+    const standard = paces.find(({ own }) => own.length >= STANDARD_SAMPLES_MIN);
+    if (standard !== undefined && paces.length > 1) {
+      const upper = quantile(standard.all, 0.75);
+      const isSlow = ({ ms, bytes }: Sample): boolean =>
+        ms > upper * usualMs(bytes) * SLOW_FACTOR + SLOW_MS_MIN;
+      for (const { node, own } of paces) {
+        const latest = own.slice(-SLOW_SAMPLES);
+        const factor = quantile(latest.map(paceOf), 0.5) / standard.median;
+        if (latest.every(isSlow)) this.slow.set(node, { factor, at: now });
+        else this.slow.delete(node);
+      }
+      trimOldest(this.slow, COMPARED_NODES_MAX);
+    }
+    const pace = mean(
+      paces.flatMap(({ node, all }) => all.map((one) => one / this.slownessOf(node))),
+    );
+    this.workMs = (bytes) => pace * usualMs(bytes);
+  }
+}
+
+/** Takes a quantity as proportional to the size or as constant, whichever varies less on each node. */
+function fit(groups: readonly Sample[][], valueOf: (sample: Sample) => number): BySize {
+  const all = groups.flat();
+  const meanValue = mean(all.map(valueOf));
+  const meanBytes = mean(all.map(({ bytes }) => bytes));
+  const errorOf = (shape: BySize): number =>
+    mean(groups.map((own) => variation(own.map((one) => valueOf(one) / shape(one.bytes)))));
+  const relativeSize: BySize = (bytes) => (bytes + 1) / (meanBytes + 1);
+  const isConstant = errorOf(() => 1) < errorOf(relativeSize);
+  return isConstant ? () => meanValue : (bytes) => meanValue * relativeSize(bytes);
+}
+
+/** Returns the mean deviation as a fraction of the mean. */
+function variation(values: readonly number[]): number {
+  const middle = mean(values);
+  return middle === 0 ? 0 : mean(values.map((value) => Math.abs(value - middle))) / middle;
+}
+
+function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
+}
+
+function quantile(values: readonly number[], share: number): number {
+  return values.toSorted((a, b) => a - b)[Math.round(share * (values.length - 1))]!;
+}

@@ -1,0 +1,49 @@
+/** Computes the estimate for one node from what a module demands. */
+import type { NodeId } from '../lib/ids.ts';
+import type { LinkQueues } from './batches/link-queues.ts';
+import type { Speeds } from './batches/speeds.ts';
+import type { Estimate } from './estimates.ts';
+import { missingBytes, moveTimeMs, type InputLocations } from './locality.ts';
+import type { NodeCapacity } from './placement.ts';
+
+/** What a module demands of any node that runs it. */
+export interface Demand {
+  readonly now: number;
+  readonly links: LinkQueues;
+  readonly places: InputLocations;
+  /** The node that is expected to send the missing inputs. */
+  readonly sender: NodeId | undefined;
+  /** The duration on the fastest nodes. */
+  readonly workMs: number;
+  readonly speeds: Speeds | undefined;
+  readonly resultBytes: number;
+  /** The node through which the user downloads the result. */
+  readonly reader: NodeId | undefined;
+  /** The download rate of the best node for a second copy, or undefined if none is waited for. */
+  readonly copyBytesPerMs: number | undefined;
+}
+
+export function estimateOn(demand: Demand, room: NodeCapacity, waitMs = 0): Estimate {
+  const { now, links, places, sender, workMs, speeds, resultBytes } = demand;
+  const { nodeId } = room.record;
+  const bytes = missingBytes(places, nodeId);
+  const isSent = sender !== undefined && sender !== nodeId && bytes > 0;
+  const sendRate = isSent ? links.of(sender).up.bytesPerMs * 1000 : Infinity;
+  const bytesPerSecond = Math.min(room.bytesPerSecond, sendRate);
+  const moveMs = Math.max(
+    moveTimeMs(places, nodeId, bytesPerSecond, now),
+    isSent ? links.fetchMs(sender, nodeId, bytes) - waitMs : 0,
+  );
+  const slowness = speeds?.slownessOf(nodeId) ?? 1;
+  const predictedMs = workMs * slowness;
+  const returnMs = resultBytes / returnBytesPerMs(demand, nodeId);
+  const sumMs = waitMs + moveMs + predictedMs + returnMs;
+  return { waitMs, bytes, bytesPerSecond, moveMs, predictedMs, slowness, returnMs, sumMs };
+}
+
+/** Returns the rate at which a result leaves a node, or Infinity if it need not. */
+export function returnBytesPerMs({ links, reader, copyBytesPerMs }: Demand, node: NodeId): number {
+  const isAway = reader !== undefined && reader !== node;
+  const receiveRate = isAway ? links.of(reader).down.bytesPerMs : copyBytesPerMs;
+  return receiveRate === undefined ? Infinity : Math.min(links.of(node).up.bytesPerMs, receiveRate);
+}
