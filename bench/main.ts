@@ -10,6 +10,7 @@
  *
  *     npm run bench -- work [--rows 1,3] [--rounds N] [--scale 0.25] [--slow-sync] [--alone]
  *                           [--checkout DIRECTORY]
+ *     npm run bench -- home [--rows wifi,far-node] [--rounds N] [--scale 0.25] [--alone]
  */
 import { parseArgs } from 'node:util';
 import { loadavg, cpus, totalmem } from 'node:os';
@@ -19,6 +20,7 @@ import { describeBusy, FULL_BUSY_SIZE, measureBusy } from './busy.bench.ts';
 import { describeFailover, measureFailover } from './failover.bench.ts';
 import { describeFiles, measureFiles } from './files.bench.ts';
 import { describeHistory, measureHistory } from './history.bench.ts';
+import { describeHome, measureHome } from './home.bench.ts';
 import { describeIdle, measureIdle } from './idle.bench.ts';
 import { describeLan, measureLan } from './lan.bench.ts';
 import { describeLatency, measureLatency } from './latency.bench.ts';
@@ -170,6 +172,19 @@ const alone: readonly Bench[] = [
 /** These run only if they are named, because they need programs that few machines have. */
 const optional: readonly Bench[] = [
   bench('python', (full) => measurePython(full ? 5000 : 2000, full ? 3 : 1), describePython),
+  bench(
+    'home',
+    (full) =>
+      measureHome({
+        rows: values.rows?.split(','),
+        rounds: Number(values.rounds ?? (full ? 3 : 1)),
+        scale: Number(values.scale ?? 1),
+        isAlone: values.alone,
+        onTiming: ({ row, contender, seconds }) =>
+          process.stderr.write(`${row}: ${contender} took ${seconds.toFixed(1)} s\n`),
+      }),
+    describeHome,
+  ),
 ];
 
 const besidePeer: readonly Bench[] = [

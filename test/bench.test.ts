@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { describeHome, homeBenchProblem, measureHome } from '../bench/home.bench.ts';
 import { describeBusy, measureBusy } from '../bench/busy.bench.ts';
 import { describeHistory, measureHistory } from '../bench/history.bench.ts';
 import { describeIdle, measureIdle } from '../bench/idle.bench.ts';
@@ -183,3 +184,20 @@ test('accounting for file transfers shortens the makespan in the benchmark [full
   assert.ok(rows.filter(({ plannedOverBlind }) => plannedOverBlind < 0.7).length >= 4);
   assert.match(describeFiles(rows).at(-1)!, /^ {2}planned over blind: mean 0\.\d+, worst 1\.00\d$/);
 });
+
+test(
+  'the home benchmark compares a row with GNU parallel over SSH and with one host [full]',
+  { skip: homeBenchProblem(false) },
+  async () => {
+    const figures = await measureHome({
+      rows: ['large-files'],
+      rounds: 1,
+      scale: 0.01,
+      isAlone: false,
+    });
+    assert.match(
+      describeHome(figures),
+      /large-files +[\d.]+ s, [\d.]+× GNU parallel .*, [\d.]+× one host/,
+    );
+  },
+);

@@ -86,6 +86,13 @@ export const outOption = {
   ...leftoversOption,
 };
 
+export const oneCopyOption = {
+  '--one-copy': {
+    help: 'Download the results without waiting for their second copies',
+    reference: 'src/cli/commands/one-copy.md',
+  },
+} as const;
+
 export const timeoutOption = {
   '--timeout <duration>': {
     help: 'Exit with code 124 after this long; the run continues',

@@ -214,9 +214,9 @@ export function isMissing(shelf: BlobDisk, cid: Cid): boolean {
 
 /**
  * Returns the required number of copies: two for final artifacts and for outputs of effectful
- * modules, otherwise one.
+ * modules, otherwise one. A run may ask for one copy of its final artifacts.
  */
-function copiesOf({ modules }: RunSpec, index: number): number {
+function copiesOf({ modules, oneCopy }: RunSpec, index: number): number {
   const { files, effectful } = modules[index]!;
   const outputs = files?.outputs ?? [];
   if (outputs.length === 0) return 0;
@@ -230,5 +230,5 @@ function copiesOf({ modules }: RunSpec, index: number): number {
     foreach.source.output === name;
   const isTaken = (name: string): boolean =>
     modules.some((other) => isInput(other, name) || isList(other, name));
-  return effectful || !outputs.every(({ name }) => isTaken(name)) ? 2 : 1;
+  return effectful || (oneCopy !== true && !outputs.every(({ name }) => isTaken(name))) ? 2 : 1;
 }

@@ -1,6 +1,7 @@
 /** `skein node list|view|drain|undrain|vouch|remove|wake`: inspects and manages nodes. */
 import { formatCount } from '../../core/text/count.ts';
 import { shortSpan } from '../../core/text/duration.ts';
+import { roundTripText } from '../../core/text/link.ts';
 import { sizeText } from '../../core/text/size.ts';
 import type { NodeJson, NodeWorkJson } from '../../http/views/cluster.ts';
 import { isAbsenceTool, isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
@@ -277,6 +278,23 @@ function gpuRows({
   ];
 }
 
+function linkRows({
+  receiveBytesPerSecond,
+  sendBytesPerSecond = 0,
+  roundTripMs = 0,
+}: NodeJson): [string, string][] {
+  const speed = (rate: number): string =>
+    rate === 0 ? 'speed not measured yet' : `${sizeText(rate)}/s`;
+  return [
+    ['Download', speed(receiveBytesPerSecond)],
+    ['Upload', speed(sendBytesPerSecond)],
+    [
+      'Latency',
+      roundTripMs === 0 ? 'not measured yet' : `${roundTripText(roundTripMs)} round trip`,
+    ],
+  ];
+}
+
 function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
   const { capabilities } = node;
   const rows: [string, string][] = [
@@ -290,12 +308,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
       nodeConditionText(trouble),
     ]),
     ['Slots', `${node.slotsUsed} of ${capabilities.slots} in use, load ${node.load.toFixed(2)}`],
-    [
-      'Download',
-      node.receiveBytesPerSecond === 0
-        ? 'speed not measured yet'
-        : `${sizeText(node.receiveBytesPerSecond)}/s`,
-    ],
+    ...linkRows(node),
     ['Memory', sizeText(capabilities.memory)],
     ['Limits', limitsText(capabilities)],
     ['Isolation', oneLine(isolationText(capabilities))],

@@ -23,6 +23,7 @@ import { oneLine } from '../output/format.ts';
 import {
   compileOptions,
   followOptions,
+  oneCopyOption,
   outOption,
   outputOption,
   repeatable,
@@ -48,6 +49,8 @@ import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
 import { askWaits } from '../client/waits/active-runs.ts';
 import { waitLines } from '../output/work-rows.ts';
+import { capitalized } from '../../core/text/phrase.ts';
+import { secondCopiesHint } from '../hints/second-copies.ts';
 import { unregisteredNote } from '../hints/unregistered.ts';
 import { postRun } from '../../client/submission/post-run.ts';
 
@@ -81,6 +84,7 @@ const runOptions = {
   ...followOptions,
   '--keep-failed': KEEP_FAILED_HELP,
   ...outOption,
+  ...oneCopyOption,
   ...outputOption,
   ...timeoutOptions,
   '--priority <n>': {
@@ -125,6 +129,8 @@ export const runCommand = defineCommand({
     checkLogs(flags);
     if (flags.resume === undefined && flags.reuse !== undefined)
       throw new SkeinError('OPTION_INVALID', '--reuse can only be used with --resume');
+    if (flags.out === undefined && flags.oneCopy === true)
+      throw new SkeinError('OPTION_INVALID', '--one-copy can only be used with --out');
     if (flags.dryRun === true)
       return withClient(io, flags, (client) => dryRun(client, io, file, flags));
     const folder = await outputDirectory(io, flags);
@@ -172,6 +178,10 @@ async function submitAndFollow(
       folder,
       prefetch,
       leftovers: flags.leftovers,
+      onView: async (view) => {
+        const hint = await secondCopiesHint(client, spec, view);
+        if (hint !== undefined) line(io.stderr, `${capitalized(hint)}.`);
+      },
     });
   });
 }
@@ -201,13 +211,13 @@ async function submit(
       const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, requestKey);
       const warn = warnerOf(io);
       const downloads = flags.out !== undefined && flags.local !== true;
-      const submitted = downloads ? await withReaderNode(client, spec) : spec;
+      const submitted = downloads ? await withReaderNode(client, spec, flags) : spec;
       const { warnings = [], ...accepted } = await upload.submit(() =>
         sendWithFallback(submitted, send, warn),
       );
       for (const warning of [...warnings, ...(await olderNodeWarnings(client, spec))])
         warn(warning);
-      return { accepted, spec, upload };
+      return { accepted, spec: submitted, upload };
     } catch (error) {
       if (
         left === 0 ||

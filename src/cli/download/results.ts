@@ -73,6 +73,8 @@ interface WantedResults {
   /** What was downloaded while the run was in progress. */
   readonly prefetch?: Prefetch | undefined;
   readonly leftovers?: LeftoverAction | undefined;
+  /** Is called with the finished run before its download. */
+  readonly onView?: (view: RunJson) => Promise<void>;
 }
 
 /** Calls `work` with a `Prefetch` for the directory of `--out`, if that was given. */
@@ -129,6 +131,7 @@ export async function downloadResults(
   { run, folder, only, leftovers: action, ...known }: WantedResults,
 ): Promise<ExitCode> {
   const view = await availableRun(client, run, { query: { consistency: 'strong' } });
+  await known.onView?.(view);
   const spec = known.spec ?? (await specOf(client, view));
   if (view.name === 'exec') {
     const { downloadExecRun, isExecSpec } =

@@ -59,6 +59,10 @@ export interface NodeView {
   readonly diskTotal?: number;
   /** The node's measured download rate for files, in bytes per second; 0 until measured. */
   readonly receiveBytesPerSecond: number;
+  /** The node's measured upload rate for files; 0 or absent until measured. */
+  readonly sendBytesPerSecond?: number;
+  /** The shortest recent round trip of the node's requests for files; 0 or absent until measured. */
+  readonly roundTripMs?: number;
   /** The time since the last message from the node, in milliseconds. */
   readonly lastSeenMs: number;
   /**

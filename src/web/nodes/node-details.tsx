@@ -2,6 +2,7 @@
 import { buildText } from '../../core/lib/build-text.ts';
 import { isNotice } from '../../core/lib/node-condition.ts';
 import { roughDuration } from '../../core/text/duration.ts';
+import { linkTexts } from '../../core/text/link.ts';
 import { capitalized } from '../../core/text/phrase.ts';
 import { shortSize } from '../../core/text/size.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
@@ -81,6 +82,7 @@ function Facts({ node }: { node: NodeJson }) {
       .map(([tool, version]) => `${tool} ${version}`),
     Shares: shareTexts(node.capabilities),
     Functions: functions,
+    Network: linkTexts(node),
     System: [
       os && `${systemName(os)} ${arch}`,
       node.version && `Skein ${buildText(node)}`,

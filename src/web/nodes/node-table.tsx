@@ -1,6 +1,7 @@
 /** The table of all nodes that have joined, including those that are offline. */
 import { buildText } from '../../core/lib/build-text.ts';
 import { groupedCount } from '../../core/text/count.ts';
+import { linkTexts } from '../../core/text/link.ts';
 import { shortSize } from '../../core/text/size.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { nodes, status } from '../api/cluster.ts';
@@ -25,6 +26,7 @@ export function NodeTable({
   costs: ReadonlyMap<string, readonly Consequence[]> | undefined;
 }) {
   const hasGpus = nodes.value.some(({ capabilities }) => capabilities.gpuDevices?.length);
+  const hasLinks = nodes.value.some((node) => linkTexts(node).length > 0);
   return (
     <Card>
       <div class="scroll">
@@ -38,6 +40,7 @@ export function NodeTable({
               <th>Slots</th>
               {hasGpus ? <th class="optional">GPUs</th> : null}
               <th class="optional">Disk</th>
+              {hasLinks ? <th class="wide-only">Network</th> : null}
               <th class="desktop-only">If this node failed now</th>
             </tr>
           </thead>
@@ -48,6 +51,7 @@ export function NodeTable({
                 node={node}
                 isSelected={node === selected}
                 hasGpus={hasGpus}
+                hasLinks={hasLinks}
                 cost={costs?.get(node.nodeId)}
               />
             ))}
@@ -62,10 +66,11 @@ interface RowProps {
   readonly node: NodeJson;
   readonly isSelected: boolean;
   readonly hasGpus: boolean;
+  readonly hasLinks: boolean;
   readonly cost: readonly Consequence[] | undefined;
 }
 
-function Row({ node, isSelected, hasGpus, cost }: RowProps) {
+function Row({ node, isSelected, hasGpus, hasLinks, cost }: RowProps) {
   const { nodeId, name, capabilities } = node;
   const { state, text } = currentStatus(node);
   const isLeader = isOnline(node) && nodeId === status.value?.leaderId;
@@ -111,6 +116,11 @@ function Row({ node, isSelected, hasGpus, cost }: RowProps) {
       <td class="optional">
         <DiskCell node={node} />
       </td>
+      {hasLinks ? (
+        <td class="wide-only">
+          <NetworkCell node={node} />
+        </td>
+      ) : null}
       <td class="desktop-only">
         {isOnline(node) ? (
           <CostCell cost={cost} />
@@ -166,6 +176,17 @@ function DiskCell({ node }: { node: NodeJson }) {
       <span class="sub">
         {isOnline(node) ? <Meter share={1 - diskFree / diskTotal} tone="plain" /> : 'Last known'}
       </span>
+    </>
+  );
+}
+
+function NetworkCell({ node }: { node: NodeJson }) {
+  const [first, second] = linkTexts(node);
+  if (first === undefined) return <span class="muted">Not measured</span>;
+  return (
+    <>
+      {first}
+      <span class="sub">{second}</span>
     </>
   );
 }

@@ -35,7 +35,8 @@ interface HomeOptions {
   readonly skip?: string | false | undefined;
 }
 
-const problem = process.getuid?.() === 0 ? lanProblem() : 'switching users needs root';
+/** Why this machine cannot make a home cluster, or false if it can. */
+export const homeProblem = process.getuid?.() === 0 ? lanProblem() : 'switching users needs root';
 
 /** Declares a test that gets three hosts with Skein installed, but no node running. */
 export function homeTest(
@@ -43,33 +44,46 @@ export function homeTest(
   body: (home: HomeCluster, t: TestContext) => Promise<void>,
   { programs = {}, skip = false }: HomeOptions = {},
 ): void {
-  test(title, { skip: problem === false ? skip : problem, timeout: TEST_MS_MAX }, async (t) => {
-    const lan = makeLan(3);
-    const root = mkdtempSync(join(tmpdir(), 'skein-home-'));
-    t.after(() => {
-      lan.end();
-      rmSync(root, { recursive: true, force: true, maxRetries: 5 });
-    });
-    lan.setMulticast(false);
-    const create = (name: HostName, index: number): Promise<HomeHost> => {
-      const link = lan.host(index);
-      lan.addInterface(link, 'docker0', `${DOCKER_ADDRESS}/16`);
-      const account = { user: USERS[name], uid: FIRST_UID + index };
-      const program = programs[name] ?? PROGRAM;
-      return HomeHost.create({ name, link, program, disk: join(root, name), ...account });
-    };
-    const hosts = await Promise.all([create('desk', 0), create('tower', 1), create('mini', 2)]);
-    try {
-      await body(new HomeCluster(lan, hosts), t);
-    } catch (error) {
-      for (const { name, log } of hosts)
-        process.stderr.write(`${name}:\n${log.split('\n').slice(-LOG_LINES_SHOWN).join('\n')}\n`);
-      throw error;
-    }
-  });
+  test(
+    title,
+    { skip: homeProblem === false ? skip : homeProblem, timeout: TEST_MS_MAX },
+    async (t) => {
+      const home = await makeHome((cleanup) => t.after(cleanup), programs);
+      try {
+        await body(home, t);
+      } catch (error) {
+        for (const { name, log } of home.hosts)
+          process.stderr.write(`${name}:\n${log.split('\n').slice(-LOG_LINES_SHOWN).join('\n')}\n`);
+        throw error;
+      }
+    },
+  );
 }
 
-class HomeCluster {
+/** @param after Receives the function that removes the hosts. */
+export async function makeHome(
+  after: (cleanup: () => void) => void,
+  programs: HomeOptions['programs'] = {},
+): Promise<HomeCluster> {
+  const lan = makeLan(3);
+  const root = mkdtempSync(join(tmpdir(), 'skein-home-'));
+  after(() => {
+    lan.end();
+    rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+  });
+  lan.setMulticast(false);
+  const create = (name: HostName, index: number): Promise<HomeHost> => {
+    const link = lan.host(index);
+    lan.addInterface(link, 'docker0', `${DOCKER_ADDRESS}/16`);
+    const account = { user: USERS[name], uid: FIRST_UID + index };
+    const program = programs[name] ?? PROGRAM;
+    return HomeHost.create({ name, link, program, disk: join(root, name), ...account });
+  };
+  const hosts = await Promise.all([create('desk', 0), create('tower', 1), create('mini', 2)]);
+  return new HomeCluster(lan, hosts);
+}
+
+export class HomeCluster {
   readonly lan: Lan;
   readonly hosts: readonly HomeHost[];
   readonly desk: HomeHost;
@@ -84,13 +98,17 @@ class HomeCluster {
 
   /**
    * Starts a node on desk, which invites the guests.
+   * @param command The command that starts each node.
    * @returns The line that `skein invite` printed while desk was alone.
    */
-  async form(guests: readonly HomeHost[] = [this.tower, this.mini]): Promise<string> {
-    await this.desk.start();
+  async form(
+    guests: readonly HomeHost[] = [this.tower, this.mini],
+    command?: string,
+  ): Promise<string> {
+    await this.desk.start(command);
     const invitation = await this.desk.run('skein invite');
     await Promise.all(guests.map((guest) => guest.run(invitation)));
-    await Promise.all(guests.map((guest) => guest.start()));
+    await Promise.all(guests.map((guest) => guest.start(command)));
     await this.ready([this.desk, ...guests]);
     return invitation;
   }
@@ -114,6 +132,14 @@ class HomeCluster {
         ),
       );
       return hasLeader && hasVoters && areOnline;
+    });
+  }
+
+  /** Waits until every file has two copies. */
+  async copied(): Promise<void> {
+    await until('every file has two copies', async () => {
+      const { replication } = await this.desk.api.call('GET /api/v1/status');
+      return replication?.checking === false && replication.singleCopyFiles === 0;
     });
   }
 

@@ -5,7 +5,12 @@ import type { Client } from '../../../client/client.ts';
 const STATUS_WAIT_MS = 5000;
 
 /** The name only saves transfers, so an error is left to the submission that follows. */
-export async function withReaderNode(client: Client, spec: RunSpec): Promise<RunSpec> {
+export async function withReaderNode(
+  client: Client,
+  given: RunSpec,
+  { oneCopy }: { readonly oneCopy?: boolean | undefined } = {},
+): Promise<RunSpec> {
+  const spec = oneCopy === true ? { ...given, oneCopy } : given;
   try {
     const signal = AbortSignal.timeout(STATUS_WAIT_MS);
     const { node } = await client.call('GET /api/v1/status', { signal, isOptional: true });

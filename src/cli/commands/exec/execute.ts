@@ -281,12 +281,13 @@ async function run(session: Session, job: Job): Promise<number> {
   await upload.begin(spec, requestKey);
   const submit = async (): Promise<string> => {
     const placed = await withRequiredPrograms(io, client, job, spec);
-    const submitted = flags.local === true ? spec : await withReaderNode(client, placed);
+    const submitted = flags.local === true ? spec : await withReaderNode(client, placed, flags);
     const { runId } = await upload
       .submit(() => postRun(client, submitted, requestKey))
       .catch((error: unknown) => {
         throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
       });
+    session.submitted = submitted;
     return runId;
   };
   const ended =

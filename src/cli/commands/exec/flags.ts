@@ -4,6 +4,7 @@ import { PRIORITY_MAX, PRIORITY_MIN } from '../../../core/cell/spec/policy.ts';
 import {
   duration,
   leftoversOption,
+  oneCopyOption,
   repeatable,
   submitOptions,
   wholeNumber,
@@ -21,6 +22,7 @@ export const execOptions = {
   ),
   '--no-out': 'Download no files',
   ...leftoversOption,
+  ...oneCopyOption,
   '--shell': 'Run the arguments, joined by spaces, as a shell script',
   '-i, --stdin': { help: 'Send standard input to the command', conflicts: ['null', 'values'] },
   '-0, --null': 'Read items that end with a NUL byte instead of a newline',

@@ -1,5 +1,6 @@
 /** One process's work on a batch of `skein exec`: its run, the delivery, and the exit code. */
 import { constants } from 'node:os';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
@@ -7,6 +8,7 @@ import type { Client } from '../../../client/client.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { isLive, line, type CliIo, type StopSignal } from '../../io.ts';
 import { warningLines } from '../../output/module-warnings.ts';
+import { secondCopiesHint } from '../../hints/second-copies.ts';
 import type { Batch } from './batches/batch.ts';
 import type { Compiled, Plan } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
@@ -38,6 +40,8 @@ export class Session {
   readonly client: Client;
   readonly batch: Batch;
   readonly delivery: Delivery;
+  /** The specification that the cluster has accepted. */
+  submitted: RunSpec | undefined;
   /** The items of the batch that the user has listed, in order. */
   readonly #numbers: readonly number[];
   readonly #stdout: OrderedStdout;
@@ -239,6 +243,8 @@ export class Session {
     if (note !== undefined) say(io, note);
     for (const warning of warningLines(final, (_colour, text) => text))
       line(io.stderr, `skein: ${warning}`);
+    const hint = this.submitted && (await secondCopiesHint(this.client, this.submitted, final));
+    if (hint !== undefined) line(io.stderr, `skein: ${hint}`);
     const { code, needsOtherCommand } = reportFailures({ io, plan, ended }, invocation);
     this.#needsOtherCommand = needsOtherCommand;
     await warnOfEditedInputs(io, this.batch, runId);

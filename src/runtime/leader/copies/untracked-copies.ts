@@ -4,9 +4,11 @@
  * loss of the node that accepted or produced it. Nothing waits for these copies.
  *
  * The choice of nodes depends only on the run or module and on the available nodes, so a new leader
- * chooses the same ones. All files, including the logs of recently finished runs, are rescanned
- * when a node is lost, when a second node joins and after an election. The scan is done in small
- * steps, so that it does not delay heartbeats.
+ * chooses the same ones. Submitted files also avoid slow links.
+ *
+ * All files, including the logs of recently finished runs, are rescanned when a node is lost, when
+ * a second node joins and after an election. The scan is done in small steps, so that it does not
+ * delay heartbeats.
  */
 import {
   blobsOf,
