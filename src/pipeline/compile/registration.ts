@@ -4,6 +4,8 @@ import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import { sourceParam } from '../../core/cell/spec/files/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
+import { encodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
+import { TRIGGER_SPEC_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
 import type { FilesTrigger } from '../../records/automation/files.ts';
 import { recompiles, suppliedParams, type PipelineOn } from '../fields/pipeline/on/on.ts';
 import type { BlobPlace } from '../files/params/param-files.ts';
@@ -95,7 +97,7 @@ export async function compileRegistration(
         onTableWarning: undefined,
       })
     : tried;
-  const spec = await withOrigin(compiled, stored, given, options.place);
+  const spec = await fitTrigger(await withOrigin(compiled, stored, given, place), place);
   if (isRecompiled && spec.origin === undefined) throw notRecompilable(pipeline);
   if (usesShares(spec) && spec.origin === undefined)
     throw notRecompilable(pipeline, 'list its shares for each run');
@@ -108,6 +110,20 @@ export async function compileRegistration(
     placeholders,
     ...(sourceSecret && { sourceSecret }),
     given: givenNames(given, options.beside?.defaultFiles),
+  };
+}
+
+/** Moves the pipeline's text to a blob if the run is too large for a trigger with it. */
+async function fitTrigger(spec: RunSpec, place: BlobPlace): Promise<RunSpec> {
+  const { origin } = spec;
+  if (origin === undefined || encodeStoredRun(spec).length <= TRIGGER_SPEC_LENGTH_MAX) return spec;
+  const { [origin.bundle]: text, ...others } = spec.bundles;
+  if (typeof text !== 'string') return spec;
+  const { cid, size } = await place.putBytes(Buffer.from(text));
+  return {
+    ...spec,
+    bundles: { ...others, [cid]: { kind: 'file', cid, name: 'pipeline.yaml', size, count: 1 } },
+    origin: { ...origin, bundle: cid },
   };
 }
 

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import test from 'node:test';
 import { recompile } from '../../../src/features/triggers/io/recompile.ts';
+import { encodeRun } from '../../../src/features/triggers/runtime/encode-run.ts';
+import { definePipeline } from '../../../src/pipeline/builder.ts';
 import { compileRegistration } from '../../../src/pipeline/compile/registration.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
@@ -43,4 +45,14 @@ test('a TypeScript trigger takes parameters, unless `modules` is a function', as
   assert.deepEqual(run.params, { who: 'ada', count: 2 });
   assert.deepEqual(run, await runOf('twin.json'));
   await assert.rejects(runOf('computed.ts'), { code: 'RUN_SPEC_GONE' });
+});
+
+test('the stored text does not make a trigger too large', async (t) => {
+  const place = testBlobs(await folderWith(t, {})).node;
+  // Each quote is escaped once in the module, and twice in the text.
+  const modules = { a: { run: 'true', env: { QUOTES: '"'.repeat(14_000) } } };
+  const pipeline = await loadPipeline(definePipeline({ modules }));
+  const { spec } = await compileRegistration(pipeline, {}, { place });
+  assert.doesNotThrow(() => encodeRun(spec));
+  assert.deepEqual((await recompile({ spec }, {}, place)).modules, spec.modules);
 });
