@@ -6,7 +6,8 @@ import { constants, copyFileSync, lstatSync, mkdirSync, readdirSync, writeSync }
 import { Socket } from 'node:net';
 import { basename, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
+import { setImmediate } from 'node:timers';
+import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
 import { SkeinError } from '../../../errors.ts';
@@ -223,6 +224,7 @@ function flushOutput(): void {
 function takeOutput(): string {
   if (flushTimer !== undefined) clearTimeout(flushTimer);
   flushTimer = undefined;
+  if (output.length === 0) return '';
   const bytes = output.length === 1 ? output[0]! : Buffer.concat(output);
   output = [];
   outputBytes = 0;
@@ -284,15 +286,10 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
   const { workDir, inputs, checkpointDir } = head.place ?? NO_PLACE;
   const { [ITEM_PATH_VARIABLE]: itemPath, ...named } = inputs;
   const context = new Context(
-    {
-      ...plain,
-      workDir,
-      inputs: named,
-      checkpointDir,
-      ...(itemPath === undefined ? {} : { item: itemPath }),
-    },
+    Object.assign(plain, { workDir, inputs: named, checkpointDir }),
     capture,
   );
+  if (itemPath !== undefined) Object.assign(context, { item: itemPath });
   if (head.needsKey !== undefined) defineNeeds(context, copyNeeds!);
   if (head.cached !== undefined || plain.itemIndex !== undefined) watchContext(context);
   if (head.cached !== undefined) watchParams(plain.params, head.cached);
@@ -345,6 +342,11 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     restore();
     if (workDir !== '') process.chdir(ownFolder);
   }
+}
+
+/** Waits for one turn of the event loop, without the option handling of `node:timers/promises`. */
+function turn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
 }
 
 /** Waits for file I/O that the function did not await, since it may still be writing an output. */
@@ -406,8 +408,11 @@ function applyEnv(env: Readonly<Record<string, string>>): () => void {
 
 function onLine(line: Line): void {
   if (line.kind === 'call') {
-    const { sharedNeeds, ...plain } = JSON.parse(line.body) as Plain & { sharedNeeds?: Json };
-    if (sharedNeeds !== undefined) copyNeeds = copierOf(sharedNeeds);
+    const plain = JSON.parse(line.body) as Plain & { sharedNeeds?: Json };
+    if (plain.sharedNeeds !== undefined) {
+      copyNeeds = copierOf(plain.sharedNeeds);
+      delete plain.sharedNeeds;
+    }
     void execute(line.id, JSON.parse(line.head) as CallHead, plain);
   } else if (line.kind === 'abort' && current?.id === line.id) {
     const { code, message } = JSON.parse(line.head) as { code: ErrorCode; message: string };
