@@ -46,6 +46,7 @@ import { describeNodes, describeSim, measureNodes, measureSim } from './sim.benc
 import { describeSimulator, measureSimulator, SIMULATOR_SIZES } from './simulator.bench.ts';
 import { describeSource, measureSource } from './source.bench.ts';
 import { describeStartup, measureStartup } from './startup.bench.ts';
+import { describeTasks, measureTasks } from './tasks.bench.ts';
 import { describeThroughput, measureThroughput } from './throughput.bench.ts';
 import { describeTurns, measureTurns } from './turns.bench.ts';
 import { describeVersions, VERSION_BENCHES, versionLibraries } from './versions.ts';
@@ -194,6 +195,11 @@ const besidePeer: readonly Bench[] = [
     describeComparison,
   ),
   bench('latency', (full) => compareLatency(full ? 200 : 40), describeComparison),
+  bench(
+    'tasks',
+    (full) => measureTasks(full ? 10_000 : 2000, Number(values.rounds ?? (full ? 5 : 2))),
+    describeTasks,
+  ),
 ];
 
 function besideVersion(directory: string): Bench[] {

@@ -42,6 +42,7 @@ const entries = {
   'copy-thread': 'src/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',
   'submission-thread': 'src/http/submissions/submission-thread.ts',
+  'task-lazy-parts': 'src/tasks/lazy-parts.ts',
   'workbook-thread': 'src/pipeline/tables/workbook/workbook-thread.ts',
 };
 
@@ -151,9 +152,10 @@ async function bundle() {
     legalComments: 'external',
     lineLimit: 200,
     logLevel: 'warning',
-    // Some packages in the bundle are CommonJS.
+    // Some packages in the bundle are CommonJS. An application that bundles `skein/tasks` as
+    // CommonJS has no `import.meta.url`.
     banner: {
-      js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
+      js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url ?? process.execPath);",
     },
   };
   const { metafile } = await build({

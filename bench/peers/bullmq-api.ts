@@ -16,6 +16,7 @@ interface Closable {
 
 export interface QueueEvents extends Closable {
   setMaxListeners(count: number): void;
+  on(event: 'completed', listener: (job: { jobId: string; returnvalue: unknown }) => void): void;
 }
 
 export interface Job {
@@ -30,13 +31,28 @@ export interface FlowJob {
   readonly children?: readonly FlowJob[];
 }
 
+export interface JobOptions {
+  readonly jobId: string;
+}
+
 interface Options {
   readonly connection: Connection;
   readonly concurrency?: number;
 }
 
 export interface BullMq {
-  readonly Worker: new (queue: string, work: () => Promise<unknown>, options: Options) => Closable;
+  readonly Worker: new (
+    queue: string,
+    work: string | (() => Promise<unknown>),
+    options: Options,
+  ) => Closable;
+  readonly Queue: new (
+    queue: string,
+    options: Options,
+  ) => Closable & {
+    add(name: string, data: unknown, opts: JobOptions): Promise<Job>;
+    addBulk(jobs: readonly { name: string; data: unknown; opts: JobOptions }[]): Promise<Job[]>;
+  };
   readonly QueueEvents: new (queue: string, options: Options) => QueueEvents;
   readonly FlowProducer: new (
     options: Options,

@@ -99,7 +99,7 @@ export async function compareLatency(rounds: number): Promise<Comparison[]> {
 }
 
 /** Alternates the two measurements, and discards the first `warmUpRounds` of each. */
-async function inTurn(
+export async function inTurn(
   warmUpRounds: number,
   rounds: number,
   ours: () => Promise<number>,
@@ -111,7 +111,7 @@ async function inTurn(
   return pairs.slice(warmUpRounds);
 }
 
-function spreads(
+export function spreads(
   pairs: readonly Pair[],
   ratio: (pair: Pair) => number,
 ): { readonly ours: Spread; readonly theirs: Spread; readonly ratio: Spread } {

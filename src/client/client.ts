@@ -29,7 +29,7 @@ import { RATE_LIMIT_HEADER, RATE_PATIENCE_MS, rateDelayMs } from '../api/rate-li
 import { targetOf, type PathParams } from '../api/target.ts';
 
 // An `import` evaluates every getter of node:http, and those load Node.js's whole `fetch` library.
-const { request: httpRequest } = createRequire(import.meta.url)('node:http') as typeof Http;
+const { request: httpRequest } = createRequire(process.execPath)('node:http') as typeof Http;
 
 /** The empty server name saves Node.js from deriving one, which compiles a large IPv6 pattern. */
 const PLAIN_HTTP = { agent: false, servername: '' };
@@ -43,6 +43,11 @@ export interface ClientInit {
    * @default []
    */
   readonly fingerprints?: readonly string[];
+  /**
+   * The trusted certificate authorities, in PEM format.
+   * @default those that Node.js trusts
+   */
+  readonly ca?: string | undefined;
   /**
    * Timeout of one read attempt.
    * @default 15 s
@@ -144,6 +149,8 @@ export class Client {
   readonly #explainedWaits = new Set<WaitCause>();
   /** The endpoint that responded last, which is tried first. */
   #last: Endpoint | undefined;
+  /** Whether any node has ever responded. */
+  hasReachedNode = false;
 
   constructor(init: ClientInit) {
     this.#init = init;
@@ -349,7 +356,7 @@ export class Client {
     let lostSince = Date.now();
     while (!signal.aborted) {
       try {
-        for await (const event of this.#stream(path, last, signal)) {
+        for await (const event of await this.openStream(path, { 'last-event-id': last }, signal)) {
           lostSince = Date.now();
           if (event.id !== '') last = event.id;
           yield event;
@@ -386,28 +393,19 @@ export class Client {
     yield* this.events(path, 0, signal);
   }
 
-  async *#stream(
+  /** Opens an event stream, which ends when its connection does. */
+  async openStream(
     path: string,
-    after: string,
+    headers: Readonly<Record<string, string>>,
     signal: AbortSignal,
-  ): AsyncGenerator<SseEvent, void, void> {
+  ): Promise<AsyncIterable<SseEvent>> {
     const response = await this.#anyEndpoint('GET', path, {
-      headers: { 'last-event-id': after, accept: 'text/event-stream' },
+      headers: { ...headers, accept: 'text/event-stream' },
       signal,
     });
     if (response.statusCode !== 200) throw await failure(response);
     response.setTimeout(SILENCE_MS, () => response.destroy());
-    const parser = new SseParser();
-    const decoder = new StringDecoder('utf8');
-    try {
-      for await (const chunk of response as AsyncIterable<Buffer>)
-        yield* parser.push(decoder.write(chunk));
-    } catch (error) {
-      if (isSkeinError(error)) throw error;
-      // The connection broke. All complete events were yielded, and the next node sends the rest.
-    } finally {
-      response.destroy();
-    }
+    return eventsIn(response);
   }
 
   /** Sends a request with retries, and returns its JSON. Commands use `call`, which is typed. */
@@ -466,6 +464,7 @@ export class Client {
       try {
         const response = await this.#withinRate(endpoint, method, path, call);
         this.#last = endpoint;
+        this.hasReachedNode = true;
         this.#fallback.responded(endpoint, failures);
         const staleMs = Number(response.headers[STALENESS_HEADER] ?? 0);
         if (staleMs > 0) this.#init.stale?.(staleMs);
@@ -508,10 +507,10 @@ export class Client {
 
   /** Returns a connection to the endpoint, or undefined if it needs neither TLS nor a proxy. */
   async #connect({ url }: Endpoint, { signal }: Call): Promise<Socket | undefined> {
-    const { fingerprints = [], requestMs = REQUEST_MS } = this.#init;
+    const { fingerprints = [], ca, requestMs = REQUEST_MS } = this.#init;
     if (url === undefined) return undefined;
     if (url.protocol === 'http:' && fingerprints.length === 0) return routedSocket(url, signal);
-    return connectTls(url, fingerprints, requestMs, signal);
+    return connectTls(url, fingerprints, requestMs, signal, ca);
   }
 
   /** Sends a request, and sends it again after `Retry-After` if it exceeds the token's rate. */
@@ -694,6 +693,20 @@ function isUnrecorded(error: SkeinError): boolean {
 /** Whether the request failed because no node accepted the connection. */
 function isUnreached(error: unknown): boolean {
   return isSkeinError(error, 'API_UNREACHABLE') && error.data['answered'] !== true;
+}
+
+async function* eventsIn(response: IncomingMessage): AsyncGenerator<SseEvent, void, void> {
+  const parser = new SseParser();
+  const decoder = new StringDecoder('utf8');
+  try {
+    for await (const chunk of response as AsyncIterable<Buffer>)
+      yield* parser.push(decoder.write(chunk));
+  } catch (error) {
+    if (isSkeinError(error)) throw error;
+    // The connection broke. All complete events were yielded, and the next node sends the rest.
+  } finally {
+    response.destroy();
+  }
 }
 
 async function* untilItBreaks(response: IncomingMessage): AsyncGenerator<Buffer, void, void> {

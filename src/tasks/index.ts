@@ -1,4 +1,6 @@
 /** The entry point `skein/tasks`. On a node, `node/index.ts` takes its place. */
+export { connect } from './client/connect.ts';
+export type * from './client/types.ts';
 export { defineTasks } from './define-tasks.ts';
 export { runLocally } from './local/run-locally.ts';
 export { TaskError } from './task-error.ts';

@@ -28,13 +28,8 @@ export function resultOf(run: SucceededRun): unknown {
     .map(valueOf);
 }
 
-/** Returns one result for each input of a map. */
-export function mapResultsOf(run: SucceededRun): unknown[] {
-  return itemsOf(run, finalModule(run)).map(valueOf);
-}
-
 /** The compiler appends modules such as `publish build`. No task has a space in its name. */
-function finalModule({ moduleList }: SucceededRun): EndedModule {
+export function finalModule({ moduleList }: SucceededRun): EndedModule {
   return moduleList.findLast(({ item, name }) => item === null && !name.includes(' '))!;
 }
 

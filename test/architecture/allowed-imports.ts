@@ -118,6 +118,11 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/start',
   ],
   'src/tasks': [
+    'src/http',
+    'src/io',
+    'src/options',
+    'src/terminal',
+    'src/error-hints.ts',
     'src/client',
     'src/executor',
     'src/pipeline',

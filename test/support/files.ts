@@ -8,6 +8,7 @@ const TIMED = [
   'test/architecture/lint.test.ts',
   'test/build/',
   'test/cli/',
+  'test/tasks/client/connect.',
   'test/differential/',
   'test/docker/',
   'test/docs/',

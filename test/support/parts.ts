@@ -44,6 +44,7 @@ export const PREFIXES = {
     'docs/',
     'e2e/cli/',
     'e2e/api/',
+    'e2e/tasks/',
   ],
   automation: [
     'features/triggers/io/',

@@ -52,8 +52,9 @@ export interface EndpointFlags {
 export function findEndpoints(
   flags: EndpointFlags,
   io: Pick<ClientIo, 'env' | 'givenEnv' | 'cwd'>,
+  apiOption = '--api',
 ): Endpoint[] {
-  const named = (flags.api ?? []).map((text) => urlEndpoint(text, '--api', io.env));
+  const named = (flags.api ?? []).map((text) => urlEndpoint(text, apiOption, io.env));
   if (flags.dataDir !== undefined)
     named.unshift(socketEndpoint(resolve(io.cwd, flags.dataDir), io.env));
   if (named.length > 0) return named.slice(0, ENDPOINTS_MAX);

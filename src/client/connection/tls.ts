@@ -27,8 +27,9 @@ export class TlsRefusal extends Error {
 export function pinnedFingerprints(
   flag: readonly string[] | undefined,
   env: ClientIo['env'],
+  option = '--tls-fingerprint',
 ): string[] {
-  const origin = flag === undefined ? 'SKEIN_TLS_FINGERPRINT' : '--tls-fingerprint';
+  const origin = flag === undefined ? 'SKEIN_TLS_FINGERPRINT' : option;
   const variable = env['SKEIN_TLS_FINGERPRINT'] ?? '';
   return (flag ?? (variable === '' ? [] : variable.split(','))).map((text) => {
     const digits = text.trim().replaceAll(/^sha256(?::| fingerprint=)|:/gi, '');
@@ -51,6 +52,7 @@ export async function connectTls(
   fingerprints: readonly string[],
   timeoutMs: number,
   signal: AbortSignal | undefined,
+  ca?: string,
 ): Promise<TLSSocket> {
   if (url.protocol !== 'https:')
     throw new TlsRefusal(
@@ -63,6 +65,7 @@ export async function connectTls(
   const socket = connect({
     ...(routed && { socket: routed }),
     host,
+    ca,
     port: url.port === '' ? 443 : Number(url.port),
     ...(isIP(host) === 0 ? { servername: host } : {}),
     // `checkCertificate` decides instead, so that it can apply pins and report the fingerprint.

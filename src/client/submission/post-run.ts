@@ -16,10 +16,16 @@ import { isSkeinError } from '../../errors.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import type { Client } from '../client.ts';
 
-export function postRun(client: Client, spec: RunSpec, requestKey: string): Promise<AcceptedJson> {
+/** @param isRepeatable Whether to use an idle connection, which may hide that a node got the request. */
+export function postRun(
+  client: Client,
+  spec: RunSpec,
+  requestKey: string,
+  isRepeatable = false,
+): Promise<AcceptedJson> {
   return sendSpec(spec, async (known) => {
     const body = { spec: known, ...(usesShares(known) && { justListed: true }) };
-    const accepted = await client.call('POST /api/v1/runs', { body, requestKey });
+    const accepted = await client.call('POST /api/v1/runs', { body, requestKey, isRepeatable });
     if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;
     const warning =
       'this node gives Python functions 1 for 1.0, and no exact large integers; upgrade Skein on all nodes';

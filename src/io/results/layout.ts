@@ -15,12 +15,15 @@ export interface FinalArtifact<Maker> {
   readonly ref: FilesRef;
 }
 
-/** Returns the artifacts that no other module takes as an input, in pipeline order. */
+/**
+ * Returns the artifacts of these outputs, in pipeline order.
+ * @param outputs By default, those that no other module takes as an input.
+ */
 export function finalArtifacts<
   Maker extends ResultMaker & { readonly files: Readonly<Record<string, unknown>> },
->(spec: RunSpec, modules: readonly Maker[]): FinalArtifact<Maker>[] {
+>(spec: RunSpec, modules: readonly Maker[], outputs = resultOutputs(spec)): FinalArtifact<Maker>[] {
   const patterns = new Map(
-    resultOutputs(spec).map(({ module, output, pattern }) => [
+    outputs.map(({ module, output, pattern }) => [
       `${spec.modules[module]!.name} ${output}`,
       pattern,
     ]),
@@ -45,6 +48,7 @@ export function layOutResults<Maker extends ResultMaker>(
   spec: RunSpec,
   modules: readonly Maker[],
   artifacts: readonly (FinalArtifact<Maker> & OutputTree)[],
+  outputs = resultOutputs(spec),
 ): (NamedTree & {
   readonly maker: Maker;
   readonly output: string;
@@ -52,7 +56,7 @@ export function layOutResults<Maker extends ResultMaker>(
 })[] {
   const trees = artifacts.map((each) => new ResultTree(each.maker, each.output, each));
   const results = trees.flatMap((tree) => tree.results);
-  const names = new ResultNames(spec, modules, resultOutputs(spec), results);
+  const names = new ResultNames(spec, modules, outputs, results);
   return trees.map((tree, at) => {
     const { maker, output } = artifacts[at]!;
     return { maker, output, ...tree.named(names) };

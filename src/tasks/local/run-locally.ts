@@ -1,3 +1,4 @@
+import { loadLazyParts } from '../load-lazy-parts.ts';
 import type { LocalOptions, Task } from '../types.ts';
 import { encode } from '../values/encode.ts';
 
@@ -13,7 +14,7 @@ export async function runLocally<I, R>(
   ...[input, options]: LocalArguments<NoInfer<I>>
 ): Promise<R> {
   const text = encode(input, 'input');
-  const { runInProcess } = await import('./local-run.ts');
+  const { runInProcess } = await loadLazyParts();
   return (await runInProcess(task, text, options ?? {})) as R;
 }
 

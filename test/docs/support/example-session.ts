@@ -1,5 +1,5 @@
 /** Performs the steps of one guide, as a reader would in a terminal. */
-import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { shell } from './cluster-of-one.ts';
@@ -32,6 +32,10 @@ export class ExampleSession {
       mkdirSync(directory);
     }
     write(`${this.#state}/cwd`, project);
+    // Programs find the package above the project, whose own files the guides list and upload.
+    const modules = `${cluster.root}/node_modules`;
+    if (mkdirSync(modules, { recursive: true }) !== undefined)
+      symlinkSync(repository, `${modules}/skein`);
     if (needsExamples) cpSync(`${repository}/examples`, `${project}/examples`, { recursive: true });
   }
 

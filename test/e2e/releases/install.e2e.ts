@@ -30,6 +30,7 @@ import { oldNode } from '../../support/old-node.ts';
 import { TestNode } from '../support/test-node.ts';
 import { skip } from '../support/processes.ts';
 import { until } from '../support/until.ts';
+import { checkGuidePrograms, SETUPS, skipWithoutTools } from '../tasks/guide-programs.ts';
 
 const MAX_BYTES = 40 * 1024 * 1024;
 const NPM_MS_MAX = 600_000;
@@ -84,7 +85,11 @@ function copyOfCheckout(): string {
 /** Calls `use` while a new node of the installed `command` runs. */
 async function withNode(
   command: string,
-  use: (cli: (...args: readonly string[]) => Promise<string>, cwd: string) => Promise<void>,
+  use: (
+    cli: (...args: readonly string[]) => Promise<string>,
+    cwd: string,
+    env: NodeJS.ProcessEnv,
+  ) => Promise<void> | void,
 ): Promise<void> {
   const cwd = mkdtempSync(path.join(home, 'work-'));
   const own = { ...env, SKEIN_DATA_DIR: mkdtempSync(path.join(home, 'data-')) };
@@ -98,7 +103,7 @@ async function withNode(
   });
   try {
     await until('a leader', () => node.event('leader-elected'));
-    await use(async (...args) => (await run(command, args, { cwd, env: own })).stdout, cwd);
+    await use(async (...args) => (await run(command, args, { cwd, env: own })).stdout, cwd, own);
   } finally {
     node.kill('SIGTERM');
     await node.exited;
@@ -172,6 +177,13 @@ test('the tarball installs and works outside the repository', { skip }, async (t
   );
 
   await t.test('it runs a TypeScript function', () => runsTypeScriptFunction(skein));
+
+  for (const setup of SETUPS)
+    await t.test(`the TypeScript guides work with ${setup}`, { skip: skipWithoutTools }, () =>
+      withNode(skein, (_, cwd, own) =>
+        checkGuidePrograms(setup, path.join(prefix, 'lib/node_modules/skein'), cwd, own),
+      ),
+    );
 
   await t.test("the manual's embedding example type-checks and runs", async () => {
     const project = path.join(home, 'project');

@@ -1,0 +1,169 @@
+/** The client's methods that start runs. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { errorMessage } from '../../errors.ts';
+import type { AcceptedJson } from '../../http/views/runs.ts';
+import { warnProcess } from '../../terminal/process-warning.ts';
+import { definitionOf, isMappable } from '../definition.ts';
+import { loadLazyParts } from '../load-lazy-parts.ts';
+import { inputParams } from '../results.ts';
+import type { AnyTask } from '../types.ts';
+import { decode } from '../values/decode.ts';
+import { encode } from '../values/encode.ts';
+import { abortable } from './abortable.ts';
+import { ClusterRun, type Origin } from './cluster-run.ts';
+import { Connection } from './connection.ts';
+import { httpClientFor } from './http-client.ts';
+import { mapInRuns } from './map-in-runs.ts';
+import { checkOptions } from './options.ts';
+import type { Submitter, Work } from './submitter.ts';
+import type {
+  ConnectOptions,
+  PipelineResult,
+  Run,
+  RunOptions,
+  SubmitOptions,
+  TaskClient,
+} from './types.ts';
+
+/**
+ * An aborted call waits this long for the cancellation, because its program may exit at once. After
+ * that, the cancellation continues in the background.
+ */
+const CANCEL_WAIT_MS_MAX = 2000;
+
+/** Returns a client. It sends no request until it is used. */
+export function connect(options: ConnectOptions = {}): TaskClient {
+  checkOptions('connect', options, ['api', 'dataDir', 'token', 'tlsFingerprint', 'ca']);
+  return new ClusterClient(new Connection(httpClientFor(options))) as TaskClient;
+}
+
+class ClusterClient {
+  readonly #connection: Connection;
+  #submitter: Promise<Submitter> | undefined;
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  async run(task: AnyTask, input?: unknown, options: RunOptions = {}): Promise<unknown> {
+    checkOptions('run', options, ['key', 'signal']);
+    const { name } = definitionOf(task);
+    const work: Work = { kind: 'task', task, input: copyOf(input, 'input') };
+    return this.#runToEnd(work, { kind: 'task', name }, options);
+  }
+
+  async map(task: AnyTask, given: readonly unknown[], options: RunOptions = {}): Promise<unknown> {
+    checkOptions('map', options, ['key', 'signal']);
+    const { name } = definitionOf(task);
+    if (!Array.isArray(given)) throw new TypeError('the inputs of map() must be an array');
+    options.signal?.throwIfAborted();
+    const inputs = Array.from(given, (input, index) => copyOf(input, `inputs[${index}]`));
+    if (inputs.length === 0) return [];
+    if (!isMappable(task))
+      return mapInRuns(inputs, options, (input, own) => this.run(task, input, own));
+    return this.#runToEnd(
+      { kind: 'map', task, inputs },
+      { kind: 'map', name, count: inputs.length },
+      options,
+    );
+  }
+
+  async submit(task: AnyTask, input?: unknown, options: SubmitOptions = {}): Promise<Run<unknown>> {
+    checkOptions('submit', options, ['key']);
+    const { name } = definitionOf(task);
+    const { runId } = await this.#submit(
+      { kind: 'task', task, input: copyOf(input, 'input') },
+      options,
+    );
+    return new ClusterRun(this.#connection, runId, { kind: 'task', name });
+  }
+
+  async submitFile(
+    file: string,
+    params: object = {},
+    options: SubmitOptions = {},
+  ): Promise<Run<PipelineResult>> {
+    checkOptions('submitFile', options, ['key']);
+    const { runId } = await this.#submit(
+      { kind: 'file', file, params: structuredClone(params) },
+      options,
+    );
+    return new ClusterRun(this.#connection, runId, { kind: 'file' });
+  }
+
+  async trigger(name: string, input?: unknown, options: SubmitOptions = {}): Promise<Run<unknown>> {
+    checkOptions('trigger', options, ['key']);
+    checkText(name, 'the name of the trigger');
+    const body = input === undefined ? {} : { params: inputParams(input) };
+    const { runId } = await this.#connection.start(options.key, (requestKey) =>
+      this.#connection.client.call('POST /api/v1/triggers/{trigger}:run', {
+        trigger: name,
+        body,
+        requestKey,
+        isRepeatable: true,
+      }),
+    );
+    return new ClusterRun(this.#connection, runId, { kind: 'unknown' });
+  }
+
+  attach(...args: [id: string] | [task: AnyTask, id: string]): Run<unknown> {
+    const id = args.at(-1);
+    checkText(id, 'the ID of the run');
+    const expected = args.length === 2 && { name: definitionOf(args[0]).name };
+    return new ClusterRun(this.#connection, id, { kind: 'unknown', ...expected });
+  }
+
+  async #runToEnd(work: Work, origin: Origin, options: RunOptions): Promise<unknown> {
+    options.signal?.throwIfAborted();
+    const submission = this.#submit(work, options);
+    try {
+      const { runId, duplicate, sentAt } = await abortable(options.signal, () => submission);
+      const run = new ClusterRun(this.#connection, runId, origin, duplicate ? undefined : sentAt);
+      return await run.result({ signal: options.signal });
+    } catch (error) {
+      if (options.signal?.aborted)
+        await Promise.race([
+          this.#cancel(submission, error),
+          pause(CANCEL_WAIT_MS_MAX, undefined, { ref: false }),
+        ]);
+      throw error;
+    }
+  }
+
+  /** @param reason The submission fails with this if it was aborted before it was sent. */
+  async #cancel(submission: Promise<AcceptedJson>, reason: unknown): Promise<void> {
+    try {
+      await this.#connection.cancel((await submission).runId);
+    } catch (error) {
+      if (error !== reason)
+        warnProcess(`An aborted run could not be cancelled: ${errorMessage(error)}`);
+    }
+  }
+
+  #submit(
+    work: Work,
+    { key, signal }: RunOptions,
+  ): Promise<AcceptedJson & { readonly sentAt: number }> {
+    return this.#connection.start(key, async (requestKey) => {
+      signal?.throwIfAborted();
+      this.#submitter ??= loadLazyParts().then(
+        (parts) => new parts.Submitter(this.#connection.client),
+      );
+      const submitter = await this.#submitter;
+      const sentAt = performance.now();
+      const accepted = await submitter.submit(work, requestKey, signal);
+      for (const warning of accepted.warnings ?? []) warnProcess(warning);
+      return { ...accepted, sentAt };
+    });
+  }
+}
+
+/** A submission may wait for its turn, and must not see what the caller changes meanwhile. */
+function copyOf(input: unknown, path: string): unknown {
+  return typeof input === 'object' ? decode(encode(input, path), path) : input;
+}
+
+function checkText(value: unknown, what: string): asserts value is string {
+  if (typeof value !== 'string' || value === '')
+    throw new TypeError(`${what} must be a non-empty string`);
+}

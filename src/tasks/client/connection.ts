@@ -1,0 +1,54 @@
+/** What a client shares with all its runs. */
+import { isTransient, type Client } from '../../client/client.ts';
+import { newRequestKey } from '../../client/request-key.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import { withHint } from './hints.ts';
+import { RunReader } from './run-reader.ts';
+import { RunWaiter } from './run-waiter.ts';
+import { Semaphore } from './semaphore.ts';
+
+/** Writes that are in progress together share a sync of the log. */
+const WRITES_AT_ONCE_MAX = 32;
+
+export class Connection {
+  readonly client: Client;
+  readonly reader: RunReader;
+  readonly waiter: RunWaiter;
+  readonly #writes = new Semaphore(WRITES_AT_ONCE_MAX);
+
+  constructor(client: Client) {
+    this.client = client;
+    this.reader = new RunReader(client);
+    this.waiter = new RunWaiter(client, this.reader);
+  }
+
+  /** Starts a run under one request key, so that retries and failover start it only once. */
+  async start<T>(given: string | undefined, send: (requestKey: string) => Promise<T>): Promise<T> {
+    return this.#writes.run(async () => {
+      const key = given ?? newRequestKey(Date.now());
+      try {
+        return await send(key);
+      } catch (error) {
+        throw this.#withKey(withHint(error), key);
+      }
+    });
+  }
+
+  async cancel(run: string): Promise<void> {
+    const input = { run, body: {}, requestKey: newRequestKey(Date.now()), isRepeatable: true };
+    try {
+      await this.#writes.run(() => this.client.call('POST /api/v1/runs/{run}:cancel', input));
+    } catch (error) {
+      if (!isSkeinError(error, 'RUN_FINAL')) throw withHint(error);
+    }
+  }
+
+  /** Adds the key to the error of a submission that a node may have recorded. */
+  #withKey(error: unknown, key: string): unknown {
+    if (!isSkeinError(error) || !isTransient(error) || error.code === 'VERSION_MISMATCH')
+      return error;
+    if (!this.client.hasReachedNode && error.data['mayBeDelivered'] !== true) return error;
+    const advice = `The run may have started. Repeat the call with { key: '${key}' } to start it only once.`;
+    return new SkeinError(error.code, `${error.message}\n${advice}`, { ...error.data, key });
+  }
+}

@@ -1,0 +1,26 @@
+/** Checks the options of the client, whose callers may have no type checker. */
+import { optionError } from '../../errors.ts';
+import type { SubmitOptions } from './types.ts';
+
+/** A node accepts 128 characters, and a map may append an index. */
+const KEY_LENGTH_MAX = 120;
+
+/** @throws SkeinError OPTION_INVALID */
+export function checkOptions(method: string, options: object, allowed: readonly string[]): void {
+  const usage = `it takes { ${allowed.join(', ')} }`;
+  if (typeof options !== 'object' || options === null)
+    throw optionError(method, `The options of ${method}() must be an object; ${usage}`);
+  const unknown = Object.keys(options).find((name) => !allowed.includes(name));
+  if (unknown !== undefined)
+    throw optionError(unknown, `${method}() has no option ${unknown}; ${usage}`);
+  const { key } = options as SubmitOptions;
+  if (key !== undefined && !isKey(key))
+    throw optionError(
+      'key',
+      `The key is ${JSON.stringify(key)}, but must be a string of 1 to ${KEY_LENGTH_MAX} letters, digits and . _ : -`,
+    );
+}
+
+function isKey(key: unknown): boolean {
+  return typeof key === 'string' && key.length <= KEY_LENGTH_MAX && /^[\w.:-]+$/.test(key);
+}

@@ -1,0 +1,103 @@
+/** Reads runs over a bounded number of connections. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { isTransient, type Client } from '../../client/client.ts';
+import { isSkeinError } from '../../errors.ts';
+import type { RunProgressJson } from '../../http/views/events.ts';
+import type { RunResultsJson } from '../../http/views/results.ts';
+import type { RunJson, RunSummaryJson } from '../../http/views/runs.ts';
+import { TASK_VARIABLE } from '../names.ts';
+import { hasEnded } from './run-facts.ts';
+import { Semaphore } from './semaphore.ts';
+
+const READS_AT_ONCE_MAX = 16;
+/** How long reads wait for a cluster that has responded before, for example while a node restarts. */
+const OUTAGE_MS_MAX = 30_000;
+const RETRY_MS = 500;
+
+export class RunReader {
+  readonly #client: Client;
+  readonly #reads = new Semaphore(READS_AT_ONCE_MAX);
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  async summary(run: string, signal?: AbortSignal): Promise<RunSummaryJson> {
+    const table = await this.#localFirst(
+      (consistency) =>
+        this.#client.call('GET /api/v1/runs/{run}/table', { run, query: { consistency }, signal }),
+      () => true,
+      signal,
+    );
+    return table.run;
+  }
+
+  /** Returns a run that is known to have ended, without the values that are unavailable. */
+  ended(run: string, signal?: AbortSignal): Promise<RunJson> {
+    return this.#localFirst(
+      (consistency) =>
+        this.#client.call('GET /api/v1/runs/{run}', {
+          run,
+          query: { consistency, partial: 'true' },
+          signal,
+        }),
+      ({ phase }) => hasEnded(phase),
+      signal,
+    );
+  }
+
+  results(run: string, signal?: AbortSignal): Promise<RunResultsJson> {
+    const input = { run, query: { consistency: 'strong' }, signal } as const;
+    return this.#read(() => this.#client.call('GET /api/v1/runs/{run}/results', input), signal);
+  }
+
+  progress(run: string, signal?: AbortSignal): Promise<RunProgressJson> {
+    return this.#read(
+      () => this.#client.call('GET /api/v1/runs/{run}/progress', { run, signal }),
+      signal,
+    );
+  }
+
+  /** Whether the run was compiled from tasks. That is assumed if its specification has expired. */
+  async isOfTasks(run: string, signal?: AbortSignal): Promise<boolean> {
+    try {
+      const { modules } = await this.#read(
+        () => this.#client.call('GET /api/v1/runs/{run}/spec', { run, signal }),
+        signal,
+      );
+      return modules.some(({ env }) => TASK_VARIABLE in env);
+    } catch (error) {
+      if (isSkeinError(error, 'RUN_SPEC_GONE')) return true;
+      throw error;
+    }
+  }
+
+  /** Reads the node's own state, and the leader's if the node is behind. */
+  async #localFirst<T>(
+    read: (consistency: 'local' | 'strong') => Promise<T>,
+    isCurrent: (answer: T) => boolean,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
+    try {
+      const answer = await this.#read(() => read('local'), signal);
+      if (isCurrent(answer)) return answer;
+    } catch (error) {
+      if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
+    }
+    return this.#read(() => read('strong'), signal);
+  }
+
+  async #read<T>(read: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    let deadline: number | undefined;
+    for (;;) {
+      try {
+        return await this.#reads.run(read);
+      } catch (error) {
+        deadline ??= performance.now() + OUTAGE_MS_MAX;
+        const mayRecover = isTransient(error) && this.#client.hasReachedNode;
+        if (!mayRecover || performance.now() > deadline) throw error;
+      }
+      await pause(RETRY_MS, undefined, { signal });
+    }
+  }
+}

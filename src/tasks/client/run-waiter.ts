@@ -1,0 +1,100 @@
+/**
+ * Waits for runs to end. The first few get a stream of their own, which carries only their end. All
+ * others share one, because a node allows only 256 streams. Those runs are also polled, since no
+ * event reports that a run was deleted.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Client } from '../../client/client.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
+import type { RunJson } from '../../http/views/runs.ts';
+import { hasEnded } from './run-facts.ts';
+import type { RunReader } from './run-reader.ts';
+import { SharedStream, type Ending } from './shared-stream.ts';
+
+const OWN_STREAMS_MAX = 4;
+const RECONNECT_MS_MIN = 100;
+const RECONNECT_MS_MAX = 2000;
+const POLL_MS_MIN = 5000;
+const POLL_MS_MAX = 60_000;
+
+export interface AwaitedRun {
+  readonly id: string;
+  /** The name of the run, if this client has submitted it. */
+  readonly name?: string | undefined;
+  /** The value of `performance.now()` before the submission, if the run has just been created. */
+  readonly submittedAt?: number | undefined;
+  /** Set if the view of the run is too large to be sent with its end. */
+  readonly isLarge?: boolean;
+}
+
+export class RunWaiter {
+  readonly #client: Client;
+  readonly #reader: RunReader;
+  readonly #shared: SharedStream;
+  #ownStreams = 0;
+
+  constructor(client: Client, reader: RunReader) {
+    this.#client = client;
+    this.#reader = reader;
+    this.#shared = new SharedStream(client);
+  }
+
+  async wait(run: AwaitedRun, signal?: AbortSignal): Promise<Ending> {
+    if (this.#shared.isInUse || this.#ownStreams === OWN_STREAMS_MAX)
+      return this.#onSharedStream(run, signal);
+    this.#ownStreams++;
+    try {
+      return await this.#onOwnStream(run, signal ?? new AbortController().signal);
+    } finally {
+      this.#ownStreams--;
+    }
+  }
+
+  async #onOwnStream(run: AwaitedRun, signal: AbortSignal): Promise<Ending> {
+    for (let round = 0; ; round++) {
+      // If the stream fails, the read below reports any lasting problem.
+      const ending = await this.#finalEvent(run, signal).catch(() => undefined);
+      if (ending !== undefined) return ending;
+      const { phase } = await this.#reader.summary(run.id, signal);
+      if (hasEnded(phase)) return { phase };
+      await pause(backoffMs(RECONNECT_MS_MIN, RECONNECT_MS_MAX, round), undefined, { signal });
+    }
+  }
+
+  async #finalEvent({ id, isLarge }: AwaitedRun, signal: AbortSignal): Promise<Ending | undefined> {
+    const path = `/api/v1/runs/${encodeURIComponent(id)}/events?final=${isLarge ? 'summary' : 'run'}`;
+    const headers = { 'last-event-id': '0', prefer: 'events=final' };
+    let final: RunJson | undefined;
+    // Reading to the end keeps the connection usable.
+    for await (const { event, data } of await this.#client.openStream(path, headers, signal))
+      if (event === 'final') final = JSON.parse(data) as RunJson;
+    return final && { phase: final.phase, ...(!isLarge && { view: final }) };
+  }
+
+  async #onSharedStream(run: AwaitedRun, signal: AbortSignal | undefined): Promise<Ending> {
+    let { id } = run;
+    for (let round = 0; ; round++) {
+      signal?.throwIfAborted();
+      const { promise, resolve } = Promise.withResolvers<Ending | undefined>();
+      const wake = (): void => resolve(undefined);
+      const unsubscribe = this.#shared.subscribe(id, run.name, resolve);
+      const timer = setTimeout(wake, backoffMs(POLL_MS_MIN, POLL_MS_MAX, round));
+      signal?.addEventListener('abort', wake);
+      try {
+        if (round > 0 || !this.#shared.covers(run.submittedAt ?? 0)) {
+          const { phase, runId } = await this.#reader.summary(id, signal);
+          if (hasEnded(phase)) return { phase };
+          // Events carry the full ID, which a merge can change.
+          if (runId !== id) wake();
+          id = runId;
+        }
+        const ending = await promise;
+        if (ending !== undefined) return ending;
+      } finally {
+        unsubscribe();
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', wake);
+      }
+    }
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Compiles and submits runs. This file has the compiler, so it is loaded at the first submission, and
+ * stays out of an application's bundle.
+ */
+import path from 'node:path';
+import type { Client } from '../../client/client.ts';
+import { postRun } from '../../client/submission/post-run.ts';
+import { remoteBlobStore } from '../../client/submission/remote-blobs.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
+import { isSkeinError } from '../../errors.ts';
+import type { AcceptedJson } from '../../http/views/runs.ts';
+import { Uploads } from '../../io/blobs/uploads.ts';
+import { cacheRoot } from '../../io/paths.ts';
+import { runWarnings } from '../../pipeline/check/warnings.ts';
+import { compileRun } from '../../pipeline/compile/compile.ts';
+import { withOrigin } from '../../pipeline/compile/origin.ts';
+import { withParamPaths } from '../../pipeline/compile/params/param-paths.ts';
+import { loadPipeline } from '../../pipeline/load.ts';
+import { withGiven } from '../../pipeline/params/given.ts';
+import { warnProcess } from '../../terminal/process-warning.ts';
+import { TaskCompiler } from '../compile.ts';
+import type { AnyTask } from '../types.ts';
+
+/** The node that received a run's files may fail before the submission, so they are sent again. */
+const ATTEMPTS_MAX = 3;
+
+export type Work =
+  | { readonly kind: 'task'; readonly task: AnyTask; readonly input: unknown }
+  | { readonly kind: 'map'; readonly task: AnyTask; readonly inputs: readonly unknown[] }
+  | { readonly kind: 'file'; readonly file: string; readonly params: object };
+
+export class Submitter {
+  readonly #client: Client;
+  readonly #place: Uploads;
+  #compiler: TaskCompiler;
+
+  constructor(client: Client) {
+    this.#client = client;
+    this.#place = new Uploads(remoteBlobStore(client), path.join(cacheRoot(process.env), 'files'));
+    this.#compiler = new TaskCompiler(this.#place);
+  }
+
+  /** @param signal Prevents the request, but does not interrupt it: only its response names the run. */
+  async submit(work: Work, requestKey: string, signal?: AbortSignal): Promise<AcceptedJson> {
+    for (let attempt = 1; ; attempt++) {
+      const compiler = this.#compiler;
+      try {
+        const spec = await this.#compile(work);
+        signal?.throwIfAborted();
+        return await postRun(this.#client, spec, requestKey, true);
+      } catch (error) {
+        if (attempt === ATTEMPTS_MAX || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
+        // The compiler remembers what it has uploaded.
+        if (this.#compiler === compiler) this.#compiler = new TaskCompiler(this.#place);
+      }
+    }
+  }
+
+  #compile(work: Work): Promise<RunSpec> {
+    switch (work.kind) {
+      case 'task':
+        return this.#compiler.run(work.task, work.input);
+      case 'map':
+        return this.#compiler.map(work.task, work.inputs);
+      case 'file':
+        return this.#compileFile(work.file, work.params as Record<string, Json>);
+    }
+  }
+
+  async #compileFile(file: string, params: Record<string, Json>): Promise<RunSpec> {
+    const place = this.#place;
+    const pipeline = await loadPipeline(file);
+    const doubts: string[] = [];
+    const spec = await compileRun(pipeline, params, {
+      place,
+      recordsGit: true,
+      directory: process.cwd(),
+      onDoubt: (doubt) => void doubts.push(doubt),
+    });
+    for (const warning of runWarnings(spec, doubts)) warnProcess(warning);
+    const whole = withParamPaths(withGiven(spec, params), pipeline, params);
+    return withOrigin(whole, pipeline, params, place);
+  }
+}
