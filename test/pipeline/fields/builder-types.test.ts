@@ -90,7 +90,7 @@ function pipelinesOfManual(): unknown[] {
 }
 
 test('the types accept all forms of the schema and all examples of the manual [full]', async (t) => {
-  const schema = pipelineSchema() as Schema & { definitions: { module: Schema } };
+  const schema = pipelineSchema() as unknown as Schema & { definitions: { module: Schema } };
   // `jobs` and `$schema` serve GitHub's spelling and YAML editors.
   const { jobs: _jobs, $schema: _schema, params, ...properties } = schema.properties!;
   const pipelines = [
