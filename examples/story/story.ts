@@ -38,25 +38,28 @@ const ends = [
 
 export function generate(context: ModuleContext): Promise<Timing> {
   const prompt = context.params['prompt'] as string;
-  return timed(context, async () => {
-    const draw = chance(prompt);
-    const pick = (from: readonly string[]): string => from[draw(from.length)] ?? '';
-    const hero = pick(heroes);
-    const friend = pick(heroes.filter((name) => name !== hero));
-    const sentences = [
-      `This is ${prompt.charAt(0).toLowerCase()}${prompt.slice(1).replace(/[.!?]+$/, '')}.`,
-    ];
-    while (sentences.length < Number(context.params['sentences'])) {
-      sentences.push(
-        `${draw(3) === 0 ? friend : hero} ${pick(deeds)} ${pick(things)} in ${pick(places)} ${pick(ends)}.`,
-      );
-    }
-    await write('story.json', {
-      prompt,
-      title: `${hero} and ${pick(things)}`,
-      sentences,
-    } satisfies Story);
-  });
+  const length = Number(context.params['sentences']);
+  return timed(context, () => write('story.json', inventStory(prompt, length)));
+}
+
+export function inventStory(prompt: string, length: number): Story {
+  const draw = chance(prompt);
+  const pick = (from: readonly string[]): string => from[draw(from.length)] ?? '';
+  const hero = pick(heroes);
+  const friend = pick(heroes.filter((name) => name !== hero));
+  const sentences = [
+    `This is ${prompt.charAt(0).toLowerCase()}${prompt.slice(1).replace(/[.!?]+$/, '')}.`,
+  ];
+  while (sentences.length < length) {
+    sentences.push(
+      `${draw(3) === 0 ? friend : hero} ${pick(deeds)} ${pick(things)} in ${pick(places)} ${pick(ends)}.`,
+    );
+  }
+  return {
+    prompt,
+    title: `${hero} and ${pick(things)}`,
+    sentences,
+  };
 }
 
 const bright = new Set(['smiled', 'laughed', 'friendly', 'found', 'repaired', 'song', 'opened']);
@@ -73,33 +76,36 @@ const dark = new Set([
 ]);
 
 export function analyse(context: ModuleContext): Promise<Timing> {
-  return timed(context, async () => {
-    const { sentences } = await read<Story>(context, 'STORY');
-    const bags = sentences.map((sentence) => sentence.toLowerCase().match(/\p{L}+/gu) ?? []);
-    const counts = new Map<string, number>();
-    for (const word of bags.flat()) counts.set(word, (counts.get(word) ?? 0) + 1);
-    const keywords = [...counts]
-      .filter(([word]) => word.length > 4)
-      .toSorted(([a, m], [b, n]) => n - m || (a < b ? -1 : 1));
-    const moods = bags.map((words) => {
-      const score = words.reduce(
-        (sum, word) => sum + Number(bright.has(word)) - Number(dark.has(word)),
-        0,
-      );
-      return Math.max(-1, Math.min(1, score / 2));
-    });
-    const mean = moods.reduce((sum, mood) => sum + mood, 0) / moods.length;
-    const words = bags.flat().length;
-    await write('analysis.json', {
-      words,
-      sentences: sentences.length,
-      averageWordsPerSentence: Math.round((10 * words) / sentences.length) / 10,
-      keywords: keywords.slice(0, 8).map(([word]) => word),
-      characters: heroes.filter((name) => counts.has(name.toLowerCase())),
-      moods,
-      mood: mean > 0.1 ? 'bright' : mean < -0.1 ? 'dark' : 'even',
-    } satisfies Analysis);
+  return timed(context, async () =>
+    write('analysis.json', analyseStory(await read<Story>(context, 'STORY'))),
+  );
+}
+
+export function analyseStory({ sentences }: Story): Analysis {
+  const bags = sentences.map((sentence) => sentence.toLowerCase().match(/\p{L}+/gu) ?? []);
+  const counts = new Map<string, number>();
+  for (const word of bags.flat()) counts.set(word, (counts.get(word) ?? 0) + 1);
+  const keywords = [...counts]
+    .filter(([word]) => word.length > 4)
+    .toSorted(([a, m], [b, n]) => n - m || (a < b ? -1 : 1));
+  const moods = bags.map((words) => {
+    const score = words.reduce(
+      (sum, word) => sum + Number(bright.has(word)) - Number(dark.has(word)),
+      0,
+    );
+    return Math.max(-1, Math.min(1, score / 2));
   });
+  const mean = moods.reduce((sum, mood) => sum + mood, 0) / moods.length;
+  const words = bags.flat().length;
+  return {
+    words,
+    sentences: sentences.length,
+    averageWordsPerSentence: Math.round((10 * words) / sentences.length) / 10,
+    keywords: keywords.slice(0, 8).map(([word]) => word),
+    characters: heroes.filter((name) => counts.has(name.toLowerCase())),
+    moods,
+    mood: mean > 0.1 ? 'bright' : mean < -0.1 ? 'dark' : 'even',
+  };
 }
 
 export function hub(context: ModuleContext): Promise<Timing> {

@@ -55,6 +55,7 @@ export interface ModuleContext {
    * that can reject stale tokens.
    */
   readonly fence: number;
+  /** The ID of the run. */
   readonly runId: string;
   readonly runName: string;
   /** Name of the module. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
-import { defineTasks, runLocally, TaskError } from 'skein/tasks';
+import { defineTasks, runLocally, TaskError } from '../../src/tasks/index.ts';
 import { cases, type Runner } from './support/cases.ts';
 import { build, echo, relay } from './support/sample-tasks.ts';
 

@@ -49,6 +49,7 @@ export type Inferred = All<
 >;
 
 export function mistakes(): void {
+  runLocally(task('optional', { fn: (input?: { n: number }) => input }));
   // @ts-expect-error The field is misspelt.
   task.each('a', load, { fn: (row) => row.cent });
   // @ts-expect-error The dependency is not declared.

@@ -4,3 +4,4 @@ import './cli.test.ts';
 import './fragments.test.ts';
 import './pipeline.test.ts';
 import './tables.test.ts';
+import './tasks.test.ts';

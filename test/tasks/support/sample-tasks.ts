@@ -58,7 +58,7 @@ export const tolerant = task('tolerant', {
   fn: (_, { needs }) => needs,
 });
 export const retried = task('retried', {
-  retry: 2,
+  retry: { attempts: 2, backoff: '1ms' },
   fn: (_, { attempt }) => (attempt === 1 ? fail() : attempt),
 });
 

@@ -4,22 +4,28 @@ import { dirname, relative, resolve } from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { usageError } from '../../../errors.ts';
 import { programName } from '../../../io/program-name.ts';
-import { line } from '../../io.ts';
+import { line, type Io } from '../../io.ts';
 import { templates, type TemplateName } from '../../../pipeline/templates.ts';
 import { defineCommand } from '../../command.ts';
+import { writeTypeScriptProject } from './init-typescript.ts';
+
+const choices = {
+  ...templates,
+  typescript: { summary: 'A project with typed tasks, and a program that runs them' },
+};
 
 export const initCommand = defineCommand({
   usage: 'init [template]',
-  choices: Object.keys(templates),
+  choices: Object.keys(choices),
   summary: 'Write an example pipeline',
   details: [
-    'The example is written to `pipeline.yaml` and runs as it is. An existing file is never overwritten.',
+    'The example is written to `pipeline.yaml` and runs as it is. `typescript` writes a project instead, which is linked to this installation. An existing file is never overwritten.',
   ],
   arguments: { template: 'The example to write (default: `hello`)' },
   sections: [
     {
       heading: 'Templates',
-      rows: Object.entries(templates).map(([name, { summary }]) => [name, summary]),
+      rows: Object.entries(choices).map(([name, { summary }]) => [name, summary]),
     },
   ],
   examples: [
@@ -28,6 +34,7 @@ export const initCommand = defineCommand({
   ],
   options: { '--dir <dir>': 'Write to this directory instead of the current one' },
   async run({ io, flags: { dir = '.' } }, template = 'hello') {
+    if (template === 'typescript') return initProject(io, dir);
     const name = template as TemplateName;
     const file = resolve(io.cwd, dir, 'pipeline.yaml');
     const inside = relative(io.cwd, file);
@@ -59,6 +66,18 @@ export const initCommand = defineCommand({
     line(io.stdout, 'For pull requests and commit statuses, add --forge and --token-secret.');
   },
 });
+
+function initProject(io: Io, dir: string): void {
+  const names = writeTypeScriptProject(resolve(io.cwd, dir));
+  const shown = (name: string): string => quoted(dir === '.' ? name : resolve(io.cwd, dir, name));
+  line(io.stdout, `Wrote ${names.join(', ')}.`);
+  line(io.stdout, '\nRun the tasks without a cluster, with Node.js 22.18 or later:');
+  line(io.stdout, `  node ${shown('main.ts')}`);
+  line(io.stdout, `\nOr start \`${programName()}\` in another terminal, and run one of these:`);
+  line(io.stdout, `  node ${shown('main.ts')} --cluster`);
+  line(io.stdout, `  ${programName()} run ${shown('tasks.ts')} --logs`);
+  line(io.stdout, '\nFor type checking, run `npm install` in the project.');
+}
 
 /** Returns the URL of a checkout's origin, or a placeholder, and the directory's path from its top. */
 async function repositoryAround(

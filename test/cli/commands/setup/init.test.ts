@@ -30,6 +30,15 @@ test('`skein init` does not overwrite an existing file or symlink', async (t) =>
   assert.equal(readFileSync(file, 'utf8'), 'mine');
 });
 
+test('`skein init typescript` writes nothing into an existing project', async (t) => {
+  const bed = new TestBed(t);
+  writeFileSync(join(bed.home, 'package.json'), '{}');
+  const { code, stderr } = await bed.run(['init', 'typescript']);
+  assert.equal(code, 2);
+  assert.match(stderr, /package\.json already exists[^]*--dir/);
+  assert.ok(!existsSync(join(bed.home, 'tasks.ts')));
+});
+
 test('`skein init` reports an unknown template or unusable directory as a usage error', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'file'), '');
