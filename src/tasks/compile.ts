@@ -1,9 +1,11 @@
 /** Compiles tasks and their inputs into run specifications. */
 import { FOREACH_ITEMS_MAX } from '../core/cell/spec/limits.ts';
 import type { RunSpec } from '../core/cell/spec/types.ts';
+import { getOrCreate } from '../core/lib/collections/get-or-create.ts';
 import { SkeinError } from '../errors.ts';
 import type { DefinedPipeline } from '../pipeline/builder.ts';
 import { compileRun } from '../pipeline/compile/compile.ts';
+import { bundleFiles } from '../pipeline/compile/function-files.ts';
 import type { BlobPlace } from '../pipeline/files/params/param-files.ts';
 import { VALUE_BYTES_MAX } from '../pipeline/limits.ts';
 import { loadPipeline } from '../pipeline/load.ts';
@@ -28,6 +30,8 @@ interface Template {
 
 export class TaskCompiler {
   readonly #place: BlobPlace;
+  /** Each task is bundled once, so that a running program does not pick up edits of its code. */
+  readonly #bundles = new WeakMap<AnyTask, ReturnType<typeof bundleFiles>>();
   readonly #templates = {
     text: new WeakMap<AnyTask, Template>(),
     items: new WeakMap<AnyTask, Template>(),
@@ -43,13 +47,13 @@ export class TaskCompiler {
     if (Buffer.byteLength(text) > VALUE_BYTES_MAX) {
       const pipeline = pipelineOf(definitionOf(task), 'file');
       const { cid, size } = await this.#place.putBytes(Buffer.from(text));
-      return this.#compile(pipeline, {
+      return this.#compile(task, pipeline, {
         [INPUT_PARAM]: { kind: 'file', cid, size, name: 'input.txt', count: 1 },
       });
     }
     const params = input === undefined ? {} : { [INPUT_PARAM]: text };
     const template = this.#template(task, 'text');
-    if (template === undefined) return this.#compile(pipelineOf(definitionOf(task)), params);
+    if (template === undefined) return this.#compile(task, pipelineOf(definitionOf(task)), params);
     const spec = await template;
     const { [INPUT_PARAM]: _default, ...others } = spec.params;
     return { ...spec, params: { ...others, ...params } };
@@ -69,7 +73,7 @@ export class TaskCompiler {
       );
     const values = Array.from(inputs, (input, index) => encode(input, `inputs[${index}]`));
     const spec = await (this.#template(task, 'items') ??
-      this.#compile(pipelineOf(definitionOf(task), 'items')));
+      this.#compile(task, pipelineOf(definitionOf(task), 'items')));
     // The items bypass the compiler, which would take `${{` in them for an expression.
     const mapped = spec.modules[0]!;
     const foreach = { ...mapped.foreach!, source: { type: 'list' as const, values } };
@@ -83,13 +87,16 @@ export class TaskCompiler {
     if (known !== undefined && Date.now() < known.expiresAt) return known.spec;
     const pipeline = pipelineOf(definitionOf(task), form);
     if (READS_AT_SUBMISSION.test(JSON.stringify(pipeline.definition))) return undefined;
-    const spec = this.#compile(pipeline);
+    const spec = this.#compile(task, pipeline);
     templates.set(task, { spec, expiresAt: Date.now() + TEMPLATE_AGE_MS_MAX });
     spec.catch(() => templates.delete(task));
     return spec;
   }
 
-  async #compile(pipeline: DefinedPipeline, params: Params = {}): Promise<RunSpec> {
-    return compileRun(await loadPipeline(pipeline), params, { place: this.#place });
+  async #compile(task: AnyTask, defined: DefinedPipeline, params: Params = {}): Promise<RunSpec> {
+    const pipeline = await loadPipeline(defined);
+    const bundling = getOrCreate(this.#bundles, task, () => bundleFiles(pipeline));
+    bundling.catch(() => this.#bundles.delete(task));
+    return compileRun(pipeline, params, { place: this.#place, bundles: await bundling });
   }
 }

@@ -19,12 +19,14 @@ interface SucceededRun {
   readonly moduleList: readonly EndedModule[];
 }
 
+const SUCCESSES = new Set(['succeeded', 'cached']);
+
 /** Returns the result of the task that a run was submitted for. */
 export function resultOf(run: SucceededRun): unknown {
   const final = finalModule(run);
   if (final.items === null || final.phase === 'skipped') return valueOf(final);
   return itemsOf(run, final)
-    .filter(({ phase }) => phase === 'succeeded')
+    .filter(({ phase }) => SUCCESSES.has(phase))
     .map(valueOf);
 }
 
@@ -46,7 +48,7 @@ export function valueOf({
   values,
   valuesUnavailable,
 }: Omit<EndedModule, 'item' | 'items'>): unknown {
-  if (phase !== 'succeeded') return undefined;
+  if (!SUCCESSES.has(phase)) return undefined;
   if (valuesUnavailable)
     throw new SkeinError('BLOB_NOT_FOUND', `no online node has the result of "${name}"`);
   const text = values[RESULT_OUTPUT] ?? 'undefined';

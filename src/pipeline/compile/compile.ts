@@ -96,6 +96,8 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
   readonly beside?: AttachedFiles;
   /** @default read the files from the pipeline's directory */
   readonly sent?: SentFiles;
+  /** @default bundle the files that `uses` names */
+  readonly bundles?: SentFiles['bundles'];
   /**
    * The trigger of the run that is repeated, or `deferred` for a run that is registered as one.
    * @default that of `beside`, or else none
@@ -252,7 +254,7 @@ async function compileWith(
   const bundling = { warn: isOnlySeen ? undefined : (onDoubt ?? (() => undefined)) };
   const early =
     pipeline.generate === undefined && beside === undefined
-      ? (sent?.bundles ?? (await bundleFiles(pipeline, bundling)))
+      ? (sent?.bundles ?? options.bundles ?? (await bundleFiles(pipeline, bundling)))
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
   const generated = onlyModules(await expandPipeline(pipeline, params), only, params);

@@ -32,8 +32,7 @@ scenario('files of tasks', NODE_WITH_TOOLS, async (cluster, step) => {
     assert.equal(code, 0, stdout + stderr);
     return stdout + stderr;
   };
-  const results = (module: string): Promise<string> =>
-    skein('runs', 'results', 'latest', '--module', module);
+  const results = (module: string): Promise<string> => skein('runs', 'results', 'latest', module);
 
   const client = connect({ dataDir });
   for (const [title, check] of Object.entries(cases))

@@ -29,6 +29,10 @@ export const cases: Record<string, (run: Runner) => Promise<void>> = {
   async 'gives a strictly cached task its input'(run) {
     assert.deepEqual([await run(tasks.strict, 1), await run(tasks.strict, 2)], [2, 3]);
   },
+  async 'returns cached results like new ones'(run) {
+    for (const list of [[1n], [1n], [2n, 1n]])
+      assert.deepEqual(await run(tasks.cached, { list }), list);
+  },
   async 'fans out over a result, and over the results of that'(run) {
     for (const list of [awkward, []]) {
       assert.deepEqual(await run(tasks.unwrapped, { list }), list);

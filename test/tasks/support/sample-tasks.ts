@@ -15,6 +15,12 @@ export const gathered = task('gathered', {
   needs: { list, unwrapped },
   fn: (_, { needs }) => needs,
 });
+const cachedItems = task.each('cached-items', list, { cache: true, fn: (element) => element });
+export const cached = task('cached', {
+  cache: 'strict',
+  needs: { cachedItems },
+  fn: (_, { needs }) => needs.cachedItems,
+});
 const sized = task.each('sized', list, {
   needs: { list },
   fn: (_, { needs, input }) => needs.list.length + input.list.length,

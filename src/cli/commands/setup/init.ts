@@ -4,7 +4,7 @@ import { dirname, relative, resolve } from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { usageError } from '../../../errors.ts';
 import { programName } from '../../../io/program-name.ts';
-import { line, type Io } from '../../io.ts';
+import { line, type CliIo } from '../../io.ts';
 import { templates, type TemplateName } from '../../../pipeline/templates.ts';
 import { defineCommand } from '../../command.ts';
 import { writeTypeScriptProject } from './init-typescript.ts';
@@ -67,7 +67,7 @@ export const initCommand = defineCommand({
   },
 });
 
-function initProject(io: Io, dir: string): void {
+function initProject(io: CliIo, dir: string): void {
   const names = writeTypeScriptProject(resolve(io.cwd, dir));
   const shown = (name: string): string => quoted(dir === '.' ? name : resolve(io.cwd, dir, name));
   line(io.stdout, `Wrote ${names.join(', ')}.`);
