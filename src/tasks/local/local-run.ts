@@ -1,6 +1,7 @@
 /** Runs the modules of a task's pipeline in this process, through the same `callTask` as a node. */
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
+import { format } from 'node:util';
 import { errorMessage } from '../../errors.ts';
 import { decodeError, encodeError } from '../../executor/shared/error-value.ts';
 import { valuesOfReturn } from '../../executor/shared/values.ts';
@@ -191,7 +192,7 @@ class LocalRun {
       idempotencyKey: `${this.#id}/${name}`,
       item,
       signal: this.#signal,
-      log: console.log,
+      log: (...parts) => void process.stdout.write(`${format(...parts)}\n`),
       progress: () => undefined,
     };
     const called = withProcessState(context.workDir, { ...context.env, ...context.inputs }, () =>
