@@ -36,6 +36,8 @@ export const PLAN_RUNS_SEARCHED_MAX = 1000;
 export const RESULT_COLUMNS_MAX = 256;
 /** Items of one `skein exec`. @limit cli */
 export const EXEC_ITEMS_MAX = 100_000;
+/** Files in the directory items of one `skein exec`, and in its `--in` with placeholders. @limit cli */
+export const EXEC_ITEM_FILES_MAX = 500_000;
 /** Unfinished `skein exec` batches that `--resume` remembers for each user. @limit cli */
 export const EXEC_BATCHES_KEPT_MAX = 256;
 /** Size of one item of `skein exec`. @limit cli */

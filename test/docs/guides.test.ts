@@ -10,6 +10,9 @@ import { ExampleSession } from './support/example-session.ts';
 import { stepsOf, type Step } from './support/example-steps.ts';
 import { guides, type Page } from './support/pages.ts';
 
+/** An example of `skein exec` must not need advice, even if its output is not shown. */
+const EXEC_WARNING = /^\$ .*skein exec [^]*^skein: (?:warning|hint|note: (?!the command removed))/m;
+
 const requested = process.argv.filter((argument) => argument.endsWith('.md'));
 for (const name of requested)
   assert.ok(
@@ -46,6 +49,7 @@ async function checkExamples(page: Page, cluster: ExampleCluster): Promise<void>
     if (outcome === undefined) continue;
     if (process.argv.includes('--show')) console.log(outcome.transcript);
     if (outcome.problem !== undefined) problems.push(`${outcome.transcript}^ ${outcome.problem}`);
+    if (EXEC_WARNING.test(outcome.transcript)) problems.push(`${outcome.transcript}^ it warns`);
   }
   if (problems.length > 0) throw new Error(`${page.file}\n${problems.join('\n\n')}`);
 }

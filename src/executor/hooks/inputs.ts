@@ -1,6 +1,7 @@
 /** Places an execution's input files under `in/<variable>/<path>` before it starts. */
 import path from 'node:path';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
+import { ITEM_TREE_VARIABLE } from '../../core/cell/spec/lists/exec-rows.ts';
 import { ITEM_PATH_VARIABLE, type PlacedInput } from '../shared/messages.ts';
 import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
@@ -21,7 +22,7 @@ export const inputsHook: HookFactory = (head) => {
   const inputs = head.inputs.filter(
     ({ variable }) =>
       variable !== SOURCE_VARIABLE &&
-      (variable !== ITEM_PATH_VARIABLE || head.program === undefined),
+      (head.program === undefined || ![ITEM_PATH_VARIABLE, ITEM_TREE_VARIABLE].includes(variable)),
   );
   if (inputs.length === 0) return undefined;
   let placement: Placement | undefined;

@@ -1,11 +1,13 @@
 /**
  * Prepares the working directory for the program of `skein exec`: its directories, and its item's
- * file at the path that the program is given.
+ * files at the paths that the program is given.
  */
 import { lstatSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { ITEM_TREE_VARIABLE } from '../../core/cell/spec/lists/exec-rows.ts';
 import { ITEM_PATH_VARIABLE, type JobHead, type PlacedFile } from '../shared/messages.ts';
+import { checkNames } from '../workdir/check-names.ts';
 import { checkForWindows, makeDirectories, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
@@ -27,11 +29,13 @@ export const programHook: HookFactory = (head, id, { onRemark }) => {
       if (files.length === 0) return undefined;
       if (process.platform === 'win32')
         checkForWindows({ variable: ITEM_PATH_VARIABLE, single: true, files });
-      const target = placeOf(work, program.itemPath);
+      if (files.length > 1) await checkNames('the item', work, files);
       // `--in` may have sent the same file.
-      if (!sourceFilesOf(head.inputs).some((file) => file.path === program.itemPath))
-        await new Placer(false).place(work, files, over);
-      return { [ITEM_PATH_VARIABLE]: target };
+      const isPlaced = sourceFilesOf(head.inputs).some((file) => file.path === program.itemPath);
+      const missing = isPlaced ? files.filter((file) => file.path !== program.itemPath) : files;
+      await new Placer(false).place(work, missing, over);
+      if (program.itemPath === '') return undefined;
+      return { [ITEM_PATH_VARIABLE]: placeOf(work, program.itemPath) };
     },
     async afterExit({ work }, succeeded) {
       const removed = succeeded ? await firstRemoved(work, head) : undefined;
@@ -58,8 +62,10 @@ async function firstRemoved(work: string, head: JobHead): Promise<string | undef
   return undefined;
 }
 
-/** Returns the item's file, if there is one, with its path in the working directory. */
-export function itemFilesOf({ program, inputs }: JobHead): PlacedFile[] {
-  const files = inputs.find(({ variable }) => variable === ITEM_PATH_VARIABLE)?.files ?? [];
-  return program === undefined ? [] : files.map((file) => ({ ...file, path: program.itemPath }));
+/** Returns the files that only this item gets, with their paths in the working directory. */
+export function itemFilesOf({ program, inputs }: JobHead): readonly PlacedFile[] {
+  if (program === undefined) return [];
+  const filesIn = (name: string) => inputs.find(({ variable }) => variable === name)?.files;
+  const single = filesIn(ITEM_PATH_VARIABLE)?.map((file) => ({ ...file, path: program.itemPath }));
+  return single ?? filesIn(ITEM_TREE_VARIABLE) ?? [];
 }

@@ -20,6 +20,7 @@ import { sha256 } from './directory-store.ts';
 import { hashBytes, hashFile } from './import-file.ts';
 import { FileHashCache } from './file-hash-cache.ts';
 import { putKnown, type UploadTarget } from './incremental-upload.ts';
+import { PACKED_BYTES_MAX } from './pack.ts';
 import type { BlobClient } from './upload/blob-client.ts';
 import {
   GROUPS_IN_FLIGHT,
@@ -120,6 +121,22 @@ export class Uploads implements BlobPlace {
   async putBytes(bytes: Uint8Array): Promise<NamedBlob> {
     const named = await hashBytes(bytes);
     return (await this.#reuse(named)) ? named : await this.#door.upload(bytes);
+  }
+
+  /** Uploads many blobs, with one request for each group of small ones. */
+  async putAllBytes(blobs: readonly Uint8Array[]): Promise<NamedBlob[]> {
+    const named: NamedBlob[] = [];
+    const { small = [], large = [] } = Object.groupBy(
+      blobs.map((bytes, at) => ({ bytes, at, size: bytes.byteLength })),
+      ({ size }) => (size <= PACKED_BYTES_MAX ? 'small' : 'large'),
+    );
+    for (const { first, end } of groupsOf(small)) {
+      const group = small.slice(first, end);
+      const stored = await this.#door.uploadPack(encodePack(group.map(({ bytes }) => bytes)));
+      for (const [index, { at }] of group.entries()) named[at] = stored[index]!;
+    }
+    for (const { bytes, at } of large) named[at] = await this.putBytes(bytes);
+    return named;
   }
 
   fetch(cid: string): Promise<NamedBlob> {

@@ -35,6 +35,12 @@ export interface Place {
 export interface ShellOutline {
   /** Every command that has words, including those in substitutions and inner shells. */
   readonly commands: SimpleCommand[];
+  /** The file of each redirection as written, with its offset. The operator is `<`, `>` or `>>`. */
+  readonly redirections: {
+    readonly operator: string;
+    readonly text: string;
+    readonly start: number;
+  }[];
   /** The place of each expression, by its start offset. */
   readonly places: Map<number, Place>;
   /** False if a quote or an expansion is not closed, or is nested too deeply. */
@@ -54,6 +60,7 @@ export function scanShell(text: string, ends: Scan['ends'] = new Map()): ShellOu
     text,
     ends,
     commands: [],
+    redirections: [],
     places: new Map(),
     unexpanded: [],
     programs: new Set(),
@@ -143,6 +150,7 @@ class Scanner {
         // The descriptor and the target of a redirection are not arguments.
         const isDescriptor = /^\d+$/.test(word) && /[<>]/.test(this.#peek());
         if (!isRedirecting && !isDescriptor) this.#addWord(command, word);
+        if (isRedirecting) this.#addRedirection(word);
         command.endsInRedirection = isRedirecting;
         isRedirecting = false;
       } else {
@@ -173,6 +181,14 @@ class Scanner {
     if (command.words.length === 0) this.#scan.commands.push(command);
     command.add(word, this.#openWord.start);
     if (command.head !== undefined) this.#scan.programs.add(command.head);
+  }
+
+  #addRedirection(text: string): void {
+    const { start } = this.#openWord;
+    const before = this.#scan.text.slice(Math.max(0, start - CONTEXT_LENGTH), start).trimEnd();
+    const operator = ['<<<', '>>', '>', '<'].find((token) => before.endsWith(token));
+    if (operator !== undefined && operator !== '<<<')
+      this.#scan.redirections.push({ operator, text, start });
   }
 
   #takeLastJob(): boolean {

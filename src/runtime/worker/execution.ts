@@ -42,6 +42,7 @@ import {
 } from '../../core/cell/spec/lists/rows.ts';
 import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { gathersRows } from '../../core/cell/spec/lists/groups.ts';
+import { execRowOf, ITEM_TREE_VARIABLE } from '../../core/cell/spec/lists/exec-rows.ts';
 import { withBooleanColumns } from '../../core/cell/spec/lists/cell-conversions.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {
@@ -71,7 +72,10 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(isForkBuild(spec) && { isFork: true }),
     ...(denied.length > 0 && { deniedSecrets: Object.fromEntries(denied) }),
     module: item.module,
-    spec: withRowInputs(withBooleanColumns(module, item.booleanColumns), rowFiles),
+    spec: withRowInputs(
+      withBooleanColumns(module, item.booleanColumns),
+      rowInputsOf(template, item),
+    ),
     fence: item.fence,
     generation: item.generation,
     attempt: item.attempt,
@@ -145,8 +149,17 @@ function rowFilesOf(module: ModuleSpec, { item }: AssignItem): readonly RowFile[
   return filesOfRow(submittedRows(module)[item?.number ?? -1] ?? null);
 }
 
+type RowInput = Pick<RowFile, 'variable' | 'ref'>;
+
+/** Returns the files of a row, and the tree that an item of `skein exec` may have. */
+function rowInputsOf(module: ModuleSpec, claim: AssignItem): readonly RowInput[] {
+  const files = rowFilesOf(module, claim);
+  const ref = module.invocation && execRowOf(submittedRows(module)[claim.item?.number ?? -1])?.tree;
+  return ref === undefined ? files : [...files, { variable: ITEM_TREE_VARIABLE, ref }];
+}
+
 /** Adds an input for each file of a row. `filesOfClaim` supplies them in the same order. */
-function withRowInputs(module: ModuleSpec, rowFiles: readonly RowFile[]): ModuleSpec {
+function withRowInputs(module: ModuleSpec, rowFiles: readonly RowInput[]): ModuleSpec {
   if (rowFiles.length === 0) return module;
   const files = filesOf(module);
   const added = rowFiles.map(({ variable }) => ({ variable, param: module.rows!.param }));
@@ -186,7 +199,7 @@ export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
     (need) => modules[need]!.foreach !== undefined && !ofRow.includes(need),
   );
   return {
-    inputs: [...inputs, ...rowFilesOf(modules[template]!, claim).map(({ ref }) => [ref!])],
+    inputs: [...inputs, ...rowInputsOf(modules[template]!, claim).map(({ ref }) => [ref!])],
     inputHolders,
     item,
     checkpoint,

@@ -4,6 +4,7 @@
  */
 import { clip } from '../../core/cell/state/mutate.ts';
 import { fieldsOfItems, type ForeachSpec } from '../../core/cell/spec/lists/foreach-spec.ts';
+import { execRowOf } from '../../core/cell/spec/lists/exec-rows.ts';
 import { valueNames, rowNames } from '../../core/cell/state/names/value-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
@@ -43,6 +44,8 @@ function itemText(
 ): string {
   if (file !== null)
     return clip(invocation === undefined ? file.path : withUserPaths(file.path), ITEM_LENGTH_MAX);
+  const row = invocation && execRowOf(value);
+  if (row !== undefined) return clip(row.argument, ITEM_LENGTH_MAX);
   // A worker does not know the other items of a list that a module produced.
   if (foreach?.source.type !== 'list') return valueNames([written], ITEM_LENGTH_MAX)[0]!;
   const { source } = foreach;

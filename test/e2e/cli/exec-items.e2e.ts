@@ -32,6 +32,36 @@ scenario(
 );
 
 scenario(
+  'an item with several files can be resumed and downloaded again',
+  { size: 1 },
+  async (cluster) => {
+    const user = new Workspace(cluster, {
+      'a/x': 'a',
+      'b/x': 'b',
+      'c/x': 'c',
+      'a.tag': '1',
+      'b.tag': '2',
+    });
+    const script = 'cat {}/x {}.tag > {}/all || exit; test {} != a || printf + >> {}/x';
+    const failed = await user.run(
+      `skein exec --in {}.tag --shell '${script}' ::: a b c < /dev/null`,
+    );
+    assert.match(failed.stderr, /item "c" failed on [^:]+: exit code 1\n/);
+
+    // Repeating the first item would apply its edit twice.
+    const resumed = await user.run('printf 3 | tee a.tag b.tag c.tag; skein exec --resume');
+    assert.equal(resumed.code, 0, resumed.stderr);
+    assert.deepEqual(
+      ['a/x', 'a/all', 'b/all', 'c/all'].map((name) => user.read(name)),
+      ['a+', 'a1', 'b3', 'c3'],
+    );
+
+    await user.run('skein runs download latest --out again');
+    assert.deepEqual(user.find('again/*/*'), ['again/b/all', 'again/c/all']);
+  },
+);
+
+scenario(
   '`skein exec` says how to repeat an item that was edited while it ran',
   { size: 1 },
   async (cluster) => {

@@ -75,9 +75,9 @@ scenario(
         [137, /SIGKILL/, '--shell', 'kill -9 $$'],
         [127, /not found/, 'no-such-program'],
         [126, /cannot be executed|not executable/, '--in', 'plain', './plain'],
-        [1, /unsent exists here but was not sent/, 'cat', 'unsent'],
-        [1, /unsent exists here but was not sent/, '--shell', 'cat <unsent'],
-        [1, /directory build exists here but not on the node/, 'touch', 'build/new'],
+        [1, /unsent exists here but is not sent/, 'cat', 'unsent'],
+        [1, /unsent exists here but is not sent/, '--shell', 'cat <unsent'],
+        [0, /^$/, 'touch', 'build/new'],
         [127, /add --shell/, 'echo a | cat'],
         [124, /failed on n\d/, '--timeout', '300ms', 'sleep', '60'],
         [125, /no file that matches --out result/, '--out', 'result', 'true'],
@@ -112,7 +112,8 @@ scenario(
       const script = `echo {} $(find "$SKEIN_WORK_DIR" -name '*.txt' -exec echo \\; | wc -l); ! test -f {} || tr a-z A-Z < {} > {.}.up`;
       const result = await exec(user, ['-0', '--shell', script], { stdin: items.join('\0') });
       const shown = names.with(1, './-x.txt').map((name) => `${name} 1\n`);
-      assert.deepEqual(result, { code: 0, stdout: `${shown.join('')}no file 0\n`, stderr: '' });
+      assert.deepEqual([result.code, result.stdout], [0, `${shown.join('')}no file 0\n`]);
+      assert.match(result.stderr, /^skein: note: .* such as \.\.\/o\/abs\.txt,.*\n$/);
       for (const name of names)
         assert.equal(user.read(name.replace('.txt', '.up')), name.toUpperCase());
       assert.deepEqual(user.find('{.skein*,skein-*,**/*~}'), []);
@@ -173,15 +174,18 @@ scenario(
       });
       const script = 'ls o; cp {} o/{.}.x && cp {} "../far/{.}.y"';
       const result = await exec(user, ['--shell', script], { stdin: 'a.in' });
-      assert.deepEqual(result, { code: 0, stdout: '', stderr: '' });
+      assert.deepEqual([result.code, result.stdout], [0, '']);
+      assert.match(result.stderr, /warning: o exists here but is not sent/);
       assert.deepEqual([user.read('o/a.x'), user.read('../far/a.y')], ['A', 'A']);
       const { stderr } = await exec(user, ['cat', '{}', '{.}.sub'], { stdin: 'a.in' });
-      assert.match(stderr, /skein: a\.sub exists here but was not sent/);
+      assert.match(stderr, /warning: a\.sub exists here but is not sent/);
     });
 
     await step('a file that is written above the current directory is not lost', async () => {
       const user = new Workspace(cluster);
-      const script = 'mkdir ../results; printf 1 > ../results/model; printf 2 > ../../top';
+      // Skein would expect results in a directory that the command names.
+      const script =
+        'up=$(echo ..); mkdir $up/results; printf 1 > $up/results/model; printf 2 > $up/$up/top';
       const { code, stderr } = await exec(user, ['--shell', script]);
       assert.equal(code, 125);
       assert.match(stderr, /wrote \.\.\/results\/model, .*name it with --out/);

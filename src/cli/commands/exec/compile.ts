@@ -1,5 +1,6 @@
 /** Compiles the command of `skein exec` to an ordinary run, and uploads its files. */
 import { resolve } from 'node:path';
+import { ITEM_TREES_TOOL } from '../../../core/cell/spec/builtin-tools.ts';
 import { shortened } from '../../../core/cell/spec/files/file-names.ts';
 import {
   COMMAND_LENGTH_MAX,
@@ -10,6 +11,7 @@ import { sourceParam } from '../../../core/cell/spec/files/source.ts';
 import type {
   BlobFile,
   FilesRef,
+  FileTree,
   InvocationSpec,
   Json,
   ModuleSpec,
@@ -17,16 +19,22 @@ import type {
 } from '../../../core/cell/spec/types.ts';
 import { listedPath, numberedValue } from '../../../core/lib/paths/exec-item.ts';
 import { isSkeinError, usageError } from '../../../errors.ts';
+import type { Uploads } from '../../../io/blobs/uploads.ts';
 import { compileRun } from '../../../pipeline/compile/compile.ts';
 import { withOverrides } from '../../../pipeline/compile/policy.ts';
-import { checkUnchanged, FilesProblem } from '../../../pipeline/files/params/find-files.ts';
+import {
+  checkUnchanged,
+  FilesProblem,
+  type FoundTree,
+} from '../../../pipeline/files/params/find-files.ts';
 import type { BlobPlace, NamedBlob } from '../../../pipeline/files/params/param-files.ts';
 import { putTree } from '../../../pipeline/files/params/submit-files.ts';
 import { loadPipeline } from '../../../pipeline/load.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import type { Problem } from '../../../pipeline/text/problems.ts';
 import type { ExecFlags } from './flags.ts';
-import { remotePath, type Item, type LocalFiles } from './inputs/local-files.ts';
+import { putItemTrees } from './inputs/item-trees.ts';
+import { filesOfItem, remotePath, type Item, type LocalFiles } from './inputs/local-files.ts';
 import { itemVariables, legacyScriptOf } from './legacy-script.ts';
 import {
   FILES,
@@ -154,9 +162,7 @@ function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefine
     return { name, kind, invocation, script, items: own };
   };
   if (items === undefined) return [batch('command', 'command', [])];
-  const kinds = Map.groupBy(items, ({ file, isOnShare }) =>
-    isOnShare ? 'shared' : file === undefined ? 'values' : 'files',
-  );
+  const kinds = Map.groupBy(items, kindOfItem);
   return [...kinds].flatMap(([kind, all]) =>
     Array.from({ length: Math.ceil(all.length / LEGACY_FOREACH_ITEMS_MAX) }, (_, at) =>
       batch(
@@ -166,6 +172,12 @@ function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefine
       ),
     ),
   );
+}
+
+function kindOfItem({ file, inputs, isOnShare }: Item): ModuleKind {
+  if (inputs !== undefined) return 'trees';
+  if (isOnShare) return 'shared';
+  return file === undefined ? 'values' : 'files';
 }
 
 /** Returns the module keys that correspond to the options. */
@@ -226,7 +238,7 @@ export interface Compiled {
 export async function compilePlan(
   { local, pipeline, batches }: Plan,
   flags: ExecFlags,
-  place: BlobPlace,
+  place: Uploads,
   stdin: NamedBlob | undefined,
 ): Promise<Compiled> {
   const shared = await listShared(local, place);
@@ -241,28 +253,47 @@ export async function compilePlan(
     });
     params[name] = { ...(await putTree({ files, folders: [] }, place)) };
   }
-  const remote = ({ path, link }: { readonly path: string; readonly link?: string }) => ({
-    path: remotePath(local.root, path),
-    ...(link !== undefined && { link: remotePath(local.root, link) }),
-  });
-  const files = local.files.map((found): BlobFile => {
-    const { cid, size } = sent.get(found.file)!;
-    return { ...remote(found), cid, size, executable: found.executable, marks: found.marks };
-  });
+  const { files: common, folders } = remoteTree(local.root, local, sent);
+  const files = [...common];
   if (stdin !== undefined)
     files.push({ path: STDIN, cid: stdin.cid, size: stdin.size, executable: false });
-  const folders = local.folders.map((folder) => ({ ...folder, ...remote(folder) }));
   const sources =
     files.length === 0
       ? {}
       : { [sourceParam('')]: { ...(await putTree({ files, folders }, place)) } };
   const spec = await compileRun(pipeline, params, { place, beside: { bundles: {}, sources } });
-  const modules = spec.modules.map((module, at) => withBatch(module, batches[at]!, shared));
-  return { spec: withOverrides({ ...spec, modules }, flags), sent };
+  const owners = (local.items ?? []).filter(({ inputs }) => inputs !== undefined);
+  const trees = await putItemTrees(
+    owners.map((item) =>
+      remoteTree(local.root, { ...item.inputs!, files: filesOfItem(item) }, sent),
+    ),
+    place,
+  );
+  const treeOf = new Map(owners.map((item, at) => [item, trees.refs[at]!]));
+  const modules = spec.modules.map((module, at) => withBatch(module, batches[at]!, shared, treeOf));
+  return {
+    spec: withOverrides({ ...spec, params: { ...spec.params, ...trees.params }, modules }, flags),
+    sent,
+  };
+}
+
+/** Returns uploaded files with their paths in the working directory. */
+function remoteTree(root: string, { files, folders }: FoundTree, sent: Compiled['sent']): FileTree {
+  const remote = ({ path, link }: { readonly path: string; readonly link?: string }) => ({
+    path: remotePath(root, path),
+    ...(link !== undefined && { link: remotePath(root, link) }),
+  });
+  return {
+    files: files.map((found): BlobFile => {
+      const { cid, size } = sent.get(found.file)!;
+      return { ...remote(found), cid, size, executable: found.executable, marks: found.marks };
+    }),
+    folders: folders.map((folder) => ({ ...folder, ...remote(folder) })),
+  };
 }
 
 async function upload(local: LocalFiles, place: BlobPlace): Promise<Map<string, NamedBlob>> {
-  const found = [...local.files, ...(local.items ?? []).flatMap(({ file }) => file ?? [])];
+  const found = [...local.files, ...(local.items ?? []).flatMap(filesOfItem)];
   const unique = [...new Set(found.map(({ file }) => file))];
   try {
     const blobs = await place.putFiles(unique);
@@ -280,22 +311,26 @@ function withBatch(
   module: ModuleSpec,
   { kind, invocation, script, items }: Batch,
   shared: ReadonlyMap<string, FilesRef>,
+  trees: ReadonlyMap<Item, FilesRef>,
 ): ModuleSpec {
   const running = { ...module, invocation, action: { type: 'run', command: script } } as const;
   if (kind === 'command' || kind === 'files') return running;
   // An item on a share is a table row with one file, so the items can be in any order and place.
-  const rowOf = ({ argument, number }: Item): Json => ({
-    argument,
-    number,
-    [ROW_FILES]: { argument: storedFile(shared.get(argument)!) },
+  const rowOf = (item: Item): Json => ({
+    argument: item.argument,
+    number: item.number,
+    ...(item.isOnShare && { [ROW_FILES]: { argument: storedFile(shared.get(item.argument)!) } }),
+    ...(kind === 'trees' && { tree: { ...trees.get(item)! }, isFile: item.file !== undefined }),
   });
   const values = items.map((item) =>
-    kind === 'shared' ? rowOf(item) : invocation.isNumbered ? numberedValue(item) : item.argument,
+    kind !== 'values' ? rowOf(item) : invocation.isNumbered ? numberedValue(item) : item.argument,
   );
   const listed: ModuleSpec = {
     ...running,
     foreach: { ...module.foreach!, source: { type: 'list', values } },
     itemNames: items.map(({ argument }) => shortened(argument, ITEM_NAME_LENGTH_MAX)),
   };
-  return kind === 'shared' ? withRowShares({ ...listed, rows: { param: '' } }) : listed;
+  if (kind === 'values') return listed;
+  const tools = { ...module.requires.tools, ...(kind === 'trees' && { [ITEM_TREES_TOOL]: '*' }) };
+  return withRowShares({ ...listed, requires: { ...module.requires, tools }, rows: { param: '' } });
 }

@@ -11,8 +11,8 @@ export const execCommand = defineCommand({
   details: [
     'To run a script of your own, send it with `--in`: `skein exec --in job.py -- python3 job.py`.',
     'The arguments arrive exactly as typed. The command starts in a directory that contains only the files of `--in`, and the files that it creates or changes are downloaded to the current directory. Ctrl-C cancels it.',
-    'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file sends that file to its command. If nothing is piped in, the items can follow the command, after `:::`. In a script or through `ssh`, where standard input may be a pipe, also add `< /dev/null`.',
-    'A directory before a placeholder, such as `out` in `out/{.}.mp4`, is created empty on the node if it exists here. Create other directories in the command, or send them with `--in`.',
+    'If an argument contains `{}`, the command runs once for each line of standard input, with `{}` replaced by the line. As in GNU parallel, `{.}` is the line without its extension, `{/}` its last component, `{/.}` that without its extension, `{//}` its directory and `{#}` its number. A line that names a local file or directory sends it to its command. If nothing is piped in, the items can follow the command, after `:::`. In a script or through `ssh`, where standard input may be a pipe, also add `< /dev/null`.',
+    "`--in` also takes patterns and placeholders: `--in '{.}.srt'` sends each film its subtitles, if it has any. Before the command starts, Skein warns of files that it mentions but would not get, and of results at absolute paths, which stay on the nodes.",
     'On a terminal, output is shown as it is printed. Otherwise, or with `-k`, the standard output of each command is written once, in the order of the items. The exit code is that of the command, or of the first item that failed. It is 124 after `--timeout`, and 125 if Skein itself fails.',
     "An item's files arrive when it finishes, and Ctrl-C keeps them. `--resume` then runs the other items, and those that failed. Redirect it with `>>` to complete the earlier output.",
     "With `--all-nodes`, each line of output begins with its node's name, and each node's files go to `skein-RUN/NODE`.",
@@ -46,9 +46,15 @@ export const execCommand = defineCommand({
         code: 'commander.missingArgument',
       });
     const { execute } = await import('./execute.ts');
-    return (await execute(io, words, flags)) as ExitCode;
+    return (await execute(io, words, flags, typedOptions(command))) as ExitCode;
   },
 });
+
+/** Returns the options before the program. Commander keeps them, but does not declare `rawArgs`. */
+function typedOptions({ parent }: Command): string[] {
+  const { rawArgs } = parent as unknown as { readonly rawArgs: readonly string[] };
+  return rawArgs.slice(1, rawArgs.indexOf('--'));
+}
 
 const COLUMNS_HINT =
   'Split the line in the command, as in --shell -- \'IFS=, read -r a b <<< {}; echo "$b"\'. If the columns name files, use a pipeline with a parameter of `type: table`.';

@@ -55,6 +55,9 @@ import { splitArguments, type SplitArguments } from './inputs/argument-list.ts';
 import { printCommands } from './dry-run.ts';
 import { withRequiredPrograms } from './programs.ts';
 import { reviewShareItems } from './batches/share-items.ts';
+import { closingNotes } from './lookahead/closing-notes.ts';
+import { formatCommandLine, type CommandLine } from './lookahead/command-line.ts';
+import { lookAhead, type Lookahead } from './lookahead/lookahead.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -64,11 +67,13 @@ const UNMASKED_STDOUT =
 /**
  * Returns the exit code.
  * @param given It is empty if `--resume` is to repeat the most recent command.
+ * @param options The options as typed, for advice that repeats them.
  */
 export async function execute(
   io: CliIo,
   given: readonly string[],
   flags: ExecFlags,
+  options: readonly string[],
 ): Promise<number> {
   if (flags.allNodes === true && flags.resume === true)
     throw usageError(
@@ -87,9 +92,9 @@ export async function execute(
   const resumesAsTyped = flags.resume === true && hasBatch(io, commandOf(io, given, flags));
   const split: SplitArguments = resumesAsTyped
     ? { words: given }
-    : splitArguments(given, flags, isPiped(io));
+    : splitArguments(given, flags, isPiped(io), options);
   const { words: typed, listed, notice, listAdvice } = split;
-  if (notice !== undefined) say(io, notice);
+  if (notice !== undefined) line(io.stderr, `skein: ${notice}`);
   const warning = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
   if (warning !== undefined) line(io.stderr, warning);
   const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
@@ -105,7 +110,8 @@ export async function execute(
   if (flags.resume === true && !hasItems)
     throw usageError('--resume continues a list of items, but the command has no {}');
   const readsList = hasItems && listed === undefined && (flags.resume !== true || isPiped(io));
-  if (readsList || !hasItems) checkStdin(io, flags, hasItems);
+  if (readsList) checkListOnStdin(io, flags);
+  if (!hasItems && notice === undefined) warnOfUnreadStdin(io, flags, { options, words: typed });
   const shares = new DeclaredShares(io, flags);
   const items = readsList ? await readItems(io.stdin, flags.null === true) : listed;
   const lines = items && (await expandPatterns(io, flags, items, shares));
@@ -119,7 +125,13 @@ export async function execute(
   for (const text of listWarnings(io.cwd, lines ?? [], flags)) say(io, `warning: ${text}`);
   const stored = flags.resume === true ? findBatch(io, command, lines) : undefined;
   return stored === undefined
-    ? start(io, command, lines, shares)
+    ? start(
+        io,
+        command,
+        lines,
+        shares,
+        notice === undefined ? { options, words: typed, listed } : undefined,
+      )
     : resume(io, command, { stored, lines, outputFile, shares });
 }
 
@@ -132,17 +144,21 @@ function commandOf(io: CliIo, typed: readonly string[], flags: ExecFlags): Comma
   };
 }
 
+/** @param typed It is undefined if the user has already been advised to type another line. */
 async function start(
   io: CliIo,
   command: Command,
   lines: readonly string[] | undefined,
   shares: DeclaredShares,
+  typed: CommandLine | undefined,
 ): Promise<number> {
   const onShares = await shares.pathsAmong(lines);
   const foundMs = Date.now();
   const local = await findLocalFiles(io.cwd, command.words, command.flags, lines, onShares);
   hintAtIn(io, command.words, local);
-  const job = await jobOf(io, command, local, foundMs);
+  const ahead = await lookAhead(io, command, local);
+  const planned = await jobOf(io, command, ahead.local, foundMs);
+  const job = { ...planned, advisedLine: typed && advise(io, ahead, typed) };
   if (command.flags.dryRun === true) {
     printCommands(io, job);
     return exitCodes.ok;
@@ -157,12 +173,34 @@ async function start(
     }
     const session = new Session(io, client, batch, lines?.map((_, at) => at + 1) ?? [1]);
     return session
-      .perform(async () => run(session, await withNamedNode(session, job)))
+      .perform(async () => {
+        const code = await run(session, await withNamedNode(session, job));
+        if (code === exitCodes.ok)
+          for (const note of closingNotes(session, command.flags, ahead)) say(io, `note: ${note}`);
+        return code;
+      })
       .finally(() => {
         // `--resume` would take a batch that failed to start for the earlier one, and repeat its items.
         if (batch.runs.size === 0 && !session.signal.aborted) batch.journal?.remove();
       });
   });
+}
+
+/** Prints the warnings, and prints and returns the line that avoids them, if there is one. */
+function advise(
+  io: CliIo,
+  { warnings, remedy }: Lookahead,
+  typed: CommandLine,
+): string | undefined {
+  for (const text of warnings) say(io, `warning: ${text}`);
+  if (remedy === undefined) return undefined;
+  const advised = formatCommandLine({
+    ...typed,
+    options: [...typed.options, ...remedy.options],
+    words: remedy.words,
+  });
+  line(io.stderr, `skein: to get the same result as here: ${advised}`);
+  return advised;
 }
 
 interface Resumed {
@@ -193,9 +231,9 @@ function resume(
         flags,
         texts,
         await shares.pathsAmong(texts),
+        own,
       );
-      const items = local.items!.map((item, at) => ({ ...item, number: own[at]! }));
-      return withoutResults(io, batch, { ...local, items });
+      return withoutResults(io, batch, local);
     };
     return session.perform(async () => {
       const wanted = new Set(numbers);
@@ -223,7 +261,9 @@ function resume(
       const foundMs = Date.now();
       const local = await localFiles(rest);
       warnOfChangedShared(io, batch, local);
-      const job = await withNamedNode(session, await jobOf(io, command, local, foundMs));
+      const ahead = await lookAhead(io, command, local);
+      for (const text of ahead.warnings) say(io, `warning: ${text}`);
+      const job = await withNamedNode(session, await jobOf(io, command, ahead.local, foundMs));
       return run(session, { ...job, plan: withEarlierVersions(batch, job.plan) });
     });
   });
@@ -340,22 +380,30 @@ function isPiped(io: CliIo): boolean {
   return isTTY !== true && (fd === undefined || !fstatSync(fd).isCharacterDevice());
 }
 
-function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
+function checkListOnStdin(io: CliIo, flags: ExecFlags): void {
   const { fd, isTTY } = io.stdin as { readonly fd?: number; readonly isTTY?: boolean };
   const literal = 'To pass {} to the command as it is, add --literal.';
   const hint = `Pipe them in, as in \`ls *.wav | skein exec -- flac {}\`, or list them, as in \`skein exec flac {} ::: *.wav\`. ${literal}`;
-  if (hasItems && flags.stdin === true)
+  if (flags.stdin === true)
     throw usageError('Standard input cannot hold both the items for {} and --stdin', literal);
-  if (hasItems && isTTY === true)
+  if (isTTY === true)
     throw usageError('The items for {} come from standard input, which is a terminal', hint);
+  // Scripts and CI jobs have /dev/null. Taking it for an empty list would skip their command.
+  if (fd !== undefined && fstatSync(fd).isCharacterDevice())
+    throw usageError('The items for {} come from standard input, but nothing is piped to it', hint);
+}
+
+function warnOfUnreadStdin(io: CliIo, flags: ExecFlags, { options, words }: CommandLine): void {
+  const { fd } = io.stdin as { readonly fd?: number };
   if (flags.stdin === true || fd === undefined) return;
   const stats = fstatSync(fd);
-  // Scripts and CI jobs have /dev/null. Taking it for an empty list would skip their command.
-  if (hasItems && stats.isCharacterDevice())
-    throw usageError('The items for {} come from standard input, but nothing is piped to it', hint);
-  if (hasItems) return;
-  if (stats.isFIFO() || (stats.isFile() && stats.size > 0))
-    line(io.stderr, 'skein: standard input is not sent to the command; to send it, add --stdin');
+  if (!stats.isFIFO() && !(stats.isFile() && stats.size > 0)) return;
+  if (flags.literal !== true && flags.allNodes !== true)
+    line(
+      io.stderr,
+      `skein: warning: the command has no {}, so it runs once. To run it for each line of standard input: ${formatCommandLine({ options, words: [...words, '{}'] })}`,
+    );
+  line(io.stderr, 'skein: standard input is not sent to the command; to send it, add --stdin');
 }
 
 async function compile(

@@ -15,7 +15,7 @@ import { offlinePolicies } from '../../../core/cell/spec/lists/foreach-spec.ts';
 
 export const execOptions = {
   '--in <path>': repeatable(
-    'Send this file or directory to the command, or use share:NAME/PATH in place (repeatable)',
+    "Send this file, directory or pattern, such as '{.}.srt', or use share:NAME/PATH in place (repeatable)",
   ),
   '--out <path>': repeatable(
     'Download only this file, directory or pattern, and fail if it is missing (repeatable)',

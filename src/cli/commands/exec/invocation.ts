@@ -18,8 +18,11 @@ export const MIRROR = `${FILES}/_/_/_`;
 export const STDIN = 'stdin';
 export const STDOUT = 'stdout';
 
-/** What a module runs: the only command, or one for each of its values or files. */
-export type ModuleKind = 'command' | 'values' | 'files' | 'shared';
+/**
+ * What a module runs: the only command, or one for each of its items. An item of `trees` is a
+ * directory, or has files of its own from `--in`.
+ */
+export type ModuleKind = 'command' | 'values' | 'files' | 'shared' | 'trees';
 
 export interface Invocation {
   /** The program and its arguments as typed. */
@@ -93,7 +96,7 @@ export function shareVariable(position: number): string {
 }
 
 /** Returns the position of the script in a command such as `sh -c SCRIPT`, or -1. */
-function scriptPosition(words: readonly string[]): number {
+export function scriptPosition(words: readonly string[]): number {
   const shell = words.findIndex((word) => SHELLS.test(path.posix.basename(word)));
   const option = words.findIndex((word, at) => at > shell && /^-[a-z]*c[a-z]*$/.test(word));
   return shell === -1 || option === -1 ? -1 : option + (words[option + 1] === '--' ? 2 : 1);

@@ -11,8 +11,9 @@ import type { ModuleKind } from './invocation.ts';
 /** The environment variables of the module from which the script takes its item. */
 export const itemVariables = {
   command: {},
-  // Nodes that have shares never run the script.
+  // Nodes that can run these two kinds never run the script.
   shared: {},
+  trees: {},
   values: { EXEC_ITEM: '${{ item }}' },
   files: { EXEC_ITEM: '${{ item.relpath }}', EXEC_FILE: '${{ item.path }}' },
 } as const;

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { ModuleJson } from '../../../http/views/runs.ts';
-import { isWithin } from '../../../pipeline/files/links.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
@@ -27,6 +26,7 @@ interface Outcome {
   readonly io: CliIo;
   readonly plan: Plan;
   readonly ended: readonly EndedTask[];
+  readonly advisedLine?: string | undefined;
 }
 
 interface FailureReport {
@@ -61,9 +61,10 @@ export function reportFailures(outcome: Outcome, { words, isShell }: Invocation)
   const advice =
     codes[0] === NOT_FOUND && !isShell && /[\s=|;]/.test(words[0]!)
       ? 'the first argument was taken as the name of a program; to run it as a script, add --shell'
-      : missingPathAdvice(outcome, words, failed[0]!);
+      : outcome.advisedLine &&
+        `if the warning at the start explains this, run: ${outcome.advisedLine}`;
   const hint = advice ?? absentDirectoryHint(outcome, words, failed[0]!);
-  if (hint !== undefined) say(hint);
+  if (hint !== undefined) line(io.stderr, `skein: ${advice ?? oneLine(hint)}`);
   return {
     code: codes.includes(EXEC_FAILED) ? EXEC_FAILED : codes[0]!,
     needsOtherCommand: advice !== undefined && failed.length === ended.length,
@@ -101,33 +102,5 @@ function absentDirectoryHint(
   const absent = itemDirectories(blamed).find((text) => !existsSync(path.resolve(io.cwd, text)));
   return (
     absent && `there is no directory ${absent} here; to create it: mkdir -p ${shellQuote(absent)}`
-  );
-}
-
-/** Explains a failure by a local file or directory that the command mentions but did not have. */
-function missingPathAdvice(
-  { io, plan }: Outcome,
-  words: readonly string[],
-  { item }: EndedTask,
-): string | undefined {
-  const { files, folders, outputs, directories } = plan.local;
-  const present = [io.cwd, ...[...files, ...folders].map((entry) => entry.path)];
-  if (item?.file !== undefined) present.push(item.file.path);
-  const isMissing = (text: string, known: readonly string[]): boolean => {
-    const local = path.resolve(io.cwd, text);
-    return existsSync(local) && !known.some((other) => isWithin(local, other));
-  };
-  const paths = mentionedPaths(words).map((text) => (item ? expandPlaceholders(text, item) : text));
-  const sentOrExpected = [...present, ...outputs];
-  const unsent = paths.find((text) => !path.isAbsolute(text) && isMissing(text, sentOrExpected));
-  if (unsent !== undefined)
-    return `${unsent} exists here but was not sent; to send it, repeat the command as: skein exec --in ${shellQuote(unsent)} …`;
-  const created = [...present, ...directories];
-  const parent = paths
-    .map((text) => path.dirname(text))
-    .find((text) => !path.isAbsolute(text) && isMissing(text, created));
-  return (
-    parent &&
-    `the directory ${parent} exists here but not on the node; create it in the command, or send it with --in`
   );
 }

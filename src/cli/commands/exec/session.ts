@@ -33,6 +33,8 @@ export interface Job {
   readonly plan: Plan;
   /** A time before the local files were read. */
   readonly foundMs: number;
+  /** The line that was advised before the start, because the command may lack something. */
+  readonly advisedLine?: string | undefined;
 }
 
 export class Session {
@@ -220,7 +222,7 @@ export class Session {
   }
 
   async #conclude(
-    { plan, invocation, flags, foundMs }: Job,
+    { plan, invocation, flags, foundMs, advisedLine }: Job,
     runId: string,
     final: RunJson,
   ): Promise<number> {
@@ -245,7 +247,10 @@ export class Session {
       line(io.stderr, `skein: ${warning}`);
     const hint = this.submitted && (await secondCopiesHint(this.client, this.submitted, final));
     if (hint !== undefined) line(io.stderr, `skein: ${hint}`);
-    const { code, needsOtherCommand } = reportFailures({ io, plan, ended }, invocation);
+    const { code, needsOtherCommand } = reportFailures(
+      { io, plan, ended, advisedLine },
+      invocation,
+    );
     this.#needsOtherCommand = needsOtherCommand;
     await warnOfEditedInputs(io, this.batch, runId);
     if (this.#progress !== undefined)

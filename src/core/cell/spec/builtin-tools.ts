@@ -54,6 +54,9 @@ export const STRICT_CACHE_TOOL = 'skein:strict-cache';
 /** The tool that a node advertises if it can remove the leftovers of a published result. */
 export const LEFTOVERS_TOOL = 'skein:leftovers';
 
+/** The tool that a node advertises if an item of `skein exec` can have several files. */
+export const ITEM_TREES_TOOL = 'skein:item-trees';
+
 /** The tool that a node advertises if it can decrypt and mask secrets. */
 export const SECRETS_TOOL = 'skein:secrets';
 
@@ -169,6 +172,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [CPUS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',
   [LEFTOVERS_TOOL]: '',
+  [ITEM_TREES_TOOL]: '',
   [SECRETS_TOOL]: '',
   [LIMITED_SECRETS_TOOL]: '',
   [PYTHON_TOOL]: '',

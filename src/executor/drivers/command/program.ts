@@ -1,5 +1,6 @@
 /** Resolves the invocation of a `skein exec` module to the program that runs for one item. */
 import { posix } from 'node:path';
+import { execRowOf } from '../../../core/cell/spec/lists/exec-rows.ts';
 import {
   itemOfListedPath,
   itemOfNumberedValue,
@@ -40,7 +41,8 @@ export function programOf(
     const [, name, value] = ASSIGNMENT.exec(assignment) ?? refuse('a variable has no valid name');
     variables.set(name!, value!);
   }
-  const itemPath = item && given.file !== null ? posix.join(directory, item.argument) : '';
+  const isFile = item && (given.file !== null || execRowOf(given.value)?.isFile === true);
+  const itemPath = isFile ? posix.join(directory, item.argument) : '';
   for (const path of [directory, ...directories, ...[stdin, stdout, itemPath].filter(Boolean)])
     if (!isSafePath(path)) refuse(`${JSON.stringify(path)} is not a path in the working directory`);
   const env = Object.fromEntries(variables);
@@ -57,7 +59,7 @@ function decodeItem(
     return { argument: rowPath, number: (value as { readonly number: number }).number };
   if (file?.realPath !== undefined) refuse('an item on a share must be a row');
   if (file !== null) return itemOfListedPath(file.path);
-  if (typeof value !== 'string') return undefined;
+  if (typeof value !== 'string') return execRowOf(value);
   return isNumbered ? itemOfNumberedValue(value) : { argument: value, number: index + 1 };
 }
 

@@ -113,6 +113,20 @@ export async function findFiles(
   return { ...tree, hiddenNotices: notices.filter((notice) => notice !== '') };
 }
 
+/**
+ * Lists a directory, which may be empty. `top` is the directory itself.
+ * @throws FilesProblem
+ */
+export async function findDirectory(
+  directory: string,
+): Promise<FoundTree & { readonly top: BlobFolder }> {
+  const there = await statOf(directory);
+  if (there === undefined) throw nothingThere(directory);
+  const found = new Collection();
+  await new FolderWalk(await realpath(directory), found).all();
+  return { ...found.tree(), top: foundFolder(directory, '', there) };
+}
+
 class Collection {
   readonly #files = new Map<string, FoundFile>();
   /** The real location of each file, by its path in the tree. */

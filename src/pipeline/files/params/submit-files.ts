@@ -273,7 +273,7 @@ export async function putTree(tree: FileTree, place: BlobPlace): Promise<FilesRe
   return details === undefined ? ref : { ...ref, details };
 }
 
-function treeRef(
+export function treeRef(
   files: readonly BlobFile[],
   { cid }: { readonly cid: FilesRef['cid']; readonly size: number },
 ): FilesRef {

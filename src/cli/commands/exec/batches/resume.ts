@@ -15,7 +15,7 @@ import { oneLine } from '../../../output/format.ts';
 import { Batch, type Command } from './batch.ts';
 import type { ExecFlags } from '../flags.ts';
 import { digestOf, reopenJournal, storedBatches, type StoredBatch } from './journal.ts';
-import { nameOf, type RunTask, type SentFile } from '../delivery/layout.ts';
+import { filesOfTask, nameOf, type RunTask, type SentFile } from '../delivery/layout.ts';
 import type { LocalFiles } from '../inputs/local-files.ts';
 import { recordPins } from './packages.ts';
 import type { Delivery } from '../delivery/results.ts';
@@ -207,9 +207,27 @@ async function isResult(batch: Batch, file: string): Promise<boolean> {
 }
 
 /** Whether the item's result has replaced its input, or was about to. */
-function hasReplacedInput(batch: Batch, { number, file }: RunTask): boolean {
-  const results = file && batch.results.get(file.path);
-  return results?.placement !== undefined && results.writers[0]?.number === number;
+function hasReplacedInput(batch: Batch, task: RunTask, files = filesOfTask(task)): boolean {
+  return files.some((file) => {
+    const results = batch.results.get(file.path);
+    return results?.placement !== undefined && results.writers[0]?.number === task.number;
+  });
+}
+
+/** Whether the user has edited a file of the item's directory, or of its own `--in`. */
+async function hasEditedInputs(
+  batch: Batch,
+  { inputs = [] }: RunTask,
+  foundMs: number,
+): Promise<boolean> {
+  for (const file of inputs)
+    if (
+      !batch.results.has(file.path) &&
+      pathExists(file.path) &&
+      !(await isUnchanged(file, foundMs))
+    )
+      return true;
+  return false;
 }
 
 /** Yields each item that has been part of a run, as that run knows it. */
@@ -232,11 +250,15 @@ export async function checkItems(
   const unrepeatable = new Map<number, RunTask>();
   await inParallel([...tasksOf(batch)], async (task) => {
     const { number, file, foundMs } = task;
+    if (!wanted.has(number)) return;
     // An input that has been deleted, perhaps to free its space, cannot give another result.
-    if (file === undefined || !wanted.has(number) || !pathExists(file.path)) return;
-    if (batch.isDone(number) && (await isResult(batch, file.path))) unrepeatable.set(number, task);
-    else if (hasReplacedInput(batch, task) || !(await isUnchanged(file, foundMs)))
+    if (file !== undefined && !pathExists(file.path)) return;
+    if (file && batch.isDone(number) && (await isResult(batch, file.path)))
+      unrepeatable.set(number, task);
+    else if (file && (hasReplacedInput(batch, task, [file]) || !(await isUnchanged(file, foundMs))))
       changed.push(task);
+    else if (hasReplacedInput(batch, task)) unrepeatable.set(number, task);
+    else if (await hasEditedInputs(batch, task, foundMs)) changed.push(task);
   });
   const repeated = changed.filter(({ number }) => batch.isDone(number));
   if (repeated.length > 0)

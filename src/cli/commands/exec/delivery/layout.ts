@@ -1,7 +1,9 @@
 /** Describes how the outputs of an `exec` run correspond to local files. It can be stored as JSON. */
 import path from 'node:path';
+import type { BlobFolder } from '../../../../core/cell/spec/types.ts';
 import type { FoundFile } from '../../../../pipeline/files/params/find-files.ts';
 import type { Compiled, Plan } from '../compile.ts';
+import { filesOfItem } from '../inputs/local-files.ts';
 import type { Invocation } from '../invocation.ts';
 
 /** A file that was sent to a command. Paths are absolute. */
@@ -24,6 +26,9 @@ export interface RunTask {
   /** The text of `{}`. It is absent for the only command. */
   readonly argument?: string;
   readonly file?: SentFile;
+  /** The other files that only this item got, and the symlinks to directories among them. */
+  readonly inputs?: readonly SentFile[];
+  readonly links?: Layout['links'];
   /** The version of the item's file, if it is on a share. */
   readonly stamp?: string;
 }
@@ -70,15 +75,22 @@ export function layoutOfPlan(
     modifiedNs: String(modifiedNs),
     ...(link !== undefined && { link }),
   });
-  const files = [...local.files, ...tasks.flatMap(({ item }) => item?.file ?? [])];
-  const beside = [cwd, ...local.directories, ...files.map((file) => path.dirname(file.path))];
+  const { items = [] } = local;
+  const files = [...local.files, ...items.flatMap(filesOfItem)];
+  const beside = [
+    cwd,
+    ...local.directories,
+    ...[...files, ...items.flatMap(({ inputs }) => inputs?.folders ?? [])].map((entry) =>
+      path.dirname(entry.path),
+    ),
+  ];
   return {
     runId,
     directory,
     outputs: Object.fromEntries(outputs),
     allowed: local.outputs.length > 0 ? [local.root] : [...new Set(beside)],
     shared: local.files.map(sentFile),
-    links: local.folders.flatMap(({ path, link }) => (link === undefined ? [] : { path, link })),
+    links: linksAmong(local.folders),
     ...(local.shareInputs && {
       stamps: local.shareInputs.map((text) => [text, sent.get(text)!.cid] as const),
     }),
@@ -88,8 +100,21 @@ export function layoutOfPlan(
       ...(item !== undefined && { argument: item.argument }),
       ...(item?.isOnShare && { stamp: sent.get(item.argument)!.cid }),
       ...(item?.file !== undefined && { file: sentFile(item.file) }),
+      ...(item?.inputs && {
+        inputs: item.inputs.files.map(sentFile),
+        links: linksAmong(item.inputs.folders),
+      }),
     })),
   };
+}
+
+export function linksAmong(folders: readonly BlobFolder[]): Layout['links'] {
+  return folders.flatMap(({ path, link }) => (link === undefined ? [] : { path, link }));
+}
+
+/** Returns all files that were sent to this task alone. */
+export function filesOfTask({ file, inputs = [] }: RunTask): readonly SentFile[] {
+  return file === undefined ? inputs : [file, ...inputs];
 }
 
 /** Returns the local path that a path in the module's working directory mirrors. */

@@ -1,5 +1,6 @@
 /** Downloads the files that the commands of `skein exec` created or changed, as each one finishes. */
 import path from 'node:path';
+import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { formatCount } from '../../../../core/text/count.ts';
 import { firstLines } from '../../../../core/text/list.ts';
 import { errorMessage, isSkeinError, usageError } from '../../../../errors.ts';
@@ -13,7 +14,14 @@ import { Staging } from '../../../download/staging.ts';
 import { Trees } from '../../../../client/download/trees.ts';
 import { line } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
-import { mirroredPath, nameOf, type Layout, type RunTask, type SentFile } from './layout.ts';
+import {
+  filesOfTask,
+  mirroredPath,
+  nameOf,
+  type Layout,
+  type RunTask,
+  type SentFile,
+} from './layout.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
@@ -51,6 +59,8 @@ interface DeliveryInit extends PlacerInit {
 
 export class Delivery {
   readonly staging: Staging;
+  /** The local paths of the directories among the outputs. Only those with files are created. */
+  readonly directories = new Set<string>();
   readonly #init: DeliveryInit;
   readonly #placer: Placer;
   /** An item that cannot be delivered during the run is left to `complete`, which reports why. */
@@ -167,11 +177,7 @@ export class Delivery {
   async sweep(options: ExecLeftovers): Promise<void> {
     const earlier = Array.from(this.#init.batch.runs.values(), ({ layout }) => layout);
     const inputs = [...new Set([...earlier, this.#run.layout])]
-      .flatMap(({ shared, links, tasks }) => [
-        ...shared,
-        ...links,
-        ...tasks.flatMap(({ file }) => file ?? []),
-      ])
+      .flatMap(({ shared, links, tasks }) => [...shared, ...links, ...tasks.flatMap(filesOfTask)])
       .map((file) => file.path);
     await sweepResults(this.#init, options, inputs, this.staging.signal);
   }
@@ -254,6 +260,10 @@ export class Delivery {
     const { layout, tasks, shared, links } = this.#run;
     const task = tasks.get(finished.name)!;
     const local = (remote: string): string => mirroredPath(home, layout.directory, remote);
+    const own = new Map(filesOfTask(task).map((file) => [file.path, file]));
+    const ownLinks = new Map(
+      [...own.values(), ...(task.links ?? [])].map((entry) => [entry.path, entry.link]),
+    );
     const changes = new Map<string, Change>();
     const modes = new Map<SentFile, number>();
     const problems: string[] = [];
@@ -271,10 +281,11 @@ export class Delivery {
         const target = local(remote);
         const file = 'cid' in entry ? { ...entry, path: path.relative(home, target) } : undefined;
         const link = remoteLink === undefined ? undefined : local(remoteLink);
-        const original = task.file?.path === target ? task.file : shared.get(target);
+        if (file === undefined && link === undefined) this.directories.add(target);
+        const original = own.get(target) ?? shared.get(target);
         const isUnchanged =
           link !== undefined || file === undefined
-            ? link === links.get(target)
+            ? link === (ownLinks.get(target) ?? links.get(target))
             : original?.executable === file.executable && original.cid === file.cid;
         const mode = link === undefined ? file?.marks?.mode : undefined;
         if (isUnchanged) {
@@ -352,11 +363,14 @@ export class Delivery {
 
 function indexOf(layout: Layout) {
   const { tasks, shared, links } = layout;
+  const readers = new Map<string, RunTask[]>();
+  for (const task of tasks)
+    for (const file of filesOfTask(task)) getOrCreate(readers, file.path, () => []).push(task);
   return {
     layout,
     tasks: new Map(tasks.map((task) => [task.module, task])),
     /** The tasks that were sent each file. */
-    readers: Map.groupBy(tasks, ({ file }) => file?.path),
+    readers,
     shared: new Map(shared.map((file) => [file.path, file])),
     links: new Map([...shared, ...links].map((entry) => [entry.path, entry.link])),
   };

@@ -7,9 +7,10 @@ import { firstSingleQuoted } from '../../../../core/text/shell-quote.ts';
 import type { ModuleJson } from '../../../../http/views/runs.ts';
 import type { DownloadFile } from '../../../../io/results/result-tree.ts';
 import type { Tree, Trees } from '../../../../client/download/trees.ts';
-import { mirroredPath, type Layout, type RunTask, type SentFile } from './layout.ts';
+import { linksAmong, mirroredPath, type Layout, type RunTask, type SentFile } from './layout.ts';
 import { STDOUT } from '../invocation.ts';
-import { cellsOf, submittedRows } from '../../../../core/cell/spec/lists/rows.ts';
+import { execRowOf } from '../../../../core/cell/spec/lists/exec-rows.ts';
+import { submittedRows } from '../../../../core/cell/spec/lists/rows.ts';
 
 /** The start of the script of level 5. The command's directory follows. */
 const SCRIPT_START = 'set +e; skein_work=$PWD\nmkdir -p ';
@@ -59,15 +60,22 @@ export async function storedLayout(
     Object.hasOwn(spec.params, param)
       ? trees.of(spec.params[param] as ModuleJson['files'][string])
       : { files: [] };
+  const linksOf = ({ folders = [] }: Tree): Layout['links'] =>
+    linksAmong(folders).map(({ path, link }) => ({ path: local(path), link: local(link) }));
   const source = await treeOf(sourceParam(''));
   const tasks: Unnumbered[] = [];
   for (const module of spec.modules) {
     const { name, foreach, invocation } = module;
     if (foreach === undefined || foreach.source.type === 'nodes') tasks.push({ module: name });
-    else if (module.rows !== undefined)
-      for (const [at, row] of submittedRows(module).entries())
-        tasks.push({ module: `${name}[${at}]`, ...(cellsOf(row) as object) });
-    else if (foreach.source.type === 'list')
+    else if (module.rows !== undefined) {
+      const rows = submittedRows(module).map((row) => execRowOf(row)!);
+      await trees.load(rows.flatMap(({ tree }) => tree ?? []));
+      for (const [at, { argument, number, tree }] of rows.entries()) {
+        const own = tree && (await trees.of(tree));
+        const inputs = own && { inputs: own.files.map(sentFile), links: linksOf(own) };
+        tasks.push({ module: `${name}[${at}]`, argument, number, ...inputs });
+      }
+    } else if (foreach.source.type === 'list')
       for (const [at, value] of (foreach.source.values as readonly string[]).entries()) {
         const item = invocation?.isNumbered === true ? itemOfNumberedValue(value) : undefined;
         tasks.push({ module: `${name}[${at}]`, argument: value, ...item });
@@ -91,9 +99,7 @@ export async function storedLayout(
     outputs: Object.fromEntries(outputs.map(({ name, pattern }) => [name, pattern])),
     allowed: [home],
     shared: source.files.map(sentFile),
-    links: (source.folders ?? []).flatMap(({ path, link }) =>
-      link === undefined ? [] : { path: local(path), link: local(link) },
-    ),
+    links: linksOf(source),
     tasks: numbered(tasks),
   };
 }

@@ -8,14 +8,13 @@ import type { BlobFolder } from '../../../../core/cell/spec/types.ts';
 import type { ExecItem } from '../../../../core/lib/paths/exec-item.ts';
 import { usageError } from '../../../../errors.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
-import {
-  FilesProblem,
-  findFiles,
-  type FoundFile,
-} from '../../../../pipeline/files/params/find-files.ts';
+import type { FoundFile, FoundTree } from '../../../../pipeline/files/params/find-files.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
+import { EXEC_ITEM_FILES_MAX } from '../../../limits.ts';
 import type { ExecFlags } from '../flags.ts';
 import { itemDirectories } from './mentioned-paths.ts';
+import { hasWildcard, PathSearch, statOf } from './path-search.ts';
+import { isWithinAny, sentTreeOf, upwardsFrom, type SentTree } from './sent-tree.ts';
 import { hasPlaceholder } from './placeholders.ts';
 import { MIRROR } from '../invocation.ts';
 import { isOnShare } from '../../../../pipeline/files/params/share-files.ts';
@@ -23,6 +22,10 @@ import { isOnShare } from '../../../../pipeline/files/params/share-files.ts';
 export interface Item extends ExecItem {
   /** The item's file, whose `path` is absolute. It is undefined for a value. */
   readonly file?: FoundFile;
+  /** The absolute path of an item that is a directory, unless `--in` sends it to all items. */
+  readonly directory?: string;
+  /** What only this item gets besides `file`: its directory, and its own matches of `--in`. */
+  readonly inputs?: FoundTree;
   /** Set if the argument is `share:NAME/PATH`. */
   readonly isOnShare?: true;
 }
@@ -33,23 +36,33 @@ export interface LocalFiles {
   /** The files and directories of `--in`, with absolute paths. */
   readonly files: readonly FoundFile[];
   readonly folders: readonly BlobFolder[];
+  /** The absolute paths that `--in` names for all items. */
+  readonly named?: ReadonlySet<string>;
+  /** The values of `--in` with a placeholder that match nothing for any item. */
+  readonly unmatched?: readonly string[];
+  /** The system files, such as `.DS_Store`, that were left out of directory items. */
+  readonly skipped?: readonly string[];
   /** The paths of `--in` that are on a share, as typed. */
   readonly shareInputs?: readonly string[];
   /** The absolute paths and patterns of `--out`. */
   readonly outputs: readonly string[];
-  /** The existing directories that precede a placeholder, with absolute paths. */
+  /** The local directories that are created empty on the node, with absolute paths. */
   readonly directories: readonly string[];
   /** It is undefined if the command runs once. */
   readonly items: readonly Item[] | undefined;
 }
 
-/** @throws SkeinError OPTION_INVALID */
+/**
+ * @param numbers The numbers of the lines in their batch. By default, they count from 1.
+ * @throws SkeinError OPTION_INVALID
+ */
 export async function findLocalFiles(
   cwd: string,
   words: readonly string[],
   flags: ExecFlags,
   lines: readonly string[] | undefined,
   onShares: ReadonlySet<string>,
+  numbers?: readonly number[],
 ): Promise<LocalFiles> {
   const { shared, sent = [] } = Object.groupBy(flags.in ?? [], (given) =>
     isOnShare(given, cwd) ? 'shared' : 'sent',
@@ -59,54 +72,156 @@ export async function findLocalFiles(
       '--out takes a local path',
       'To put results on a share, use `publish` in a pipeline.',
     );
-  const inputs = sent.map((given) => resolveOption(cwd, '--in', given));
+  const { ofItems = [], ofAll = [] } = Object.groupBy(sent, (given) =>
+    statOf(resolveOption(cwd, '--in', given)) === undefined && hasPlaceholder(given)
+      ? 'ofItems'
+      : 'ofAll',
+  );
+  if (lines === undefined && ofItems.length > 0)
+    throw usageError(
+      `--in ${ofItems[0]} has a placeholder, but the command has none, so it takes no items`,
+      'Write {} in the command where the item belongs.',
+    );
   const outputs = (flags.out || []).map((given) => resolveOption(cwd, '--out', given));
-  const files = new Map<string, FoundFile>();
-  const folders = new Map<string, BlobFolder>();
-  for (const input of inputs) {
-    const there = await stat(input).catch((error: Error) => {
-      throw usageError(`--in ${path.relative(cwd, input)} cannot be read: ${error.message}`);
-    });
-    const base = there.isDirectory() ? input : path.dirname(input);
-    const found = await find('--in', input);
-    const absolute = <T extends { path: string; link?: string }>(entry: T): T => ({
-      ...entry,
-      path: path.join(base, entry.path),
-      ...(entry.link !== undefined && { link: path.join(base, entry.link) }),
-    });
-    for (const file of found.files.map(absolute)) files.set(file.path, file);
-    for (const folder of found.folders.map(absolute)) folders.set(folder.path, folder);
-  }
-  const items: Item[] = [];
+  const inputs = (await Promise.all(ofAll.map((given) => pathsOfInput(cwd, given)))).flat();
+  const named = new Set(inputs);
+  const { files, folders, tops } = await sentTreeOf('--in', inputs);
+  const listed: Item[] = [];
   await inParallel([...(lines ?? []).entries()], async ([at, text]) => {
     const item =
       flags.values === true
         ? { argument: text }
         : onShares.has(text)
           ? { argument: text, isOnShare: true as const }
-          : await itemOf(cwd, text, inputs);
-    items[at] = { ...item, number: at + 1 };
+          : await itemOf(cwd, text, named);
+    listed[at] = { ...item, number: numbers?.[at] ?? at + 1 };
   });
-  const directories = new Set<string>();
-  for (const named of lines === undefined ? [] : itemDirectories(words)) {
-    const local = path.resolve(cwd, named);
-    if ((await stat(local).catch(() => undefined))?.isDirectory() === true) directories.add(local);
-  }
-  const itemFiles = items.flatMap(({ file }) => file?.path ?? []);
-  let root = cwd;
-  for (const used of [...inputs, ...outputs, ...directories, ...itemFiles])
-    while (!isWithin(root, used)) {
-      if (root === path.dirname(root)) throw usageError(`${used} is on another drive than ${cwd}`);
-      root = path.dirname(root);
-    }
+  const { items, ...notSent } = await withOwnInputs(cwd, listed, ofItems, named);
+  const beforePlaceholders = (lines === undefined ? [] : itemDirectories(words))
+    .map((text) => path.resolve(cwd, text))
+    .filter((local) => statOf(local)?.isDirectory());
+  const directories = new Set([
+    ...beforePlaceholders,
+    ...unlistedDirectories({ files, folders, tops }),
+  ]);
   return {
-    root,
-    files: [...files.values()],
-    folders: [...folders.values()],
+    root: commonRoot(cwd, [...inputs, ...outputs, ...directories, ...items.flatMap(pathsOfItem)]),
+    files,
+    folders,
+    named,
+    ...notSent,
     ...(shared && { shareInputs: shared.map((given) => given.replace(/\/$/, '')) }),
     outputs,
     directories: [...directories],
     items: lines && items,
+  };
+}
+
+/** Adds directories to those that are created on the node. */
+export function withDirectories(local: LocalFiles, added: readonly string[]): LocalFiles {
+  const directories = [...new Set([...local.directories, ...added])];
+  return { ...local, root: commonRoot(local.root, added), directories };
+}
+
+/** Returns all files that are sent to this item alone. */
+export function filesOfItem({ file, inputs }: Item): FoundFile[] {
+  return [...(file === undefined ? [] : [file]), ...(inputs?.files ?? [])];
+}
+
+/** Returns the paths of the files and directories that are sent to this item alone. */
+export function pathsOfItem(item: Item): string[] {
+  return [...filesOfItem(item), ...(item.inputs?.folders ?? [])].map((entry) => entry.path);
+}
+
+function commonRoot(start: string, paths: readonly string[]): string {
+  let root = start;
+  for (const used of paths)
+    while (!isWithin(root, used)) {
+      if (root === path.dirname(root))
+        throw usageError(`${used} is on another drive than ${start}`);
+      root = path.dirname(root);
+    }
+  return root;
+}
+
+/** Returns the directories of `--in` that the list of its files does not create on the node. */
+function unlistedDirectories({ files, folders, tops }: SentTree): string[] {
+  if (files.length === 0) return [...tops, ...folders].map((folder) => folder.path);
+  const parents = new Set([...files, ...folders].map((entry) => path.dirname(entry.path)));
+  return tops.map((top) => top.path).filter((top) => !parents.has(top));
+}
+
+/** A path that exists is never taken for a pattern. */
+async function pathsOfInput(cwd: string, given: string): Promise<readonly string[]> {
+  const local = path.resolve(cwd, given);
+  if (statOf(local) === undefined && hasWildcard(given)) {
+    const matches = await new PathSearch(cwd, []).find(given, undefined, true);
+    if (matches.length === 0) throw usageError(`--in ${given} matches nothing in ${cwd}`);
+    return matches;
+  }
+  await stat(local).catch(({ code, message }: NodeJS.ErrnoException) => {
+    const reason = code === 'ENOENT' ? `it does not exist in ${cwd}` : message;
+    throw usageError(`--in ${path.relative(cwd, local)} cannot be read: ${reason}`);
+  });
+  return [local];
+}
+
+/**
+ * Gives each item its directory and its matches of `--in`.
+ * @param named The paths that all items get anyway.
+ */
+async function withOwnInputs(
+  cwd: string,
+  listed: readonly Item[],
+  templates: readonly string[],
+  named: ReadonlySet<string>,
+): Promise<{ items: Item[]; unmatched: string[]; skipped: string[] }> {
+  const search = new PathSearch(cwd, listed);
+  const unmatched = new Set(templates);
+  const items: Item[] = [];
+  let count = 0;
+  for (const item of listed) {
+    const paths = new Set(item.directory === undefined ? [] : [item.directory]);
+    for (const template of templates)
+      for (const match of await search.find(template, item, hasWildcard(template))) {
+        unmatched.delete(template);
+        if (match !== item.file?.path && !isWithinAny(named, match)) paths.add(match);
+      }
+    const inputs = paths.size === 0 ? undefined : await ownInputs(item, paths, named);
+    items.push(inputs === undefined ? item : { ...item, inputs });
+    count += inputs === undefined ? 0 : inputs.files.length + inputs.folders.length;
+    if (count > EXEC_ITEM_FILES_MAX)
+      throw usageError(
+        `The items have more than ${EXEC_ITEM_FILES_MAX} files in total`,
+        'Divide the list, or send the files that many items need with an --in that has no placeholder.',
+      );
+  }
+  const skipped = items.flatMap(({ inputs }) => inputs?.skipped ?? []);
+  return { items, unmatched: [...unmatched], skipped };
+}
+
+async function ownInputs(
+  { argument, file }: Item,
+  paths: ReadonlySet<string>,
+  named: ReadonlySet<string>,
+): Promise<FoundTree> {
+  const isOutermost = (local: string): boolean =>
+    !upwardsFrom(local)
+      .slice(1)
+      .some((above) => paths.has(above));
+  const subject = `The item ${JSON.stringify(argument)}`;
+  const { tops, ...tree } = await sentTreeOf(subject, [...paths].filter(isOutermost));
+  const isOwn = (entry: { readonly path: string }): boolean => !isWithinAny(named, entry.path);
+  // A symlink can only point into its own list, so one to a file of all items becomes a copy.
+  const ownOf = <T extends { path: string; link?: string }>(entries: readonly T[]): T[] =>
+    entries.filter(isOwn).map((entry) => {
+      const { link, ...copy } = entry;
+      return link === undefined || isOwn({ path: link }) ? entry : (copy as T);
+    });
+  return {
+    ...tree,
+    files: ownOf(tree.files).filter((other) => other.path !== file?.path),
+    folders: ownOf([...tops, ...tree.folders]),
   };
 }
 
@@ -135,7 +250,7 @@ function resolveOption(cwd: string, option: string, given: string): string {
 async function itemOf(
   cwd: string,
   text: string,
-  inputs: readonly string[],
+  inputs: ReadonlySet<string>,
 ): Promise<Omit<Item, 'number'>> {
   // `path.resolve` would drop `link/..` without following the symlink.
   const typed = path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
@@ -148,26 +263,22 @@ async function itemOf(
   const keepsDot = text.startsWith('./') && !relative.startsWith('../');
   const argument = keepsDot || relative.startsWith('-') ? `./${relative}` : relative;
   if (there.isFile()) {
-    const [file] = (await find('An item', local)).files;
-    return { argument, file: { ...file!, path: local } };
+    const [file] = (await sentTreeOf('An item', [local])).files;
+    return { argument, file: file! };
   }
-  if (there.isDirectory() && inputs.some((input) => isWithin(input, local))) return { argument };
-  throw usageError(
-    `The item ${JSON.stringify(text)} is ${there.isDirectory() ? 'a directory' : 'a special file'}, and only regular files are sent`,
-    'List only files (`find . -type f`), send the directory with --in, or pass the items as text with --values.',
-  );
+  if (!there.isDirectory())
+    throw usageError(
+      `The item ${JSON.stringify(text)} is a special file, and only regular files and directories are sent`,
+      'List only files (`find . -type f`), or pass the items as text with --values.',
+    );
+  if (isWithinAny(inputs, local)) return { argument };
+  return { argument: text.endsWith('/') ? `${argument}/` : argument, directory: local };
 }
 
 function unlessDenied(error: NodeJS.ErrnoException): undefined {
   if (error.code === 'EACCES') throw usageError(`An item cannot be read: ${error.message}`);
 }
 
-function find(subject: string, local: string): ReturnType<typeof findFiles> {
-  return findFiles([local], local, 'files').catch((error: unknown) => {
-    throw error instanceof FilesProblem ? usageError(`${subject} ${error.message}`) : error;
-  });
-}
-
-function withSlashes(relative: string): string {
+export function withSlashes(relative: string): string {
   return relative.split(path.sep).join('/');
 }

@@ -21,6 +21,10 @@ export function hasPlaceholder(word: string): boolean {
   return PLACEHOLDER.test(word);
 }
 
+export function withoutPlaceholders(text: string): string {
+  return text.replaceAll(new RegExp(PLACEHOLDER, 'g'), '');
+}
+
 /** Whether the command runs once for each item. */
 export function takesItems(words: readonly string[], flags: ExecFlags): boolean {
   if (flags.literal === true) return false;

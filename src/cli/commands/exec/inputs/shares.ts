@@ -13,7 +13,7 @@ import { EXEC_ITEMS_MAX } from '../../../limits.ts';
 import { withClient } from '../../../local/local-node.ts';
 import type { Batch } from '../batches/batch.ts';
 import type { ExecFlags } from '../flags.ts';
-import type { LocalFiles } from './local-files.ts';
+import { filesOfItem, type LocalFiles } from './local-files.ts';
 import { say } from '../batches/resume.ts';
 import { listOne } from './share-listing.ts';
 import { mayHaveEdited } from '../batches/share-items.ts';
@@ -125,7 +125,7 @@ export async function hintAtShares(
   client: Client,
   { files, items = [] }: LocalFiles,
 ): Promise<void> {
-  const all = [...files, ...items.flatMap(({ file }) => file ?? [])];
+  const all = [...files, ...items.flatMap(filesOfItem)];
   if (all.reduce((sum, { size }) => sum + size, 0) < HINTED_BYTES_MIN) return;
   const answer = await client.call('GET /api/v1/nodes', {}).catch(() => undefined);
   const shares = answer?.nodes.find(({ self }) => self)?.capabilities.shares ?? {};

@@ -9,7 +9,7 @@ import type { RunSpec } from '../../spec/types.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
 import { hasGeneratedParams } from '../../../text/generated-runs.ts';
 
-const GENERATED_MODULE = /^(?:command|(?:files|values|shared)\d*)$/;
+const GENERATED_MODULE = /^(?:command|(?:files|values|shared|trees)\d*)$/;
 
 /**
  * Returns the command of a `skein exec` run, or undefined for any other run, even if its pipeline is

@@ -1,0 +1,112 @@
+/** Finds the absolute paths by which a command seems to mean this host, and makes them relative. */
+import path from 'node:path';
+import { isWithin } from '../../../../pipeline/files/links.ts';
+import { withSlashes, type Item } from '../inputs/local-files.ts';
+import { statOf } from '../inputs/path-search.ts';
+import { expandPlaceholders, hasPlaceholder } from '../inputs/placeholders.ts';
+import { fixedPartOf, type Mention } from './mentions.ts';
+
+const DEVICES = /^\/(?:dev|proc|sys)(?:\/|$)/;
+
+interface Site {
+  readonly cwd: string;
+  readonly home: string | undefined;
+  readonly items: readonly Item[];
+}
+
+export interface AbsolutePaths {
+  readonly written: readonly Mention[];
+  /** The user's own files, which other nodes are unlikely to have. */
+  readonly read: readonly Mention[];
+  /** These and all other mentions of the same places. */
+  readonly all: readonly Mention[];
+}
+
+export function absolutePaths(mentions: readonly Mention[], site: Site): AbsolutePaths {
+  const absolute = mentions.filter(
+    (each) => path.isAbsolute(each.path) && !DEVICES.test(each.path),
+  );
+  const isMadeFirst = (place: string): boolean =>
+    !['read', 'remove'].includes(absolute.find((each) => isWithin(place, each.path))!.use);
+  const scratch = absolute.filter((each) => each.use === 'remove' && isMadeFirst(each.path));
+  const kept = absolute.filter(
+    (mention) => !scratch.some((each) => isWithin(each.path, mention.path)),
+  );
+  const written = kept.filter((mention) => seemsWritten(mention, site));
+  const read = kept.filter((mention) => !written.includes(mention) && isPersonal(mention, site));
+  const places = [...written, ...read].map((mention) => mention.path);
+  const all = absolute.filter((mention) =>
+    places.some(
+      (place) =>
+        isWithin(place, mention.path) || (mention.use === 'enter' && isWithin(mention.path, place)),
+    ),
+  );
+  return { written, read, all };
+}
+
+function seemsWritten(mention: Mention, { items }: Site): boolean {
+  const { path: template, use, isPattern } = mention;
+  const fixed = fixedPartOf(mention);
+  if (['write', 'overwrite', 'append', 'create'].includes(use)) return true;
+  if (isPattern || (use !== 'last' && use !== 'unknown')) return false;
+  // Without a directory here, it may be a regular expression, or exist only on the nodes.
+  const parent = fixed === template ? path.dirname(template) : fixed;
+  const there = statOf(template);
+  if (there !== undefined) return use === 'last' && there.isDirectory() && items.length > 0;
+  if (parent === path.dirname(parent) || statOf(parent) === undefined) return false;
+  if (use === 'last' || !hasPlaceholder(template)) return true;
+  return items.some((item) => statOf(expandPlaceholders(template, item)) === undefined);
+}
+
+function isPersonal(mention: Mention, { cwd, home = cwd }: Site): boolean {
+  const fixed = fixedPartOf(mention);
+  // People install the same programs in their home directory on each node.
+  const roots = mention.use === 'program' ? [cwd] : [cwd, home];
+  const isBelow = (root: string): boolean => root !== path.dirname(root) && isWithin(root, fixed);
+  return roots.some(isBelow) && statOf(fixed) !== undefined;
+}
+
+/** Returns the path of a mention as it would be typed in the current directory. */
+export function relativeForm(mention: Mention, cwd: string): string {
+  const fixed = fixedPartOf(mention);
+  const relative = withSlashes(path.relative(cwd, fixed)) || '.';
+  const needsDot = mention.use === 'program' || relative.startsWith('-');
+  return `${needsDot ? './' : ''}${relative}${fixed.endsWith('/') ? '/' : ''}${mention.path.slice(fixed.length)}`;
+}
+
+/** @param words The arguments, with a shell script as one of them. */
+export function withRelativePaths(
+  words: readonly string[],
+  mentions: readonly Mention[],
+  cwd: string,
+): string[] {
+  const changed = [...words];
+  // A path that is typed as a relative one follows its `cd`.
+  const typedWhole = mentions.filter(({ typed }) => path.isAbsolute(typed) || /^[~$]/.test(typed));
+  const lastFirst = [...Map.groupBy(typedWhole, ({ word }) => word)].toSorted(
+    ([a], [b]) => (b.inScript?.start ?? 0) - (a.inScript?.start ?? 0),
+  );
+  for (const [{ text, position, inScript }, own] of lastFirst) {
+    const forms = new Map(own.map((mention) => [mention.typed, relativeForm(mention, cwd)]));
+    const longestFirst = [...forms.keys()].toSorted((a, b) => b.length - a.length);
+    const pattern = new RegExp(
+      longestFirst.map((typed) => typed.replaceAll(/\W/g, '\\$&')).join('|'),
+      'g',
+    );
+    const replace = (word: string): string =>
+      word.replaceAll(pattern, (typed) => forms.get(typed)!);
+    if (inScript === undefined) {
+      changed[position] = replace(text);
+      continue;
+    }
+    const keepsQuotes = [...forms].every(
+      ([typed, form]) =>
+        inScript.text.includes(typed) && (typed.includes(' ') || !form.includes(' ')),
+    );
+    const word = keepsQuotes ? replace(inScript.text) : `"${replace(text)}"`;
+    const script = changed[position]!;
+    changed[position] =
+      script.slice(0, inScript.start) + word + script.slice(inScript.start + inScript.text.length);
+  }
+  return changed;
+}

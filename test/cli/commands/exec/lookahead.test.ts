@@ -1,0 +1,146 @@
+/** The advice of `skein exec` before it starts. test/hosts/home/exec.e2e.ts also follows it. */
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync, type Dirent } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import type { ExecFlags } from '../../../../src/cli/commands/exec/flags.ts';
+import {
+  filesOfItem,
+  findLocalFiles,
+} from '../../../../src/cli/commands/exec/inputs/local-files.ts';
+import { PathSearch } from '../../../../src/cli/commands/exec/inputs/path-search.ts';
+import { lookAhead } from '../../../../src/cli/commands/exec/lookahead/lookahead.ts';
+
+const FILES = [
+  'a.mp4',
+  'b*.mp4',
+  'b*.srt',
+  'bb.srt',
+  'sort',
+  'out/old',
+  'd/c.mp4',
+  'd/c.srt',
+  'd/thumbs/x',
+  '../My Films/x',
+  '../dest/x',
+];
+const ITEMS = ['a.mp4', 'b*.mp4', 'd/c.mp4'];
+
+function workspace(t: TestContext) {
+  const home = mkdtempSync(join(tmpdir(), 'skein-lookahead-'));
+  t.after(() => rmSync(home, { recursive: true }));
+  const cwd = join(home, 'work');
+  for (const file of FILES.map((name) => join(cwd, name))) {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, '');
+  }
+  const look = async (script: string, options: ExecFlags = {}) => {
+    const flags = { ...options, shell: true } as const;
+    const local = await findLocalFiles(cwd, [script], flags, ITEMS, new Set());
+    return lookAhead({ cwd, env: { HOME: home, RATE: '8' } }, { words: [script], flags }, local);
+  };
+  return { home, cwd, look };
+}
+
+test('does not warn about a command that has all that it needs', async (t) => {
+  const { look } = workspace(t);
+  for (const script of [
+    'sort {} > {.}.srt; wc {.}.srt 2>&1 >> /dev/null',
+    'echo out sort {} /tmp/{}',
+    'jq . {} | grep . | sed /tmp/d',
+    'ffmpeg -i {} -vf scale=iw/2:-1 out/{/.}.mkv',
+    'mogrify -path out {}',
+    'unzip {} -d {//}',
+    'cp {} {//}/copy-{/}',
+    'mkdir -p out/{//} && cp {} out/{}',
+    '(cd {//} && gzip {/}); wc {}',
+    'curl -T {} https://example.org/out/{}; scp {} nas:/tmp/{}',
+    '/usr/bin/env cat /etc/passwd {}',
+    'cp {} /tmp/{#}.x; gzip < /tmp/{#}.x; rm /tmp/{#}.x',
+    `RATE=1; echo {} $RATE $HOME`,
+    `awk '{ print $RATE }' {}`,
+  ])
+    assert.deepEqual((await look(script)).warnings, [], script);
+});
+
+test('warns once about unsent files, and not after its advice is followed', async (t) => {
+  const { look } = workspace(t);
+  for (const [script, ...inputs] of [
+    ['test -f {.}.srt', '{.}.srt'],
+    ['ffmpeg -i {} -vf subtitles={.}.srt:x=1 {.}.mkv', '{.}.srt'],
+    ['./sort {} < bb.srt', './sort', 'bb.srt'],
+    [`python3 -c 'open("out/old")' {}`, 'out/old'],
+    ['echo {} $(cat bb.srt)', 'bb.srt'],
+    ['for f in {//}/*.srt; do wc "$f"; done', '{//}/*.srt'],
+    ['cd {//} && cat {/} c.srt', '{//}/c.srt'],
+    ['cp {} {//}/thumbs/{/}', '{//}/thumbs'],
+    ['grep -r {} out/', 'out'],
+    ['ls {//}', '{//}'],
+    ['make {}', '.'],
+  ] as const) {
+    const { warnings, remedy } = await look(script);
+    assert.deepEqual(
+      [warnings.length, remedy?.options],
+      [1, inputs.flatMap((input) => ['--in', input])],
+      script,
+    );
+    assert.deepEqual((await look(script, { in: inputs })).warnings, [], script);
+  }
+});
+
+test('advises the relative form of an absolute result', async (t) => {
+  const { home, look } = workspace(t);
+  for (const [script, advised] of [
+    [`convert {} ${home}/dest/small-{/}`, 'convert {} ../dest/small-{/}'],
+    ['cp {} ~/My\\ Films', 'cp {} "../My Films"'],
+    ['dd if={} of="$HOME/dest/$(basename {})"', 'dd if={} of="../dest/$(basename {})"'],
+    ['to=~/dest; zip $to/{#}.zip {}', 'to=~/dest; zip ../dest/{#}.zip {}'],
+    ['mkdir -p ~/new && sort {} >~/new/{/}', 'mkdir -p ../new && sort {} >../new/{/}'],
+  ] as const) {
+    assert.deepEqual((await look(script)).remedy, { options: [], words: [advised] });
+    assert.deepEqual((await look(advised)).warnings, [], advised);
+    assert.deepEqual((await look(script, { local: true })).warnings, [], script);
+  }
+});
+
+test('a request key keeps the request independent of the directories for results', async (t) => {
+  const { cwd, look } = workspace(t);
+  assert.deepEqual((await look('cp {} out')).local.directories, [join(cwd, 'out')]);
+  const { local, remedy } = await look('cp {} out', { requestKey: 'key' });
+  assert.deepEqual([local.directories, remedy?.options], [[], ['--in', 'out']]);
+});
+
+test('`--in` with a placeholder sends each item only its own matches', async (t) => {
+  const { cwd, look } = workspace(t);
+  const expected = [['a.mp4'], ['b*.mp4', 'b*.srt'], ['d/c.mp4', 'd/c.srt']];
+  for (const input of ['{.}.srt', '{.}.*', '{.}.{srt,ass}', '**/{/.}.s?t']) {
+    const { local } = await look('true {}', { in: [input] });
+    assert.deepEqual(
+      [local.files, local.items!.map((item) => filesOfItem(item).map(({ path }) => path))],
+      [[], expected.map((names) => names.map((name) => join(cwd, name)))],
+      input,
+    );
+  }
+  assert.match((await look('true {}', { in: ['{}.srt'] })).warnings[0]!, /matches nothing/);
+});
+
+test('a pattern with a placeholder does not examine every file for every item', async () => {
+  const items = Array.from({ length: 100 }, (_, at) => ({
+    argument: `${1000 + at}.mp4`,
+    number: at + 1,
+  }));
+  let reads = 0;
+  const listing = items.map(({ argument }) => ({
+    get name() {
+      reads++;
+      return argument;
+    },
+    isFile: () => true,
+    isDirectory: () => false,
+  }));
+  const search = new PathSearch(tmpdir(), items);
+  search.list = () => listing as unknown as Dirent[];
+  for (const item of items) assert.equal((await search.find('*{.}*', item, true)).length, 1);
+  assert.ok(reads < 10 * items.length, `${reads} names were read`);
+});
