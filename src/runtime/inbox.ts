@@ -160,6 +160,7 @@ export class Inbox {
         parts.roster.receive(from, message);
         return;
       case 'findTools':
+        parts.worker.anticipateTools(message.tools);
         return parts.toolSearches.answer(from, message);
       case 'foundTools':
         return parts.toolSearches.receive(from, message);

@@ -13,6 +13,8 @@ import { playScenario } from '../../sim/scenarios/play.ts';
 const SEEDS = ['1'];
 /** These scenarios are in the full tier. Each takes about half a second of CPU time or more. */
 const SLOW: ReadonlySet<string> = new Set([
+  'edit-on-share',
+  'missing-program',
   'rows-apart',
   'groups-apart',
   'added-while-down',

@@ -41,6 +41,11 @@ export const missingProgram: Scenario = {
     demandAvoided(apart);
 
     absences.clear();
+    const wanted = [{ name: absenceTool('flac'), withVersion: false }];
+    process.run(() => runtime.toolSearches.ask([second.id], wanted, () => undefined));
+    scene.run(100);
+    const isCurrent = !(absenceTool('flac') in runtime.context.capabilities.tools);
+    scene.demand('S19', isCurrent, 'a search did not update what the node advertises');
     const installed = submitTwice();
     scene.demandSuccess(installed, 120_000);
     const isUsed = scene.executionsOf(installed).some(({ node }) => node === second.id);

@@ -16,6 +16,7 @@ const LOOK_AGAIN_MS = 5000;
 export class ToolWatch {
   readonly #context: NodeContext;
   readonly #changed: () => void;
+  #required: readonly WantedTool[] = [];
   #asked = '';
   #lookedAt = -Infinity;
   #looking = false;
@@ -30,6 +31,22 @@ export class ToolWatch {
 
   /** Updates the list of required tools, which every keepalive reply contains. */
   want(required: readonly WantedTool[]): void {
+    this.#required = required;
+    this.#search(required);
+  }
+
+  /**
+   * Advertises the absences that a client asks about just before it submits a run. The node then
+   * rarely gets a claim that it must decline.
+   */
+  anticipate(searched: readonly WantedTool[]): void {
+    const absences = searched.filter(({ name }) => isAbsenceTool(name));
+    if (absences.length === 0) return;
+    this.expire();
+    this.#search([...this.#required, ...absences]);
+  }
+
+  #search(required: readonly WantedTool[]): void {
     // An older leader takes newer built-in tools for programs, and a search would remove them.
     // Shares have their own health checks.
     const tools = required.filter(({ name }) => !isOwnTool(name) && !isSharePath(name));

@@ -20,6 +20,7 @@ import { VoterPoll, type VoterPollHooks } from '../fencing/voter-poll.ts';
 import { ToolWatch } from './tool-watch.ts';
 import type { ElasticReport } from '../../records/automation/elastic.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 
 /** The maximum number of its own addresses that a node reports to the leader. */
 const ADDRESSES_MAX = 16;
@@ -365,6 +366,11 @@ export class Worker {
   capabilitiesChanged(): void {
     this.#executions.toolsChanged();
     this.#keepalive();
+  }
+
+  /** See `ToolWatch.anticipate`. */
+  anticipateTools(searched: readonly WantedTool[]): void {
+    this.#tools.anticipate(searched);
   }
 
   #keepalive(): void {

@@ -20,6 +20,8 @@ const PROGRAMS_MAX = 16;
 /** A shell needs no file for these commands, although some systems have one. */
 const BUILTIN =
   /^(?:\.|alias|cd|command|echo|exec|false|getopts|hash|jobs|kill|printf|pwd|read|test|time|true|type|ulimit|umask|wait)$/;
+const SHELL_WORD =
+  /^(?:break|case|continue|done|esac|eval|exit|export|fi|for|local|return|set|shift|source|trap|unset)$/;
 /** These start the program that follows their options, numbers and assignments. */
 const WRAPPER = /^(?:env|exec|ionice|nice|nohup|setsid|stdbuf|taskset|time|timeout|xargs)$/;
 const WRAPPER_ARGUMENT = /^(?:-|[\d.,-]+[smhd]?$|\w+=)/;
@@ -54,7 +56,7 @@ function programsOfScript(script: string): string[] {
       const texts = words.map(({ text }) => text);
       return head === undefined ? [] : programsOfWords(texts.slice(texts.indexOf(head)));
     })
-    .filter((name) => !BUILTIN.test(name));
+    .filter((name) => !BUILTIN.test(name) && !SHELL_WORD.test(name));
 }
 
 /**
