@@ -78,13 +78,10 @@ export const nodeViewSchema = z
       .number()
       .exactOptional()
       .meta({ description: 'Measured speed of blob uploads; 0 or absent if not measured yet' }),
-    roundTripMs: z
-      .number()
-      .exactOptional()
-      .meta({
-        description:
-          'Shortest recent round trip of a request for a blob; 0 or absent if not measured yet',
-      }),
+    roundTripMs: z.number().exactOptional().meta({
+      description:
+        'Shortest recent round trip of a request for a blob; 0 or absent if not measured yet',
+    }),
     lastSeenMs: z.number(),
     onlineSince: time.exactOptional().meta({
       description:
