@@ -37,6 +37,7 @@ const entries = {
   'module-helper': 'src/executor/workdir/isolation/helper-main.ts',
   publisher: 'src/features/shares/io/publisher/main.ts',
   reproduction: 'src/cli/commands/debug/script-main.ts',
+  'package-probe': 'src/pipeline/files/bundles/npm/probe-main.ts',
   scanner: 'src/features/triggers/io/watch/scanner-main.ts',
   'share-reader': 'src/features/shares/io/reader/main.ts',
   'copy-thread': 'src/executor/workdir/copy-thread.ts',

@@ -12,6 +12,7 @@ const sources = {
   'local-node': './cli/local/node-process.ts',
   'module-helper': './executor/workdir/isolation/helper-main.ts',
   node: './node.ts',
+  'package-probe': './pipeline/files/bundles/npm/probe-main.ts',
   publisher: './features/shares/io/publisher/main.ts',
   reproduction: './cli/commands/debug/script-main.ts',
   scanner: './features/triggers/io/watch/scanner-main.ts',

@@ -5,6 +5,9 @@
 import type { Json } from '../records/json.ts';
 import type { KeyedCache, PassthroughFields } from '../records/module.ts';
 
+// A pipeline file gets this module as `skein`, and its functions may import these.
+export { errorCodes, isSkeinError, SkeinError } from '../errors.ts';
+
 /** A duration such as `500ms`, `10s`, `5m`, `2h` or `7d`. */
 export type Duration = `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
 /** A size such as `512MiB`, `4G` or `1GB`. */

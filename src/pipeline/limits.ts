@@ -64,6 +64,10 @@ export const BUNDLE_BYTES_MAX = 64 * 1024 * 1024;
  * faster than fetching it, and 256 of them use only a quarter of the maximum submission size.
  */
 export const BUNDLE_IN_LOG_BYTES_MAX = 32 * 1024;
+/** Size of the npm packages that are sent as files for one TypeScript file. @limit pipeline */
+export const NPM_BYTES_MAX = 1024 * 1024 * 1024;
+/** Files in the npm packages that are sent for one TypeScript file. @limit pipeline */
+export const NPM_FILES_MAX = 100_000;
 /** Files in the bundle of one Python file: itself and the neighbours that it imports. @limit pipeline */
 export const PYTHON_FILES_MAX = 2_000;
 /** TypeScript and Python files that the modules of one run name in `uses`. @limit pipeline */

@@ -10,12 +10,13 @@ import type { Plugin } from 'esbuild';
 import { errorMessage } from '../errors.ts';
 import { programPath } from '../programs.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
-import { bundleFailed } from './files/bundles/bundle.ts';
+import { bundleFailed } from './files/bundles/build.ts';
 import { isFile } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
 import { refuseFile } from './text/problems.ts';
 import { importModule } from './import-module.ts';
 import { inPlacePlugin, tasksPlugin } from './load-tasks.ts';
+import { installedPlugins } from './files/bundles/npm/installed-plugins.ts';
 
 /** @throws SkeinError PIPELINE_INVALID, BUNDLE_FAILED */
 export async function importPipelineScript(file: string): Promise<DefinedPipeline> {
@@ -40,7 +41,7 @@ async function bundleScript(file: string): Promise<string> {
   let hasTasks = false;
   const tasks = tasksPlugin(() => (hasTasks = true));
   try {
-    const code = await bundleWith(file, [tasks]);
+    const code = await bundleWith(file, [tasks, ...(await installedPlugins(file))]);
     if (!hasTasks) return code;
   } catch (error) {
     if (!hasTasks) throw error;
@@ -133,7 +134,7 @@ function errorText(error: unknown): string {
   const missing = /does not provide an export named '(\w+)'/.exec(text)?.[1];
   return missing === undefined
     ? text
-    : `a pipeline file can import only definePipeline, defineModule and types from skein, not ${missing}`;
+    : `a pipeline file can import only definePipeline, defineModule, SkeinError, isSkeinError, errorCodes and types from skein, not ${missing}`;
 }
 
 /**

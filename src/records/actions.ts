@@ -4,7 +4,7 @@
  * `actionKinds` instead of testing `action.type`. To add a kind, declare its record in `module.ts`,
  * add it to `actionKinds` and write a driver.
  */
-import type { ModuleAction } from './module.ts';
+import type { ModuleAction, ModuleTemplate } from './module.ts';
 import { describeSteps, stepsIdentity, templatesOfSteps } from './steps.ts';
 
 /** An action that a node runs, and that therefore has a driver. */
@@ -137,6 +137,13 @@ export function workerTypeOf(action: ModuleAction): string | undefined {
 /** Returns the hash of the action's bundle, or undefined if it has none. */
 export function bundleHashOf(action: ModuleAction): string | undefined {
   return kindOf(action).bundle?.(action);
+}
+
+/** Returns the names of the bundles with which a node runs a module. */
+export function codeNamesOf({ action, npmPackages }: ModuleTemplate): string[] {
+  const hash = bundleHashOf(action);
+  if (hash === undefined) return [];
+  return npmPackages === undefined ? [hash] : [npmPackages.bundle, ...npmPackages.parts];
 }
 
 /** The variable whose value describes the failure of a module that stands in for a `todo`. */

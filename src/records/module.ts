@@ -38,6 +38,7 @@ import {
 import { stepsAction } from './steps.ts';
 import { wait } from './automation/wait.ts';
 import { packages } from './packages.ts';
+import { npmPackages } from './npm-packages.ts';
 
 const name = text(limits.NAME_LENGTH_MAX, 1);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
@@ -544,6 +545,8 @@ export const moduleTemplate = struct({
   /** Makes the module a publisher, which writes its inputs to a share instead of running `action`. */
   publishes: added(6, publishes),
   groups,
+  /** The npm packages that a JavaScript function gets as their installed files. */
+  npmPackages: added(8, npmPackages),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -64,7 +64,7 @@ const faults: readonly (readonly [string, 'PIPELINE_INVALID' | 'BUNDLE_FAILED', 
   [
     'other-import.ts',
     'PIPELINE_INVALID',
-    /a pipeline file can import only definePipeline, defineModule and types from skein, not createNode/,
+    /a pipeline file can import only definePipeline, defineModule, SkeinError, isSkeinError, errorCodes and types from skein, not createNode/,
   ],
   ['no-import.ts', 'BUNDLE_FAILED', /no-import\.ts:1:19 Could not resolve "\.\/not-there\.ts"/],
   [

@@ -11,6 +11,7 @@ import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { remoteBlobStore } from '../../client/submission/remote-blobs.ts';
+import { nativeNodeLines } from '../client/submission/native-nodes.ts';
 import { olderNodeWarnings } from '../client/submission/older-nodes.ts';
 import { withReaderNode } from '../client/submission/reader-node.ts';
 import { RunUpload } from '../client/submission/run-upload.ts';
@@ -156,6 +157,7 @@ async function submitAndFollow(
   const { accepted, spec, upload } = await submit(client, io, file, flags);
   for (const text of [...unplaceableLines(spec.unplaceable), ...unplaceableWarnings(spec)])
     line(io.stderr, text);
+  for (const text of await nativeNodeLines(client, spec)) line(io.stderr, text);
   if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
   const warnOfSameWork = async (): Promise<void> => {
     if (isLocal || accepted.duplicate) return;

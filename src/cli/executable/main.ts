@@ -20,7 +20,7 @@ const USAGE_EXIT_CODE = 2;
 const RESTORE_EVERY_MS = 5000;
 /** The programs that Skein starts with `process.execPath`, which is this executable. */
 const CHILD_PROGRAM =
-  /[\\/]dist[\\/](?:supervisor|host|scanner|share-reader|module-helper|publisher|local-node|reproduction)\.js$/;
+  /[\\/]dist[\\/](?:supervisor|host|scanner|share-reader|module-helper|publisher|local-node|reproduction|package-probe)\.js$/;
 
 const contentOf = (path: string): Uint8Array => new Uint8Array(getRawAsset(path));
 const { id, files } = JSON.parse(Buffer.from(contentOf('manifest.json')).toString()) as Manifest;

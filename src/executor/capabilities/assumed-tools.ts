@@ -3,7 +3,7 @@
  * exist, because nodes look for most tools only when a run requires them.
  */
 import { requiresOf } from '../../core/cell/spec/lists/foreach-spec.ts';
-import { isNameTool, ownTools } from '../../core/cell/spec/builtin-tools.ts';
+import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { standardTools } from './tools.ts';
 
@@ -13,11 +13,10 @@ export function assumedTools(
 ): ReadonlySet<string> {
   const known = new Set<string>([
     ...standardTools,
-    ...Object.keys(ownTools),
     ...nodes.flatMap(({ capabilities }) => Object.keys(capabilities.tools)),
   ]);
   const wanted = modules.flatMap(requiresOf).flatMap(({ tools }) => Object.keys(tools));
-  return new Set(wanted.filter((tool) => !known.has(tool) && !isNameTool(tool)));
+  return new Set(wanted.filter((tool) => !known.has(tool) && !isOwnTool(tool)));
 }
 
 export function withoutTools(module: ModuleSpec, left: ReadonlySet<string>): ModuleSpec {

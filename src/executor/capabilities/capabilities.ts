@@ -1,6 +1,11 @@
 /** Detects the capabilities of this host when the node starts. */
 import { availableParallelism, loadavg } from 'node:os';
-import { MUSL_TOOL, ownTools } from '../../core/cell/spec/builtin-tools.ts';
+import {
+  GLIBC_TOOL,
+  MUSL_TOOL,
+  NODE_ABI_TOOL,
+  ownTools,
+} from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
 import type { ModuleUser } from '../shared/confinement.ts';
 import { usableCores } from '../../options/cgroup.ts';
@@ -10,6 +15,7 @@ import { usesMusl } from './libc.ts';
 import { usableMemory } from '../../io/resources.ts';
 import { probeTools, standardTools } from './tools.ts';
 import { GPU_PROBE, withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
+import { glibcVersion } from '../../process/glibc-version.ts';
 
 export interface CapabilityOptions {
   /** Whether to skip the standard tools. The node still finds a tool when a run requires it. */
@@ -56,6 +62,7 @@ export async function probeCapabilities(options: CapabilityOptions): Promise<Cap
     ),
     probeGpus(options.gpus, (error) => failures.unshift([GPU_PROBE, error])),
   ]);
+  const glibc = glibcVersion();
   const capabilities: Capabilities = {
     os: process.platform,
     arch: process.arch,
@@ -65,6 +72,8 @@ export async function probeCapabilities(options: CapabilityOptions): Promise<Cap
     tools: {
       ...tools,
       ...ownTools,
+      [NODE_ABI_TOOL]: process.versions.modules,
+      ...(glibc !== undefined && { [GLIBC_TOOL]: glibc }),
       ...(process.platform === 'linux' && usesMusl() && { [MUSL_TOOL]: '' }),
     },
     labels: { ...options.labels },

@@ -13,6 +13,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from '
 import module from 'node:module';
 import { Socket } from 'node:net';
 import { errorMessage } from '../../errors.ts';
+import { removeTree } from '../../io/disk/remove-tree.ts';
 import type { Note } from '../../ports/observer.ts';
 import { LINE_LENGTH_MAX } from '../shared/limits.ts';
 import { LineReader, LineWriter } from '../shared/lines.ts';
@@ -33,6 +34,7 @@ import { clipText } from '../shared/tail.ts';
 import { isStablePathName } from '../workdir/stable-paths.ts';
 import {
   isSupervisorDirectoryName,
+  npmDirectoryPath,
   supervisorDirectoryPath,
 } from '../workdir/working-directory.ts';
 import { sweepDrivers } from '../drivers/registry.ts';
@@ -154,6 +156,8 @@ export class SupervisorLink {
         message: `killed ${query.known.size} orphaned processes left by an earlier start of this node`,
       });
     clearTaken(workDir);
+    // Unpacked packages are not synced, so a power cut may have damaged them.
+    await removeTree(npmDirectoryPath(workDir));
     if (!clean)
       notify({
         level: 'error',

@@ -69,6 +69,8 @@ export const PROGRESS_READ_MS = 1_000;
 export const EXECUTIONS_MAX = 20_000;
 /** The maximum number of bundles that one supervisor keeps. */
 export const BUNDLES_MAX = 256;
+/** The number of unpacked archives of npm packages that a node keeps beside those in use. */
+export const UNUSED_NPM_ARCHIVES_MAX = 16;
 /** The maximum total size of a supervisor's bundles. The least recently used are evicted first. */
 export const BUNDLES_BYTES_MAX = 1024 * 1024 * 1024;
 /**

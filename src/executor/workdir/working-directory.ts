@@ -39,6 +39,11 @@ export function supervisorDirectoryPath(workDir: string, boot: string): string {
   return join(workDir, `s-${boot}`);
 }
 
+/** Returns the directory in which the npm packages of functions are unpacked. */
+export function npmDirectoryPath(workDir: string): string {
+  return join(workDir, 'npm');
+}
+
 export function isSupervisorDirectoryName(name: string): boolean {
   return /^s-[0-9a-f]+$/.test(name);
 }

@@ -38,7 +38,7 @@ import {
   RERUN_MODULES_MAX,
 } from '../limits.ts';
 import { runPhase, status } from '../views/runs.ts';
-import { bundleHashOf } from '../../records/actions.ts';
+import { bundleHashOf, codeNamesOf } from '../../records/actions.ts';
 import { stepsAction } from '../../records/steps.ts';
 import { workerAction } from '../../records/http-workers.ts';
 import { gitFilterShape } from '../../features/history/http/views.ts';
@@ -645,6 +645,14 @@ function* graphProblems(spec: Pick<RunSpec, 'modules' | 'bundles'>): Generator<G
     if (bundle !== undefined && !Object.hasOwn(spec.bundles, bundle))
       yield {
         path: ['modules', position, 'action', 'bundle'],
+        message: 'refers to a bundle that is not in `bundles`',
+      };
+    if (
+      module.npmPackages &&
+      !codeNamesOf(module).every((name) => Object.hasOwn(spec.bundles, name))
+    )
+      yield {
+        path: ['modules', position, 'npmPackages'],
         message: 'refers to a bundle that is not in `bundles`',
       };
     edges += module.needs.length;

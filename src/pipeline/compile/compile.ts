@@ -20,7 +20,7 @@ import {
   withRemoteSource,
   type FetchOptions,
 } from '../files/source/remote-source.ts';
-import { putBundles, type AttachedBundle } from '../files/bundles/submit-bundles.ts';
+import { carriedBy, putBundles, type AttachedBundle } from '../files/bundles/submit-bundles.ts';
 import {
   paramNotices,
   pathsOfFiles,
@@ -70,6 +70,7 @@ import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
 import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
 import { withListColumns } from '../tables/groups/list-columns.ts';
 import { stageWarnings } from '../check/stage-warnings.ts';
+import { npmPackageWarnings, withNpmPackages } from './npm-packages.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -371,13 +372,12 @@ async function compileWith(
         onDoubt,
       )
         .map(secretsLister(expanded.env))
+        .map((module) => withNpmPackages(module, bundles))
         .map((module) =>
           withoutExecution(withBuiltinTools(module, uvBundles, expanded.env, params)),
         ),
     ),
-    bundles: Object.fromEntries(
-      Array.from(bundles.values(), ({ name, carried }) => [name, carried]),
-    ),
+    bundles: carriedBy(bundles),
     ...(git && { git }),
     ...(typeof trigger === 'object' && { trigger: { ...trigger, queued: false } }),
   };
@@ -385,6 +385,7 @@ async function compileWith(
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
   for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);
+  if (beside === undefined) for (const warning of npmPackageWarnings(spec)) warn?.(warning);
   const complete = withPublishers(spec, expanded.modules, context);
   // A triggered run or a rerun can do its work while a share is unavailable.
   if (beside === undefined) await checkDestinations(complete, files.place?.shares);

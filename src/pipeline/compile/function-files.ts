@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { SkeinError } from '../../errors.ts';
 import { fileActionOf, isPythonPath } from '../fields/module/action/action.ts';
-import { BUNDLE_BYTES_MAX, BUNDLES_MAX } from '../limits.ts';
+import { BUNDLES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { bundlePython, type PythonBundle } from '../python/bundle.ts';
 import { filesOnDisk, type PythonFiles } from '../python/python-files.ts';
@@ -46,17 +46,24 @@ export async function bundleFiles(
   const bundles = new Map<string, Bundle>();
   const byFile = new Map<string, Bundle | undefined>();
   const problems = new Problems(origin.file, origin.text);
+  const pathOf = ({ file }: { readonly file: string }): string =>
+    path.resolve(sent?.directory ?? origin.directory ?? '', file);
+  const calls = Map.groupBy(
+    modules.flatMap(({ action }) => fileActionOf(action) ?? []),
+    pathOf,
+  );
   for (const { name, action: written } of modules) {
     const action = fileActionOf(written);
     if (action === undefined) continue;
     const span = origin.actionSpans.get(name) ?? NOWHERE;
     const report: Report = (message, detail) =>
       problems.add(span, `module ${quote(name)}: ${message}`, detail);
-    const file = path.resolve(sent?.directory ?? origin.directory ?? '', action.file);
+    const file = pathOf(action);
     if (!byFile.has(file)) {
+      const functions = [...new Set(calls.get(file)!.map((call) => call.export))];
       const made = isPythonPath(file)
         ? await pythonBundle(file, action.file, sent?.files ?? filesOnDisk, report)
-        : await scriptBundle(file, action, name, report);
+        : await scriptBundle(file, action, name, functions, report);
       // A node does not ask its own Python, whose version says nothing about the workers.
       if (made !== undefined && isPython(made) && (sent ?? currentBoundary()) === undefined)
         await checkSyntax(made, action.file, pipeline, warn);
@@ -85,18 +92,16 @@ async function scriptBundle(
   file: string,
   { file: written, export: name }: { readonly file: string; readonly export: string },
   module: string,
+  functions: readonly string[],
   report: Report,
 ): Promise<Bundle | undefined> {
   // The pipeline of a followed repository cannot have tasks, and all its reads stay confined.
   const isTask = name === TASK_EXPORT && currentBoundary() === undefined;
   if (await isFile(file))
-    return bundleWithin(
-      file,
-      module,
-      written,
-      BUNDLE_BYTES_MAX,
-      isTask ? taskBundleOptions(file) : {},
-    );
+    return bundleWithin(file, module, written, {
+      functions,
+      build: isTask ? taskBundleOptions(file) : {},
+    });
   const hint = await suggestFile(file, written, /\.(?:[cm]?[jt]s|py)$/);
   report(`file ${quote(written)} does not exist`, { hint });
   return undefined;

@@ -17,6 +17,7 @@ import { writtenNumbers } from '../params/number-params.ts';
 import type { BlobPlace } from '../files/params/param-files.ts';
 import { putBundles, type AttachedBundle } from '../files/bundles/submit-bundles.ts';
 import { defaultFilesOf, type DefaultFiles } from '../params/given.ts';
+import { attachedBundlesOf } from './npm-packages.ts';
 
 /** The bundles and source files from the pipeline's directory that were submitted with a run. */
 export interface AttachedFiles {
@@ -132,12 +133,7 @@ export function registeredParams(
 }
 
 export function attachedFilesOf(spec: RunSpec): AttachedFiles {
-  const { modules, bundles, params, git, trigger } = spec;
-  const used = modules.flatMap(({ action }) =>
-    'bundle' in action && bundles[action.bundle] !== undefined
-      ? [[action.sourceName, { name: action.bundle, carried: bundles[action.bundle]! }] as const]
-      : [],
-  );
+  const { modules, params, git, trigger } = spec;
   const sources = Object.entries(params).filter(([param]) => isSourceParam(param));
   const hints = modules.flatMap(({ name, cacheHints }) =>
     cacheHints === undefined ? [] : [[name, cacheHints] as const],
@@ -153,7 +149,7 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
     ...(defaultFiles && { defaultFiles }),
     ...(legacyNames.length > 0 && { legacyNames }),
     ...(uvBundles.length > 0 && { uvBundles: [...new Set(uvBundles)] }),
-    bundles: Object.fromEntries(used),
+    bundles: attachedBundlesOf(spec),
     sources: Object.fromEntries(sources),
     ...(git && { git }),
     ...(trigger && { trigger }),

@@ -11,7 +11,7 @@ import type {
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Execution, ExecutionInput } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
-import { bundleHashOf } from '../../records/actions.ts';
+import { codeNamesOf } from '../../records/actions.ts';
 import { withheldFile } from '../../core/cell/cache/scope.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 
@@ -51,14 +51,11 @@ export function refsOf({ inputs, item }: ClaimFiles): readonly FilesRef[] {
   return [...inputs.flat(), ...(item?.source.type === 'file' ? [item.source.files] : [])];
 }
 
-/**
- * Returns the blob with the function's code; undefined if the code is inline in the specification
- * or there is none.
- */
-export function codeBlobOf({ spec: { action }, bundle }: Execution): FilesRef | undefined {
-  const hash = bundleHashOf(action);
-  const code = hash === undefined ? undefined : bundle(hash);
-  return typeof code === 'string' ? undefined : code;
+/** Returns the blobs with the function's code and npm packages. Inline code has none. */
+export function codeBlobsOf({ spec, bundle }: Execution): FilesRef[] {
+  return codeNamesOf(spec)
+    .map(bundle)
+    .filter((code) => typeof code === 'object');
 }
 
 /** Returns the blobs that must be read to list the files. */

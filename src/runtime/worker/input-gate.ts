@@ -19,7 +19,7 @@ import { reportList } from '../blobs/list-digests.ts';
 import type { Caches } from '../caches/caches.ts';
 import { run, type Flow } from '../flow.ts';
 import type { ClaimImages } from '../pins/claim-images.ts';
-import { codeBlobOf, refsOf, type ClaimFiles } from './claim-files.ts';
+import { codeBlobsOf, refsOf, type ClaimFiles } from './claim-files.ts';
 import { Fetcher } from './fetcher.ts';
 import { namingItem } from './named-item.ts';
 import { prefetch } from './prefetch.ts';
@@ -111,7 +111,7 @@ export class InputGate {
                 done,
               ),
     };
-    const code = mutant(this.#context.init, 'code-not-awaited') ? undefined : codeBlobOf(execution);
+    const code = mutant(this.#context.init, 'code-not-awaited') ? [] : codeBlobsOf(execution);
     const claim: Claim = { execution, given, refs: refsOf(given), code };
     if (!this.#steps.some((step) => step.applies(claim, this.#tools)))
       return this.#execute(execution, callbacks, 0);

@@ -3,7 +3,7 @@ import type { FilesRef, FileTree } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { run, type Flow } from '../flow.ts';
-import { codeBlobOf, EMPTY_TREE, namesOf, refsOf, type ClaimFiles } from './claim-files.ts';
+import { codeBlobsOf, EMPTY_TREE, namesOf, refsOf, type ClaimFiles } from './claim-files.ts';
 import { Fetcher, isSmallRef, type FetchTools } from './fetcher.ts';
 
 /**
@@ -11,10 +11,10 @@ import { Fetcher, isSmallRef, type FetchTools } from './fetcher.ts';
  * @returns A function that cancels the fetches that no execution has joined.
  */
 export function prefetch(tools: FetchTools, execution: Execution, given: ClaimFiles): () => void {
-  const code = codeBlobOf(execution);
+  const code = codeBlobsOf(execution);
   let isWanted = true;
   let abandon: (() => void) | undefined;
-  if (code !== undefined || refsOf(given).length > 0) {
+  if (code.length > 0 || refsOf(given).length > 0) {
     const fetcher = new Fetcher(tools, given, (latest) => void (abandon = latest), 'ahead');
     run(fetchAbsent(tools, fetcher, execution.runId, given, code), { wanted: () => isWanted });
   }
@@ -29,11 +29,11 @@ function* fetchAbsent(
   fetcher: Fetcher,
   runId: string,
   given: ClaimFiles,
-  code: FilesRef | undefined,
+  code: readonly FilesRef[],
 ): Flow {
   const isAbsent = (cid: Cid): boolean => blobs.get(cid) === undefined;
   const refs = refsOf(given);
-  const named = code === undefined ? refs : [code, ...refs];
+  const named = [...code, ...refs];
   const names = named.flatMap(namesOf).filter(isAbsent);
   if (names.length > 0 && (yield* fetcher.fetchBlobs(names, named.every(isSmallRef)))) return;
   const lists: FileTree[] = [];

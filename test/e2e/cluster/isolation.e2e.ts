@@ -106,6 +106,22 @@ test(
     assert.equal((await fetch(`${url}/api/v1/status`, { method: 'HEAD' })).status, 401);
     assert.equal(skein('node', 'list', '--api', url).status, 0, 'the CLI finds the token');
 
+    const towns = join(home, 'node_modules', 'towns');
+    fs.mkdirSync(towns, { recursive: true });
+    fs.writeFileSync(join(towns, 'town.txt'), 'Lindau');
+    fs.writeFileSync(join(towns, 'index.js'), "exports.file = __dirname + '/town.txt';");
+    fs.writeFileSync(
+      join(home, 'look.ts'),
+      `import assert from 'node:assert'; import fs from 'node:fs'; import { file } from 'towns';
+      export default () => {
+        assert.equal(fs.readFileSync(file, 'utf8'), 'Lindau');
+        for (const each of [file, file + '.new']) assert.throws(() => fs.writeFileSync(each, ''), /EACCES/);
+      };`,
+    );
+    fs.writeFileSync(join(home, 'look.yaml'), 'modules: { look: { uses: ./look.ts } }');
+    const looked = skein('run', 'look.yaml');
+    assert.equal(looked.status, 0, `npm packages are read-only: ${looked.stdout}${looked.stderr}`);
+
     const addTrigger = (name: string, keys: string): void => {
       fs.writeFileSync(join(home, 't.yaml'), `name: ${name}\n${keys}\nmodules: { a: { run: ls } }`);
       const added = skein('trigger', 'add', 't.yaml');

@@ -189,7 +189,7 @@ test('the error names the source file when a large bundle cannot be stored as a 
 test('the error for an oversized bundle names the module', async (t) => {
   const folder = await folderWith(t, { 'huge.ts': tableOf(3 * 1024 * 1024) });
   const error = await failure(
-    bundleWithin(path.join(folder, 'huge.ts'), 'render', './huge.ts', 1024 * 1024),
+    bundleWithin(path.join(folder, 'huge.ts'), 'render', './huge.ts', { bytesMax: 1024 * 1024 }),
     'REQUEST_TOO_LARGE',
   );
   assert.match(

@@ -34,6 +34,8 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   'groups',
   // The key has the values that the module gets instead.
   'failedValues',
+  // If the function is known to need these files, the text of its bundle has their digest.
+  'npmPackages',
   // These describe what else the key must cover.
   'cache',
   'cacheHints',

@@ -97,6 +97,15 @@ export const PACKAGES_TOOL = 'micromamba-packages';
  */
 export const MUSL_TOOL = 'skein:musl';
 
+/** The tool that a node advertises if it can unpack the npm packages of a function. */
+export const NPM_PACKAGES_TOOL = 'skein:npm-packages';
+
+/** The tool whose version is that of a node's glibc. */
+export const GLIBC_TOOL = 'skein:glibc';
+
+/** The tool whose version is `process.versions.modules`, which addons without Node-API must match. */
+export const NODE_ABI_TOOL = 'skein:node-abi';
+
 /**
  * The tool whose version identifies a node. A Python executor with one worker requires that version,
  * so that all its calls reach the same process. Leaders of every release can match it.
@@ -178,6 +187,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [PYTHON_TOOL]: '',
   [CONTEXTS_TOOL]: '',
   [NUMBER_TYPES_TOOL]: '',
+  [NPM_PACKAGES_TOOL]: '',
 };
 
 /**
@@ -195,7 +205,10 @@ export function sharesInstalls(
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
   if (isNameTool(name)) return true;
-  return [MUSL_TOOL, NODE_TOOL, ON_BACKLOG_TOOL].includes(name) || Object.hasOwn(ownTools, name);
+  return (
+    [MUSL_TOOL, GLIBC_TOOL, NODE_ABI_TOOL, NODE_TOOL, ON_BACKLOG_TOOL].includes(name) ||
+    Object.hasOwn(ownTools, name)
+  );
 }
 
 /** Whether a tool is a program on the PATH, unlike the built-in tools and shares. */

@@ -18,6 +18,7 @@ import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { isSharePath, shareOfTool } from './shares/share-path.ts';
+import { nativeToolText } from './native-platform.ts';
 
 /** CPU is counted in thousandths of a slot, so that sums of fractions are exact in any order. */
 export const MILLI = 1_000;
@@ -153,7 +154,11 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
     if (!hasLabel(capabilities, label)) lacks.push(`label ${label}`);
   for (const [tool, range] of Object.entries(requires.tools)) {
     const version = Object.hasOwn(capabilities.tools, tool) ? capabilities.tools[tool]! : undefined;
-    if (version === undefined && isNameTool(tool))
+    const native = nativeToolText(tool, range);
+    if (native !== undefined) {
+      if (version === undefined) lacks.push(native);
+      else if (!versionFits(version, range)) lacks.push(`${native} (has ${version})`);
+    } else if (version === undefined && isNameTool(tool))
       lacks.push(lackOfName(requiredNodeName(requires)!));
     else if (version === undefined && isOwnTool(tool)) isOld = true;
     else if (version === undefined && tool === ENGINE_TOOL)

@@ -60,8 +60,12 @@ function typedItemsText({ foreach }: ModuleSpec): string {
 
 /** Changes the tools that a module and each of its items require. */
 export function withTools(module: ModuleSpec, change: (tools: Tools) => Tools): ModuleSpec {
+  return withRequires(module, (each) => ({ ...each, tools: change(each.tools) }));
+}
+
+/** Changes the requirements of a module, and those of its items. */
+export function withRequires(module: ModuleSpec, edited: (each: Requires) => Requires): ModuleSpec {
   const { requires, foreach } = module;
-  const edited = (each: Requires): Requires => ({ ...each, tools: change(each.tools) });
   const whole = { ...module, requires: edited(requires) };
   if (foreach?.source.type !== 'list' || foreach.source.requires === undefined) return whole;
   const source = { ...foreach.source, requires: foreach.source.requires.map(edited) };

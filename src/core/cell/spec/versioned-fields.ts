@@ -22,6 +22,7 @@ import { usesItemPaths } from './files/item-files.ts';
 import { withoutNumberTypesTool } from './python-number-types.ts';
 import { usesTables } from './lists/rows.ts';
 import { hasNewerTable } from './lists/table-outputs.ts';
+import { requiresNpmPackages } from '../../../records/npm-packages.ts';
 
 interface VersionedFeature {
   /** The first level that supports the feature. */
@@ -224,6 +225,11 @@ const features: readonly VersionedFeature[] = [
   { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },
   { since: 7, name: '`group-by`', usage: ofModules(({ groups }) => groups) },
   { since: 8, name: '`--one-copy`', usage: ({ oneCopy }) => (oneCopy === true ? true : undefined) },
+  {
+    since: 8,
+    name: 'an npm package that cannot be bundled',
+    usage: ofModules((module) => requiresNpmPackages(module) || undefined),
+  },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -1,13 +1,15 @@
 /** The driver of JavaScript and TypeScript functions. */
+import { join } from 'node:path';
 import { programPath } from '../../../programs.ts';
 import { HOST_IDLE_MS } from '../../shared/limits.ts';
+import { npmDirectoryPath } from '../../workdir/working-directory.ts';
 import { pooledDriver } from './pooled-driver.ts';
 
 export const functionDriver = pooledDriver<'bundle'>({
   extension: '.mjs',
   idleMs: HOST_IDLE_MS,
   warmCount: 0,
-  programOf: ({ memory = 0 }, bundleFile, { env }) => ({
+  programOf: ({ memory = 0, npm }, bundleFile, { env, workDir }) => ({
     file: process.execPath,
     args: [
       '--enable-source-maps',
@@ -15,6 +17,7 @@ export const functionDriver = pooledDriver<'bundle'>({
       ...(memory > 0 ? [`--max-old-space-size=${Math.ceil(memory / 2 ** 20)}`] : []),
       programPath('host'),
       bundleFile,
+      ...(npm === undefined ? [] : [join(npmDirectoryPath(workDir), npm.id)]),
     ],
     env,
     channel: 'overlapped',

@@ -25,6 +25,7 @@ import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
 import type { DirectoryPool } from '../../workdir/directory-pool.ts';
 import { bareDirectoryPool } from '../../workdir/working-directory.ts';
 import type { Language } from './language.ts';
+import { UnpackedPackages } from './npm/unpacked-packages.ts';
 import { PooledHost } from './pooled-host.ts';
 
 /**
@@ -47,6 +48,7 @@ let hostsStarted = 0;
 
 export class HostPool implements JobQueue {
   readonly bundles: BundleDirectory;
+  readonly #packages: UnpackedPackages;
   readonly #tools: JobTools;
   readonly #language: Language;
   readonly #hosts = new Set<PooledHost>();
@@ -72,6 +74,9 @@ export class HostPool implements JobQueue {
     this.#language = language;
     this.#tools = tools;
     this.bundles = new BundleDirectory(tools.folder, language.extension);
+    this.#packages = new UnpackedPackages(tools.init.workDir, (id) =>
+      [...this.#hosts, ...this.#waiting].some(({ poolKey }) => poolKey.includes(id)),
+    );
     this.#base = Math.min(tools.init.pooledMax, availableParallelism());
   }
 
@@ -127,10 +132,23 @@ export class HostPool implements JobQueue {
       this.#tools.onAbsent(job.id);
     } else if (!this.bundles.has(job.head.bundle))
       job.lost('NODE_EXHAUSTED', `the bundle of ${job.head.sourceName} could not be written`, null);
-    else {
+    else this.#enqueueWithPackages(job, isSentAgain);
+  }
+
+  #enqueueWithPackages(job: CallJob, isSentAgain: boolean): void {
+    const { npm, sourceName } = job.head;
+    const unpacking = npm && this.#packages.prepare(npm);
+    if (unpacking === undefined) {
       this.#waiting.add(job);
-      this.#serve();
+      return this.#serve();
     }
+    unpacking.then(
+      () => !job.ended && this.call(job, isSentAgain),
+      (error: unknown) => {
+        const message = `could not unpack the npm packages of ${sourceName}: ${messageOfError(error)}`;
+        job.lost(codeOfError(error), message, null);
+      },
+    );
   }
 
   /**

@@ -34,6 +34,7 @@ import { valuesOfReturn } from '../../shared/values.ts';
 import type { CallHead, CallPlace, WrittenHead } from './messages.ts';
 import type { Json } from '../../../records/json.ts';
 import { copierOf, defineNeeds } from './copied-needs.ts';
+import { linkPackages, packageAdvice } from './npm/in-host.ts';
 import { OwnFiles } from './own-files.ts';
 import { callOrigins, failsCall, unhandledWarning } from './unhandled.ts';
 import type { CallOrigin, UnhandledKind } from './unhandled.ts';
@@ -150,19 +151,20 @@ let loadError: unknown;
 let ownFiles: OwnFiles | undefined;
 let byImports: readonly string[] = [];
 
-const loading = load(process.argv[2] ?? '').then(
+const loading = load(process.argv[2] ?? '', process.argv[3]).then(
   () => '',
   (error: unknown) => {
     loadError = error;
-    return thrownMessage(error, codeFolder);
+    return thrownMessage(error, codeFolder) + packageAdvice(error, codeFolder, true);
   },
 );
 
 /** Imports a private copy of the bundle, so that no other process sees files beside it. */
-async function load(bundle: string): Promise<void> {
+async function load(bundle: string, packages: string | undefined): Promise<void> {
   const copy = join(codeFolder, basename(bundle));
   for (const folder of [codeFolder, ownFolder]) mkdirSync(folder);
   copyFileSync(bundle, copy, constants.COPYFILE_FICLONE);
+  if (packages !== undefined) linkPackages(packages, home);
   process.chdir(ownFolder);
   const files = new OwnFiles(home);
   const loaded = (await import(pathToFileURL(copy).href)) as Record<string, unknown>;
@@ -273,7 +275,8 @@ function fail(error: unknown, kind: 'end' | 'fatal'): void {
   const values = current?.reportsError
     ? { [ERROR_OUTPUT]: encodeError(error, (stack) => userStack(stack, codeFolder)) }
     : {};
-  end('MODULE_THREW', prefix + thrownMessage(error, codeFolder), JSON.stringify(values), kind);
+  const message = prefix + thrownMessage(error, codeFolder) + packageAdvice(error, codeFolder);
+  end('MODULE_THREW', message, JSON.stringify(values), kind);
 }
 
 /** Adds a warning to a call's result, and prints it with the error's report. */

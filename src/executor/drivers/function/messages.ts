@@ -18,6 +18,7 @@ export interface CallHead extends JobHead {
   readonly bundle: string;
   readonly export: string;
   readonly sourceName: string;
+  readonly npm?: NpmArchive;
   /** Identifies the run's submitter and pipeline. A process serves only one owner. */
   readonly owner?: string;
   /** Whether the process may stay warm on its GPUs until another module needs them. */
@@ -45,6 +46,14 @@ export interface CallHead extends JobHead {
    * context as `sharedNeeds`, unless they are the last ones that it has given to the process.
    */
   readonly needsKey?: string;
+}
+
+/** The npm packages that a bundle loads from their files. */
+export interface NpmArchive {
+  /** A digest of the parts, which names the unpacked directory. */
+  readonly id: string;
+  /** The paths of the blobs. */
+  readonly parts: readonly string[];
 }
 
 /** What the process of a cached function needs to know. It reports what the function reads. */

@@ -2,6 +2,7 @@
  * The driver of `uses:` modules, for any language. Each call runs in a pooled process that has
  * loaded the function's bundle.
  */
+import { hash } from 'node:crypto';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { assert } from '../../../core/lib/assert.ts';
 import { executorIdOf } from '../../../core/lib/gpus/warm.ts';
@@ -12,7 +13,7 @@ import type { JobFactory, JobTools } from '../job.ts';
 import { CallJob } from './call-job.ts';
 import { HostPool } from './host-pool.ts';
 import type { Language } from './language.ts';
-import type { BundleHead, CallHead, NeedsHead } from './messages.ts';
+import type { BundleHead, CallHead, NeedsHead, NpmArchive } from './messages.ts';
 import { ResultBatch } from './result-batch.ts';
 import { SentBundles } from './sent-bundles.ts';
 import { SharedNeeds } from './shared-needs.ts';
@@ -49,7 +50,9 @@ function createRunner(
   return {
     start(task) {
       const { execution, action } = task;
-      const { bundle, sourceName } = action;
+      const { sourceName } = action;
+      const { npmPackages } = execution.spec;
+      const { bundle } = npmPackages ?? action;
       const sendBundle = (): void => bundles.ensure(bundle, execution.bundle(bundle), sourceName);
       sendBundle();
       const needsKey = sharedNeeds.ensure(task);
@@ -57,6 +60,7 @@ function createRunner(
         bundle,
         export: action.export,
         sourceName,
+        ...(npmPackages && { npm: archiveOf(npmPackages.parts, execution, pathOf) }),
         owner: `${execution.submitter ?? ''} ${execution.runName}`,
         ...(executorIdOf(execution.spec) !== undefined && { keepsGpus: true }),
         tellsMemory: handlesMemoryErrors(execution.spec),
@@ -88,6 +92,19 @@ function createRunner(
       sharedNeeds.clear();
     },
   };
+}
+
+function archiveOf(
+  names: readonly string[],
+  { bundle }: Execution,
+  pathOf: RunnerTools['pathOf'],
+): NpmArchive {
+  const parts = names.map((name) => {
+    const blob = bundle(name);
+    if (typeof blob !== 'object') throw new Error(`the run does not contain the packages ${name}`);
+    return pathOf(blob.cid);
+  });
+  return { id: hash('sha256', names.join(' ')).slice(0, 32), parts };
 }
 
 function createJobFactory(tools: JobTools, language: Language): JobFactory {

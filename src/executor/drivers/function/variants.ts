@@ -45,7 +45,10 @@ export function cachedCallOf({ execution, needs }: Task, needsKey?: string): Cac
 /** Returns text that is equal for calls that may share a process, in any language. */
 export function variantOf(head: CallHead): string {
   const source = digestOf(sourceFilesOf(head.inputs));
-  return JSON.stringify([head.owner, source, head.environment?.prefix]) + cachedVariantOf(head);
+  return (
+    JSON.stringify([head.owner, source, head.environment?.prefix, head.npm?.id]) +
+    cachedVariantOf(head)
+  );
 }
 
 function cachedVariantOf({ cached, inputs, export: name }: CallHead): string {

@@ -1,15 +1,16 @@
 /** Bundles a TypeScript module file and its imports into one script that is sent with the run. */
 import { createHash } from 'node:crypto';
-import path from 'node:path';
-import type { BuildFailure, Message, Plugin } from 'esbuild';
-import { firstLines } from '../../../core/text/list.ts';
+import type { BuildOptions } from 'esbuild';
 import { sizeText } from '../../../core/text/size.ts';
-import { errorMessage, SkeinError } from '../../../errors.ts';
-import { decodeText } from '../../text/decode-text.ts';
+import { SkeinError } from '../../../errors.ts';
+import { NPM_DIRECTORY } from '../../../records/npm-packages.ts';
 import { BUNDLE_BYTES_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
-import { boundaryPlugins, confinedFailure } from './confined-bundler.ts';
-import { readFile } from '../../disk.ts';
+import { buildFile, reexporting, withPlugin, type Built } from './build.ts';
+import { withOriginalNames } from './original-names.ts';
+import { choosePackages, type ChosenPackages } from './npm/choose.ts';
+import { externalPlugin } from './npm/external-plugin.ts';
+import { surveyImports } from './npm/survey.ts';
 
 export interface Bundle {
   /** The SHA-256 of `source`, in hex. */
@@ -18,18 +19,25 @@ export interface Bundle {
   readonly bytes: number;
   /** The sorted names that the file exports. */
   readonly exports: readonly string[];
+  readonly packages?: BundlePackages;
+}
+
+/** The npm packages that are sent as their installed files (see npm/DESIGN.md). */
+export interface BundlePackages extends ChosenPackages {
+  /** The same functions, with these packages left out. */
+  readonly linked: Bundle;
 }
 
 export interface BundleOptions {
-  /** A generated entry that replaces the file. */
-  readonly contents?: string;
-  readonly plugins?: readonly Plugin[];
-  readonly define?: Record<string, string>;
-  readonly keepNames?: boolean;
+  /**
+   * The exports that modules call.
+   * @default all
+   */
+  readonly functions?: readonly string[];
+  /** Options for the bundler, such as a generated entry point. */
+  readonly build?: BuildOptions;
 }
 
-/** The maximum number of bundler errors in one message. */
-const SHOWN_MAX = 5;
 /**
  * Minifying is assumed to shrink code by at most this factor. A bundle that exceeds the target size
  * by more than this factor is not minified.
@@ -46,9 +54,50 @@ const SHRINKS_AT_MOST = 4;
 export async function bundleModuleFile(
   file: string,
   wishedBytes: number,
-  options: BundleOptions = {},
+  { functions, build = {} }: BundleOptions = {},
 ): Promise<Bundle> {
-  const { code, map, exports } = await buildOnce(file, options, false);
+  const survey = await surveyImports(file, build);
+  const called = functions ?? survey.built.exports;
+  const found = commonJsExports(survey.built, called);
+  if (found.some((name) => name !== 'default'))
+    return bundleModuleFile(file, wishedBytes, {
+      build: { ...build, ...reexporting(file, found) },
+    });
+  const present = called.filter((name) => survey.built.exports.includes(name));
+  const chosen = await choosePackages(survey, present);
+  if (chosen === undefined) return fitted(file, build, survey.built, wishedBytes);
+
+  const { layout, requiredBy } = chosen;
+  const external = externalPlugin(survey, (directory) => {
+    const place = layout.places.get(directory);
+    return place && `../${NPM_DIRECTORY}/${place}`;
+  });
+  // The digest makes the packages' files part of the keys that cover this bundle.
+  const options = {
+    ...withPlugin(build, external),
+    footer: { js: `// packages ${layout.digest}` },
+  };
+  const linked = await fitted(file, options, await buildFile(file, options), wishedBytes);
+  const isAlwaysLinked = requiredBy.length === present.length;
+  const bundle = isAlwaysLinked ? linked : await fitted(file, build, survey.built, wishedBytes);
+  return { ...bundle, packages: { ...chosen, linked } };
+}
+
+/** The exports of a CommonJS file are known only once it has run, so any word in it may be one. */
+function commonJsExports({ isCommonJs, code }: Built, called: readonly string[]): string[] {
+  if (!isCommonJs) return [];
+  const words = new Set(code.match(/[\w$]+/g));
+  return called.filter((name) => words.has(name)).toSorted();
+}
+
+/** @param built The result of `options`. */
+async function fitted(
+  file: string,
+  options: BuildOptions,
+  built: Built,
+  wishedBytes: number,
+): Promise<Bundle> {
+  const { code, map, exports } = await withOriginalNames(file, options, built);
   const mapped = bundleOf(
     `${code}//# sourceMappingURL=data:application/json;base64,${Buffer.from(map).toString('base64')}\n`,
     exports,
@@ -56,7 +105,8 @@ export async function bundleModuleFile(
   if (mapped.bytes <= wishedBytes) return mapped;
   const plain = bundleOf(code, exports);
   if (plain.bytes <= wishedBytes || plain.bytes > SHRINKS_AT_MOST * wishedBytes) return plain;
-  return bundleOf((await buildOnce(file, options, true)).code, exports);
+  const minified = { ...options, minify: true, keepNames: true, sourcemap: false };
+  return bundleOf((await buildFile(file, minified)).code, exports);
 }
 
 /**
@@ -69,8 +119,7 @@ export async function bundleWithin(
   file: string,
   module: string,
   sourceName: string,
-  bytesMax = BUNDLE_BYTES_MAX,
-  options: BundleOptions = {},
+  { bytesMax = BUNDLE_BYTES_MAX, ...options }: BundleOptions & { readonly bytesMax?: number } = {},
 ): Promise<Bundle> {
   const bundle = await bundleModuleFile(file, bytesMax, options);
   if (bundle.bytes <= bytesMax) return bundle;
@@ -91,119 +140,4 @@ function bundleOf(source: string, exports: readonly string[]): Bundle {
     bytes: bytes.length,
     exports,
   };
-}
-
-interface Built {
-  readonly code: string;
-  readonly map: string;
-  readonly exports: readonly string[];
-}
-
-async function buildOnce(
-  file: string,
-  options: BundleOptions,
-  minify: boolean,
-  banner = '',
-): Promise<Built> {
-  const { build } = await import('esbuild');
-  try {
-    const result = await build({
-      ...(options.contents === undefined
-        ? { entryPoints: [file] }
-        : { stdin: { contents: options.contents, resolveDir: path.dirname(file) } }),
-      define: options.define ?? {},
-      bundle: true,
-      write: false,
-      metafile: true,
-      format: 'esm',
-      platform: 'node',
-      target: 'node22',
-      minify,
-      keepNames: minify || options.keepNames === true,
-      sourcemap: minify ? false : 'external',
-      sourcesContent: false,
-      legalComments: 'none',
-      banner: { js: banner },
-      logLevel: 'silent',
-      absWorkingDir: path.dirname(file),
-      // Nothing is written to this directory. It only makes the paths in the source map relative.
-      outdir: path.dirname(file),
-      plugins: [...(options.plugins ?? []), builderStubPlugin, ...boundaryPlugins()],
-    });
-    const textOf = (ending: string): string =>
-      result.outputFiles.find((output) => output.path.endsWith(ending))?.text ?? '';
-    const code = textOf('.js');
-    // Rebuild instead of prepending the banner, so that the source map accounts for it.
-    if (banner === '' && code.includes('Dynamic require of'))
-      return await buildOnce(file, options, minify, REQUIRE_BANNER);
-    // The bundler silently replaces invalid UTF-8 with U+FFFD.
-    if (/\ufffd|\\uFFFD/i.test(code))
-      await refuseOldText(Object.keys(result.metafile.inputs), path.dirname(file));
-    const exports = Object.values(result.metafile.outputs).flatMap((output) => output.exports);
-    return { code, map: textOf('.map'), exports: exports.toSorted() };
-  } catch (error) {
-    if (error instanceof SkeinError) throw error;
-    const places = ((error as Partial<BuildFailure>).errors ?? []).flatMap(
-      ({ location }) => location?.file ?? [],
-    );
-    await refuseOldText(places, path.dirname(file));
-    throw bundleFailed(path.basename(file), confinedFailure(file, error));
-  }
-}
-
-/** @throws SkeinError BUNDLE_FAILED for the first of these files that is not UTF-8. */
-async function refuseOldText(files: readonly string[], folder: string): Promise<void> {
-  for (const file of new Set(files)) {
-    const bytes = await readFile(path.resolve(folder, file)).catch(() => new Uint8Array());
-    const decoded = bytes.subarray(0, 2).includes(0xff)
-      ? { fault: 'is UTF-16 text; save it as UTF-8' }
-      : decodeText(bytes);
-    if ('fault' in decoded)
-      throw new SkeinError('BUNDLE_FAILED', `${file} cannot be bundled: it ${decoded.fault}`);
-  }
-}
-
-/**
- * CommonJS packages that are bundled into an ES module need `require` to load Node's built-in
- * modules.
- */
-const REQUIRE_BANNER =
-  "import { createRequire as skeinCreateRequire } from 'node:module'; const require = skeinCreateRequire(import.meta.url);";
-
-/**
- * Replaces imports of `skein` with stubs. A file may contain both a pipeline and its functions, and
- * the builder is not needed where the functions run.
- */
-const builderStubPlugin: Plugin = {
-  name: 'skein-builder-stub',
-  setup(bundler) {
-    bundler.onResolve({ filter: /^skein$/ }, () => ({
-      path: 'skein',
-      namespace: 'skein-builder-stub',
-    }));
-    bundler.onLoad({ filter: /.*/, namespace: 'skein-builder-stub' }, () => ({
-      contents:
-        'export const definePipeline = (definition) => definition;\nexport const defineModule = (definition) => definition;\n',
-      loader: 'js',
-    }));
-  },
-};
-
-/** @param what The subject of the message, such as `build.ts`. */
-export function bundleFailed(what: string, error: unknown): SkeinError {
-  const errors = (error as Partial<BuildFailure>).errors ?? [];
-  const lines = firstLines(errors.map(describeMessage), SHOWN_MAX);
-  const detail = lines.length > 0 ? lines.join('\n') : errorMessage(error);
-  return new SkeinError(
-    'BUNDLE_FAILED',
-    `${what} could not be bundled\n${detail}`,
-    { errors: lines },
-    { cause: error },
-  );
-}
-
-function describeMessage({ text, location }: Message): string {
-  if (location === null) return text;
-  const excerpt = `  ${location.lineText.trimEnd().slice(0, 120)}`;
-  return `${location.file}:${location.line}:${location.column + 1} ${text}\n${excerpt}`;
 }

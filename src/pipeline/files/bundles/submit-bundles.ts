@@ -1,15 +1,18 @@
 /**
  * Attaches bundles to a run. Small ones are embedded, and larger ones are uploaded as blobs first.
  */
-import type { FilesRef } from '../../../core/cell/spec/types.ts';
+import type { FilesRef, RunSpec } from '../../../core/cell/spec/types.ts';
 import { sizeText } from '../../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import { BUNDLE_IN_LOG_BYTES_MAX } from '../../limits.ts';
+import { BUNDLE_IN_LOG_BYTES_MAX, BUNDLES_MAX } from '../../limits.ts';
 import { isFileName } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
-import type { Bundle } from './bundle.ts';
+import type { Bundle, BundlePackages } from './bundle.ts';
 import type { BlobPlace } from '../params/param-files.ts';
 import { TASK_EXPORT } from './task-export.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import type { NpmPackages } from '../../../records/npm-packages.ts';
+import { packParts } from './npm/archive.ts';
 
 /**
  * A bundle in the form stored in a run specification: inline source code, or a reference to a blob.
@@ -18,6 +21,28 @@ export interface AttachedBundle {
   /** The content's SHA-256 in hex, or the CID of its blob. */
   readonly name: string;
   readonly carried: string | FilesRef;
+  readonly packages?: AttachedPackages;
+}
+
+interface AttachedPackages {
+  readonly spec: NpmPackages;
+  /** The functions that cannot run without the packages' files. */
+  readonly requiredBy: readonly string[];
+  /** The bundle and the parts that `spec` names. */
+  readonly carried: RunSpec['bundles'];
+}
+
+/** The pipeline file takes up to this many of a run's bundles. */
+const ORIGIN_BUNDLES = 2;
+
+/** Returns the `bundles` of a run. */
+export function carriedBy(bundles: ReadonlyMap<string, AttachedBundle>): RunSpec['bundles'] {
+  return Object.fromEntries(
+    [...bundles.values()].flatMap(({ name, carried, packages }) => [
+      [name, carried] as const,
+      ...Object.entries(packages?.carried ?? {}),
+    ]),
+  );
 }
 
 /**
@@ -30,13 +55,56 @@ export async function putBundles(
   place: BlobPlace | undefined,
 ): Promise<Map<string, AttachedBundle>> {
   const put = new Map<string, AttachedBundle>();
-  const byHash = new Map<string, AttachedBundle>();
-  for (const [file, bundle] of bundles) {
-    let one = byHash.get(bundle.hash);
-    if (one === undefined) byHash.set(bundle.hash, (one = await putBundle(file, bundle, place)));
-    put.set(file, one);
+  const byHash = new Map<string, Promise<AttachedBundle>>();
+  const putOnce = (file: string, bundle: Bundle): Promise<AttachedBundle> =>
+    getOrCreate(byHash, bundle.hash, () => putBundle(file, bundle, place));
+  for (const [file, bundle] of bundles) put.set(file, await putOnce(file, bundle));
+
+  const archives = new Map<string, Promise<FilesRef[]>>();
+  for (const [file, { packages }] of bundles) {
+    if (packages === undefined) continue;
+    const { layout, names, native, requiredBy } = packages;
+    // A function that may work without the files is not refused for their sake.
+    const isOptional = requiredBy.length === 0;
+    if (isOptional && place === undefined) continue;
+    const parts = await getOrCreate(archives, layout.digest, () =>
+      putArchive(file, packages, place),
+    );
+    const linked = await putOnce(file, packages.linked);
+    const carried = {
+      [linked.name]: linked.carried,
+      ...Object.fromEntries(parts.map((part) => [part.cid, part])),
+    };
+    const count = Object.keys({ ...carriedBy(put), ...carried }).length;
+    if (isOptional && count + ORIGIN_BUNDLES > BUNDLES_MAX) continue;
+    const spec = {
+      bundle: linked.name,
+      parts: parts.map(({ cid }) => cid),
+      names,
+      ...(native && { native }),
+    };
+    put.set(file, { ...put.get(file)!, packages: { spec, requiredBy, carried } });
   }
   return put;
+}
+
+async function putArchive(
+  file: string,
+  { layout, names }: BundlePackages,
+  place: BlobPlace | undefined,
+): Promise<FilesRef[]> {
+  if (place === undefined)
+    throw new SkeinError(
+      'BUNDLE_FAILED',
+      `${quote(file)} needs the installed files of ${names.join(', ')}, but there is no node to upload them to`,
+      { file },
+    );
+  const parts: FilesRef[] = [];
+  for await (const part of packParts(layout)) {
+    const { cid, size } = await place.putBytes(part);
+    parts.push({ kind: 'file', cid, name: 'node_modules', size, count: 1 });
+  }
+  return parts;
 }
 
 async function putBundle(

@@ -1,6 +1,7 @@
 /** What the bundler does for a file of tasks. See src/tasks/README.md. */
 import { realpathSync } from 'node:fs';
-import type { Plugin } from 'esbuild';
+import { dirname } from 'node:path';
+import type { BuildOptions, Plugin } from 'esbuild';
 import { programPath } from '../../../programs.ts';
 import { TASK_EXPORT } from './task-export.ts';
 
@@ -9,7 +10,7 @@ const NAMESPACE = 'skein';
 const EMPTY_MAP = `//# sourceMappingURL=data:application/json;base64,${btoa('{"version":3,"sources":[""],"mappings":"A"}')}`;
 
 /** Replaces the entry point with one that loads the file and exports `TASK_EXPORT`. */
-export function taskBundleOptions(file: string) {
+export function taskBundleOptions(file: string): BuildOptions {
   const filePlugin: Plugin = {
     name: 'skein-task-file',
     // Defining a task is a side effect, even in a package that declares that it has none.
@@ -20,7 +21,10 @@ export function taskBundleOptions(file: string) {
       })),
   };
   return {
-    contents: `import 'skein:file'; export { ${TASK_EXPORT} } from 'skein/tasks';`,
+    stdin: {
+      contents: `import 'skein:file'; export { ${TASK_EXPORT} } from 'skein/tasks';`,
+      resolveDir: dirname(file),
+    },
     plugins: [filePlugin, taskRuntimePlugin],
     keepNames: true,
     define: { __filename: 'import.meta.filename' },

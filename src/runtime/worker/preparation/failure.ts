@@ -5,8 +5,8 @@ import type { Claim, StepFailure } from './step.ts';
 
 export function failureOf(claim: Claim, { error: cause, cid }: FetchFailure): StepFailure {
   const code = codeOf(cause);
-  const what =
-    cid !== undefined && cid === claim.code?.cid ? `the bundle of ${claim.code.name}` : 'an input';
+  const bundle = claim.code.find((blob) => blob.cid === cid);
+  const what = bundle === undefined ? 'an input' : `the bundle of ${bundle.name}`;
   const message =
     code === 'MODULE_INPUT' || code === 'INPUT_MISSING'
       ? `${what} could not be fetched: ${cause.message}`

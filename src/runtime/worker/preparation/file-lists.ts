@@ -14,7 +14,7 @@ const REFS_PER_TURN = 2000;
 export const fileListsStep: PreparationStep = {
   applies({ execution: { spec, runId }, refs, code }, { recent }): boolean {
     const hasFiles = filesOf(spec).inputs.length > 0 || refs.length > 0;
-    return hasFiles || (code !== undefined && !recent.isCodeChecked(code, runId));
+    return hasFiles || code.some((blob) => !recent.isCodeChecked(blob, runId));
   },
 
   runsWithOthers: true,
@@ -29,10 +29,10 @@ export const fileListsStep: PreparationStep = {
     }
     // A publisher fetches a single file only once it knows that the share lacks it.
     const needed = execution.spec.publishes ? refs.filter(({ kind }) => kind === 'tree') : refs;
-    const named = code === undefined ? needed : [code, ...needed];
+    const named = [...code, ...needed];
     const missing = yield* fetcher.fetchBlobs(named.flatMap(namesOf), named.every(isSmallRef));
     if (missing !== undefined) return failureOf(claim, missing);
-    if (code !== undefined) recent.codeChecked(code, execution.runId);
+    for (const blob of code) recent.codeChecked(blob, execution.runId);
     const lists: FileTree[] = [];
     for (const ref of refs) {
       const list = yield* fetcher.readList(ref);

@@ -77,8 +77,8 @@ export interface Claim {
   readonly given: ClaimFiles;
   /** The result of `refsOf(given)`. */
   readonly refs: readonly FilesRef[];
-  /** The blob with the function's code. */
-  readonly code: FilesRef | undefined;
+  /** The blobs with the function's code and npm packages. */
+  readonly code: readonly FilesRef[];
 }
 
 /** The services of the node that steps use. */

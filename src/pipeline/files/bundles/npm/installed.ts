@@ -1,0 +1,122 @@
+/** Reads installed packages. A package is identified by the real path of its directory. */
+import path from 'node:path';
+import { SkeinError, tryOr } from '../../../../errors.ts';
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from '../../../disk.ts';
+
+const PACKAGE_NAME = /^(?:@[\w.~-]+\/)?\w[\w.~-]*(?=\/|$)/;
+
+type Names = Readonly<Record<string, unknown>>;
+
+interface Manifest {
+  readonly type?: string;
+  readonly dependencies?: Names;
+  readonly optionalDependencies?: Names;
+  readonly peerDependencies?: Names;
+  readonly peerDependenciesMeta?: Names;
+  readonly skein?: { readonly external?: unknown };
+}
+
+export interface Dependency {
+  readonly name: string;
+  readonly directory: string;
+  readonly kind: 'required' | 'optional' | 'peer';
+}
+
+/** Returns the package that an import names, or undefined for a path. */
+export function packageNameOf(specifier: string): string | undefined {
+  return PACKAGE_NAME.exec(specifier)?.[0];
+}
+
+/** Looks for a package as Node.js does. */
+export function findPackage(name: string, from: string): string | undefined {
+  const found = ancestorsOf(from)
+    .map((directory) => path.join(directory, 'node_modules', name))
+    .find(existsSync);
+  return found && realpathSync(found);
+}
+
+/** Whether a real path is in a package that was downloaded, unlike one of a workspace. */
+export function isDownloaded(real: string): boolean {
+  return real.split(path.sep).includes('node_modules');
+}
+
+/** Returns a path and all directories above it, nearest first. */
+export function ancestorsOf(place: string): string[] {
+  const parent = path.dirname(place);
+  return parent === place ? [place] : [place, ...ancestorsOf(parent)];
+}
+
+function manifestOf(directory: string): Manifest {
+  const file = path.join(directory, 'package.json');
+  return tryOr(() => (JSON.parse(readFileSync(file, 'utf8').trimStart()) ?? {}) as Manifest, {});
+}
+
+/** Whether a file is an ES module by its extension, or by the `type` in its package.json. */
+export function isDeclaredEsModule(file: string): boolean {
+  if (!file.endsWith('.js')) return /\.(?:mjs|wasm)$/.test(file);
+  const scope = ancestorsOf(file).find((each) => existsSync(path.join(each, 'package.json')));
+  return scope !== undefined && manifestOf(scope).type === 'module';
+}
+
+/** Returns the declared dependencies that are installed. */
+export function dependenciesOf(directory: string): Dependency[] {
+  const manifest = manifestOf(directory);
+  const ofKind = (kind: Dependency['kind'], names?: Names) =>
+    Object.keys(names ?? {}).map((name) => [name, kind] as const);
+  const kinds = new Map([
+    ...ofKind('peer', { ...manifest.peerDependencies, ...manifest.peerDependenciesMeta }),
+    ...ofKind('required', manifest.dependencies),
+    ...ofKind('optional', manifest.optionalDependencies),
+  ]);
+  return Array.from(kinds).flatMap(([name, kind]) => {
+    const found = packageNameOf(name) === name ? findPackage(name, directory) : undefined;
+    return found === undefined ? [] : [{ name, directory: found, kind }];
+  });
+}
+
+/**
+ * Returns the names in `skein.external` of every package.json in or above a directory.
+ * @throws SkeinError BUNDLE_FAILED
+ */
+export function externalNames(from: string): Set<string> {
+  const isName = (name: unknown): name is string =>
+    typeof name === 'string' && packageNameOf(name) === name;
+  const names = ancestorsOf(from).flatMap((directory) => {
+    const external = manifestOf(directory).skein?.external ?? [];
+    if (Array.isArray(external) && external.every(isName)) return external;
+    throw new SkeinError(
+      'BUNDLE_FAILED',
+      `${path.join(directory, 'package.json')}: \`skein.external\` must be a list of package names, such as ["sharp"]`,
+    );
+  });
+  return new Set(names);
+}
+
+export interface PackageFile {
+  /** The path inside the package, with `/` as the separator. */
+  readonly name: string;
+  readonly source: string;
+  readonly size: number;
+  readonly isExecutable: boolean;
+}
+
+/**
+ * Lists a package's own files in a fixed order, following symlinks. In a workspace, it leaves out
+ * hidden ones, such as `.env` and `.git`.
+ */
+export function filesOf(directory: string): Generator<PackageFile> {
+  const keepsHidden = isDownloaded(directory);
+  function* walk(real: string, prefix: string, above: readonly string[]): Generator<PackageFile> {
+    if (above.includes(real)) return;
+    for (const entry of readdirSync(real).toSorted()) {
+      const [name, source] = [prefix + entry, path.join(real, entry)];
+      if (name === 'node_modules' || (entry.startsWith('.') && !keepsHidden)) continue;
+      const stats = statSync(source, { throwIfNoEntry: false });
+      if (stats?.isDirectory() === true)
+        yield* walk(realpathSync(source), `${name}/`, [...above, real]);
+      else if (stats?.isFile() === true)
+        yield { name, source, size: stats.size, isExecutable: (stats.mode & 0o100) !== 0 };
+    }
+  }
+  return walk(directory, '', []);
+}
