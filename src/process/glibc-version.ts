@@ -5,7 +5,7 @@ let header: { readonly glibcVersionRuntime?: string } | undefined;
 /** Returns a version such as `2.36`, or undefined on a system without glibc. */
 export function glibcVersion(): string | undefined {
   if (process.platform === 'linux' && header === undefined) {
-    const { report } = process;
+    const report = process.report;
     const excludeNetwork: unknown = Reflect.get(report, 'excludeNetwork');
     // A full report looks up the host name of every open socket.
     Object.assign(report, { excludeNetwork: true });

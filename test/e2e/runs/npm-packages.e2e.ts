@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
-import test from 'node:test';
 import { promisify } from 'node:util';
 import type { BlobListJson } from '../../../src/http/views/blobs.ts';
 import type { AcceptedJson } from '../../../src/http/views/runs.ts';
@@ -12,7 +11,7 @@ import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
 const INSTALLED = process.env['TEST_NPM_PACKAGES'];
-const TITLE = 'real npm packages give their local results';
+const skip = INSTALLED === undefined ? 'needs TEST_NPM_PACKAGES' : undefined;
 
 /** For each package, what is imported and the body of a function that uses it. */
 const CALLS: Readonly<Record<string, readonly [imported: string, body: string]>> = {
@@ -59,64 +58,62 @@ async function writeProject(project: string): Promise<unknown[]> {
   return JSON.parse(stdout) as unknown[];
 }
 
-if (INSTALLED === undefined) test(TITLE, { skip: 'needs TEST_NPM_PACKAGES' });
-else
-  scenario(TITLE, {}, async (cluster, step) => {
-    const cli = async (node: string, ...args: string[]) => {
-      const result = await runCli(cluster, [...args, '--data-dir', cluster.dataDir(node)]);
-      assert.equal(result.code, 0, result.stdout + result.stderr);
-      return result;
-    };
-    const submit = async (...args: string[]) => {
-      const { stdout, stderr } = await cli('n0', 'run', ...args, '--detach', '-o', 'json');
-      return { runId: (JSON.parse(stdout) as AcceptedJson).runId, stderr };
-    };
-    const resultsOf = async (node: string, runId: string): Promise<unknown[]> => {
-      const { moduleList } = await cluster.final(runId, cluster.node(node));
-      return moduleList.map(({ error, values }) => error ?? values);
-    };
-    const largeBlobs = async (): Promise<Set<string>> => {
-      const { blobs } = await cluster.node('n0').get<BlobListJson>('/api/v1/blobs');
-      return new Set(blobs.filter(({ size }) => size > 100_000).map(({ cid }) => cid));
-    };
-    await cluster.launch('n0', { bootstrap: [], args: ['--slots', '0'] });
-    await until('the first node', () => cluster.node('n0').event('leader-elected'));
-    await cluster.launch('n1', { args: ['--no-vote'] });
-    await cluster.ready();
-    const backup = join(cluster.root, 'cluster.backup');
-    let saved = { runId: '', local: [] as unknown[] };
+scenario('real npm packages give their local results', { skip }, async (cluster, step) => {
+  const cli = async (node: string, ...args: string[]) => {
+    const result = await runCli(cluster, [...args, '--data-dir', cluster.dataDir(node)]);
+    assert.equal(result.code, 0, result.stdout + result.stderr);
+    return result;
+  };
+  const submit = async (...args: string[]) => {
+    const { stdout, stderr } = await cli('n0', 'run', ...args, '--detach', '-o', 'json');
+    return { runId: (JSON.parse(stdout) as AcceptedJson).runId, stderr };
+  };
+  const resultsOf = async (node: string, runId: string): Promise<unknown[]> => {
+    const { moduleList } = await cluster.final(runId, cluster.node(node));
+    return moduleList.map(({ error, values }) => error ?? values);
+  };
+  const largeBlobs = async (): Promise<Set<string>> => {
+    const { blobs } = await cluster.node('n0').get<BlobListJson>('/api/v1/blobs');
+    return new Set(blobs.filter(({ size }) => size > 100_000).map(({ cid }) => cid));
+  };
+  await cluster.launch('n0', { bootstrap: [], args: ['--slots', '0'] });
+  await until('the first node', () => cluster.node('n0').event('leader-elected'));
+  await cluster.launch('n1', { args: ['--no-vote'] });
+  await cluster.ready();
+  const backup = join(cluster.root, 'cluster.backup');
+  let saved = { runId: '', local: [] as unknown[] };
 
-    for (const manager of ['npm', 'pnpm'])
-      await step(`the nine packages work when ${manager} has installed them`, async () => {
-        const project = join(cluster.root, manager);
-        fs.cpSync(join(INSTALLED, manager), project, { recursive: true, verbatimSymlinks: true });
-        const local = await writeProject(project);
-        await cli('n0', 'queue', 'pause');
-        const { runId, stderr } = await submit(project);
-        assert.deepEqual(
-          stderr.match(/^Nodes that can load .*/gm),
-          ['sharp', 'bcrypt', 'better-sqlite3', 'knex'].map(
-            (name) => `Nodes that can load ${name}: n1`,
-          ),
-        );
-        if (manager === 'npm') {
-          await cli('n0', 'backup', backup);
-          saved = { runId, local };
-          const before = await largeBlobs();
-          fs.appendFileSync(join(project, 'sharp.mts'), 'export const edited = true;');
-          await submit(project, '--only', 'call0');
-          assert.deepEqual(await largeBlobs(), before, 'an edit uploads no package again');
-        }
-        fs.rmSync(project, { recursive: true });
-        await cli('n0', 'queue', 'resume');
-        assert.deepEqual(await resultsOf('n0', runId), local);
-      });
-
-    await step('they work after a backup and restore', async () => {
-      await cluster.kill(...cluster.alive);
-      await cli('n2', 'restore', backup);
-      await cluster.ready([await cluster.launch('n2', { bootstrap: [] })]);
-      await cli('n2', 'queue', 'resume');
-      assert.deepEqual(await resultsOf('n2', saved.runId), saved.local);
+  for (const manager of ['npm', 'pnpm'])
+    await step(`the nine packages work when ${manager} has installed them`, async () => {
+      const project = join(cluster.root, manager);
+      fs.cpSync(join(INSTALLED!, manager), project, { recursive: true, verbatimSymlinks: true });
+      const local = await writeProject(project);
+      await cli('n0', 'queue', 'pause');
+      const { runId, stderr } = await submit(project);
+      assert.deepEqual(
+        stderr.match(/^Nodes that can load .*/gm),
+        ['sharp', 'bcrypt', 'better-sqlite3', 'knex'].map(
+          (name) => `Nodes that can load ${name}: n1`,
+        ),
+      );
+      if (manager === 'npm') {
+        await cli('n0', 'backup', backup);
+        saved = { runId, local };
+        const before = await largeBlobs();
+        fs.appendFileSync(join(project, 'sharp.mts'), 'export const edited = true;');
+        await submit(project, '--only', 'call0');
+        assert.deepEqual(await largeBlobs(), before, 'an edit uploads no package again');
+      }
+      fs.rmSync(project, { recursive: true });
+      await cli('n0', 'queue', 'resume');
+      assert.deepEqual(await resultsOf('n0', runId), local);
     });
+
+  await step('they work after a backup and restore', async () => {
+    await cluster.kill(...cluster.alive);
+    await cli('n2', 'restore', backup);
+    await cluster.ready([await cluster.launch('n2', { bootstrap: [] })]);
+    await cli('n2', 'queue', 'resume');
+    assert.deepEqual(await resultsOf('n2', saved.runId), saved.local);
   });
+});

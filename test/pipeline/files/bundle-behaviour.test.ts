@@ -22,7 +22,7 @@ async function bundled(t: TestContext, text: string, name = 'steps.mjs') {
   return { ...bundle, call };
 }
 
-const CLASH = "import { parse as other } from './other.mjs'; other.isUsed = true;";
+const CLASH = 'import { parse as other } from "./other.mjs"; other.isUsed = true;';
 const INVOICE = 'class Invoice { static empty() { return new Invoice(); } }';
 
 for (const [what, text] of Object.entries({

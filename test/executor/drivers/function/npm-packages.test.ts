@@ -148,7 +148,7 @@ test('a pipeline file can import a package that the bundler fails on [full]', as
 test('a package that loads only when bundled stays bundled [full]', async (t) => {
   const { compile, call } = project(t, {
     ...TOWNS,
-    'node_modules/towns/index.js': "export * from './town';",
+    'node_modules/towns/index.js': 'export * from "./town";',
     'node_modules/towns/town.js': "export const town = () => import.meta.url && 'Ulm';",
   });
   assert.deepEqual(await call(await compile()), { town: 'Ulm' });
