@@ -1,29 +1,20 @@
-/** Runs batches as `skein exec` submits them, on simulated nodes with the production runtime. */
-import type { RunSpec } from '../../src/core/cell/spec/types.ts';
+/** Runs batches on simulated nodes with the production runtime. */
 import { timingProfiles } from '../../src/options/timing.ts';
 import { MBIT } from '../ports/host-links.ts';
-import { modulesOf } from '../runner/stage.ts';
 import { Scene } from '../scenarios/scene.ts';
 import { uploadBlob } from '../workload/bundles.ts';
 import { forgetList, listOf, simBlobOf, type SimBlob } from '../workload/files.ts';
+import { BATCH_MS_MAX, batchSpec, type BatchResult, type BatchRunner } from './batch-run.ts';
 import type { BatchHost, BatchItem } from './cases.ts';
 
 /** Few heartbeats make simulated time cheap. */
 const TIMING = { ...timingProfiles.wifi, heartbeatMs: 650, beaconMs: 5000 };
-const BATCH_MS_MAX = 30 * 60_000;
 const STEP_MS = 20;
 /** The links count as idle once they carry less than `IDLE_BYTES_MAX` for each node in `IDLE_MS`. */
 const IDLE_MS = 3000;
 const IDLE_BYTES_MAX = 50_000;
 
-export interface BatchResult {
-  /** The time from the submission until the run has succeeded. */
-  readonly ms: number;
-  /** The executions in the order of their starts, with times since the submission. */
-  readonly timeline: readonly { item: number; host: number; startMs: number }[];
-}
-
-export class BatchCluster {
+export class BatchCluster implements BatchRunner {
   readonly scene: Scene;
   #blobs = 0;
 
@@ -43,7 +34,7 @@ export class BatchCluster {
   }
 
   /** Runs a batch of new files, once the copies of earlier batches have been made. */
-  run(items: readonly BatchItem[], change: Partial<RunSpec> = {}): BatchResult {
+  run(items: readonly BatchItem[]): BatchResult {
     const { scene } = this;
     const { nodes, kernel } = scene.cluster;
     const home = nodes[0]!;
@@ -58,10 +49,7 @@ export class BatchCluster {
       incarnation!.executor.job = ({ module }) => jobs[module - 1]!;
     for (const blob of [...files, list]) uploadBlob(home, blob);
     const beganAt = kernel.now;
-    const key = scene.submitRun(
-      { ...batchSpec(list, items), readerNode: home.id, ...change },
-      { node: home },
-    );
+    const key = scene.submitRun(batchSpec(list, items, home.id), { node: home });
     const hasSucceeded = (): boolean => scene.runOf(key, home)?.phase === 'succeeded';
     if (!scene.cluster.runUntil(hasSucceeded, BATCH_MS_MAX, STEP_MS))
       throw new Error(scene.cluster.violation?.message ?? 'the batch did not succeed');
@@ -87,30 +75,4 @@ export class BatchCluster {
     new DataView(bytes.buffer).setUint32(0, ++this.#blobs);
     return simBlobOf(bytes);
   }
-}
-
-function batchSpec({ cid }: SimBlob, items: readonly BatchItem[]): RunSpec {
-  const size = items.reduce((sum, { bytes }) => sum + bytes, 0);
-  const modules = modulesOf(
-    1,
-    { kind: 'ok', durationMs: 1 },
-    {
-      timeoutMs: 0,
-      foreach: { source: { type: 'param', param: 'files' }, failFast: true, parallelMax: 0 },
-      files: { inputs: [], outputs: [{ name: 'result', pattern: 'result' }] },
-      invocation: {
-        words: [{ pieces: ['crunch'] }],
-        isShell: false,
-        env: [],
-        directory: '',
-        directories: [],
-        stdin: '',
-        stdout: '',
-        isNumbered: false,
-        omitsUnchanged: false,
-      },
-    },
-  );
-  const files = { kind: 'tree', cid, name: '', size, count: items.length };
-  return { name: 'exec', params: { files }, env: {}, bundles: {}, modules };
 }

@@ -1,6 +1,5 @@
 /**
- * Draws clusters of unequal hosts, and batches of files for them. Files and links are both about a
- * tenth of real ones, which keeps the times and saves hashing.
+ * Draws clusters of unequal hosts, and batches of files for them.
  */
 import { Prng } from '../kernel/prng.ts';
 
@@ -24,10 +23,11 @@ export interface BatchCase {
   readonly items: readonly BatchItem[];
 }
 
-export function drawCase(seed: string): BatchCase {
+/** @param scale Multiplies both the files and the links, which leaves the times as they are. */
+export function drawCase(seed: string, scale = 1): BatchCase {
   const random = new Prng(seed);
   const hosts = Array.from({ length: random.pick([3, 3, 4, 5]) }, (): BatchHost => {
-    const downMbit = random.pick([2, 5, 10, 30, 100, 100, 100]);
+    const downMbit = scale * random.pick([20, 50, 100, 300, 1000, 1000, 1000]);
     return {
       slots: random.pick([1, 2, 2, 4]),
       slowness: random.pick([1, 1, 1, 1.5, 3, 10]),
@@ -35,7 +35,7 @@ export function drawCase(seed: string): BatchCase {
       downMbit,
     };
   });
-  const meanBytes = random.pick([300_000, 500_000]);
+  const meanBytes = scale * random.pick([3_000_000, 5_000_000]);
   const meanMs = random.pick([300, 1000, 2000, 6000]);
   const resultShare = random.pick([0.01, 0.5, 0.5, 1.2]);
   const spread = random.pick([0, 0.2, 0.6]);

@@ -1,6 +1,6 @@
 /** Compares the time of a batch with a pull scheduler's, and with that on a smaller cluster. */
 import { MBIT } from '../ports/host-links.ts';
-import { BatchCluster, type BatchResult } from './batch-cluster.ts';
+import type { BatchResult, BatchRunner } from './batch-run.ts';
 import type { BatchCase, BatchHost } from './cases.ts';
 import { pullSchedulerMs } from './pull-scheduler.ts';
 
@@ -13,12 +13,15 @@ export interface Comparison {
   readonly pullMs: number;
 }
 
-export function compare(seed: string, batch: BatchCase): Comparison {
+export function compare(
+  batch: BatchCase,
+  clusterOf: (hosts: readonly BatchHost[]) => BatchRunner,
+): Comparison {
   const { hosts, items } = batch;
-  const whole = new BatchCluster(seed, hosts);
+  const whole = clusterOf(hosts);
   const cold = whole.run(items);
   const warm = whole.run(items);
-  const reduced = new BatchCluster(seed, hosts.toSpliced(worstHost(batch), 1));
+  const reduced = clusterOf(hosts.toSpliced(worstHost(batch), 1));
   reduced.run(items);
   return { cold, warm, smaller: reduced.run(items), pullMs: pullSchedulerMs(batch) };
 }

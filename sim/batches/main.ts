@@ -1,12 +1,16 @@
 /** Entry point of `npm run sim:batches -- FIRST LAST`. A single or missed case gets timelines. */
 import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
-import type { BatchResult } from './batch-cluster.ts';
+import { BatchCluster } from './batch-cluster.ts';
+import type { BatchResult } from './batch-run.ts';
 import { drawCase, type BatchCase } from './cases.ts';
 import { compare, type Comparison } from './comparison.ts';
+import { ModelCluster } from './model-cluster.ts';
 
 /** Another node may make a batch this much slower, except in `MISSED_SHARE_MAX` of the cases. */
 const ADDED_NODE_RATIO_MAX = 1.1;
 const MISSED_SHARE_MAX = 0.05;
+/** Whole nodes copy and hash every byte, so their files and links are scaled down. */
+const FULL_SCALE = 0.1;
 
 const print = (text: string): void => void stdout.write(`${text}\n`);
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
@@ -35,16 +39,19 @@ function printRatios(name: string, ratios: readonly number[]): void {
 }
 
 function main(): number {
-  const given = process.argv.slice(2).map(Number);
+  const isFull = process.argv[2] === '--full';
+  const given = process.argv.slice(isFull ? 3 : 2).map(Number);
   const [first = 1, last = given[0] ?? 100] = given;
   if (given.length > 2 || !given.every(Number.isSafeInteger) || last < first) {
-    stderr.write('Usage: npm run sim:batches -- [FIRST_SEED [LAST_SEED]]\n');
+    stderr.write('Usage: npm run sim:batches -- [--full] [FIRST_SEED [LAST_SEED]]\n');
     return 2;
   }
   const results: Comparison[] = [];
   for (let seed = first; seed <= last; seed++) {
-    const batch = drawCase(String(seed));
-    const result = compare(String(seed), batch);
+    const batch = drawCase(String(seed), isFull ? FULL_SCALE : 1);
+    const result = compare(batch, (hosts) =>
+      isFull ? new BatchCluster(String(seed), hosts) : new ModelCluster(hosts),
+    );
     const { cold, warm, smaller, pullMs } = result;
     results.push(result);
     print(

@@ -19,8 +19,8 @@ export interface Demand {
   readonly resultBytes: number;
   /** The node through which the user downloads the result. */
   readonly reader: NodeId | undefined;
-  /** The download rate of the best node for a second copy, or undefined if none is waited for. */
-  readonly copyBytesPerMs: number | undefined;
+  /** Whether the result waits for a second copy. */
+  readonly isCopied: boolean;
 }
 
 export function estimateOn(demand: Demand, room: NodeCapacity, waitMs = 0): Estimate {
@@ -42,8 +42,8 @@ export function estimateOn(demand: Demand, room: NodeCapacity, waitMs = 0): Esti
 }
 
 /** Returns the rate at which a result leaves a node, or Infinity if it need not. */
-export function returnBytesPerMs({ links, reader, copyBytesPerMs }: Demand, node: NodeId): number {
-  const isAway = reader !== undefined && reader !== node;
-  const receiveRate = isAway ? links.of(reader).down.bytesPerMs : copyBytesPerMs;
-  return receiveRate === undefined ? Infinity : Math.min(links.of(node).up.bytesPerMs, receiveRate);
+export function returnBytesPerMs({ links, reader, isCopied }: Demand, node: NodeId): number {
+  const sendRate = links.of(node).up.bytesPerMs;
+  if (reader === undefined || reader === node) return isCopied ? sendRate : Infinity;
+  return Math.min(sendRate, links.of(reader).down.bytesPerMs);
 }

@@ -33,6 +33,7 @@ export interface PlanContext {
   waits: number;
   /** Like `bytesMin`, for results. This and the following fields are computed on first use. */
   resultBytesMin?: number;
+  totalMilliCpu?: number;
   links?: LinkQueues;
   forecasts?: Map<Batch, Forecast>;
 }

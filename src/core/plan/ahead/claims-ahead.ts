@@ -49,6 +49,8 @@ interface Takers {
   readonly idle: readonly NodeCapacity[];
   /** The pairs of pipeline name and requirement for which no idle node is left. */
   readonly exhausted: Set<string>;
+  /** The runs and nodes whose newest claim is better off where it is, as the older ones then are. */
+  readonly settled: Set<string>;
 }
 
 export class ClaimsAhead {
@@ -214,7 +216,7 @@ export class ClaimsAhead {
       rooms.map((room) => [room.record.id, { ...room }]),
     );
     const idle = [...copies.values()].filter((room) => room.milliCpu > 0 && !room.isAvoided);
-    const takers: Takers = { idle, exhausted: new Set() };
+    const takers: Takers = { idle, exhausted: new Set(), settled: new Set() };
     const recalls: ModuleRecord[] = [];
     for (const module of [...this.queued].toReversed()) {
       const room = copies.get(module.session);
@@ -250,7 +252,7 @@ export class ClaimsAhead {
   /** Reserves an idle node for a claim that its own node cannot start yet, if there is one. */
   private isTakenOver(
     seen: PlanContext,
-    { idle, exhausted }: Takers,
+    { idle, exhausted, settled }: Takers,
     room: NodeCapacity,
     module: ModuleRecord,
   ): boolean {
@@ -259,6 +261,8 @@ export class ClaimsAhead {
     if (!waits || mutant(seen.state.hooks, 'queue-not-taken-over')) return false;
     const key = `${module.run.spec.name}\n${requirement.key}`;
     if (exhausted.has(key)) return false;
+    const place = `${module.run.number} ${module.session}`;
+    if (settled.has(place)) return false;
     const able = idle.filter(
       (other) =>
         hasCapacity(other, requirement) &&
@@ -270,7 +274,10 @@ export class ClaimsAhead {
       return false;
     }
     const taker = able.find(this.init.placer.soonerThanQueued(seen, module));
-    if (taker === undefined) return false;
+    if (taker === undefined) {
+      settled.add(place);
+      return false;
+    }
     reserve(taker, module);
     reserve(room, module, -1);
     return true;

@@ -97,6 +97,11 @@ export class Batches {
     return batch?.sizes?.[module.item] ?? batch?.averageBytes ?? 0;
   }
 
+  /** Returns the size of an item's file as a multiple of the average. */
+  relativeSize(item: ModuleRecord): number {
+    return (this.bytesOf(item) + 1) / ((this.of(item)?.averageBytes ?? 0) + 1);
+  }
+
   succeeded(module: ModuleRecord, node: NodeId, now: number): void {
     const batch = this.of(module);
     const { outcome, reusedFrom, attempt } = module;

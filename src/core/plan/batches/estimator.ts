@@ -25,7 +25,7 @@ import type { PlanContext } from '../plan-context.ts';
 import type { Proposals } from '../proposals.ts';
 import type { ReadyModules } from '../ready.ts';
 import type { WaitingItems } from './batch-end.ts';
-import type { Batches } from './batches.ts';
+import { keepsOrder, type Batches } from './batches.ts';
 import type { FileSources } from './file-sources.ts';
 import { Forecast } from './forecast.ts';
 import { LinkQueues, type Transfer } from './link-queues.ts';
@@ -35,6 +35,8 @@ import { NodeForecast, type ClaimedItem } from './node-forecast.ts';
 const SIZED_ITEMS_MAX = 128;
 /** The most items that a forecast lets one node run at once. */
 const LANES_MAX = 1024;
+/** A batch hides a slow node while the others need this many times as long as it does for an item. */
+const HIDING_FACTOR = 4;
 
 export interface EstimatorInit {
   readonly sources: FileSources;
@@ -85,7 +87,12 @@ export class Estimator {
     const { batches, sources } = this.init;
     const speeds = batches.of(module)?.speeds;
     if (speeds === undefined || look.policy !== 'least-loaded') return false;
-    if (speeds.hasSlowNodes) return true;
+    const { slownessMax } = speeds;
+    if (
+      slownessMax > 1 &&
+      !hidesSlowNodes(look, module, slownessMax * batches.relativeSize(module))
+    )
+      return true;
     if (specOf(module).files === undefined) return false;
     look.resultBytesMin ??= look.rooms.reduce(
       (least, { record }) =>
@@ -108,12 +115,6 @@ export class Estimator {
     const named = spec.readerNode as NodeId | undefined;
     const reader = named !== undefined && sources.ratesOf(named) !== undefined ? named : undefined;
     const resultBytes = speeds?.resultBytes(fileBytes) ?? 0;
-    const isCopied = resultBytes > 0 && copiesWanted(spec, module.template) > 1;
-    const copyRates = isCopied
-      ? look.rooms
-          .filter(({ record }) => record.nodeId !== reader)
-          .map((room) => room.bytesPerSecond / 1000)
-      : [];
     return {
       now: look.now,
       links,
@@ -123,7 +124,7 @@ export class Estimator {
       speeds,
       resultBytes,
       reader,
-      copyBytesPerMs: copyRates.length === 0 ? undefined : Math.max(...copyRates),
+      isCopied: resultBytes > 0 && copiesWanted(spec, module.template) > 1,
     };
   }
 
@@ -279,4 +280,15 @@ export class Estimator {
     }
     return lanesMs;
   }
+}
+
+/** Whether so many items remain that every node helps. That spares most of a long batch the forecast. */
+function hidesSlowNodes(look: PlanContext, item: ModuleRecord, slowness: number): boolean {
+  // It matters which node gets one of the few places under a limit.
+  if (keepsOrder(item)) return false;
+  const { open, claimed } = expansionOf(item);
+  look.totalMilliCpu ??= look.rooms.reduce((sum, room) => sum + room.totalMilliCpu, 0);
+  return (
+    (open - claimed) * item.requirement.milliCpu > HIDING_FACTOR * slowness * look.totalMilliCpu
+  );
 }

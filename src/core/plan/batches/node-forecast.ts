@@ -56,7 +56,11 @@ export class NodeForecast {
     if (waitMs === Infinity) return { ...alone, waitMs, sumMs: Infinity };
     const moveMs = this.fetchesAhead ? Math.max(0, alone.moveMs - waitMs) : alone.moveMs;
     const endMs = waitMs + moveMs + alone.predictedMs;
-    const sumMs = this.uplinkFreeMs(endMs) + alone.returnMs;
+    // The queue on the sender's uplink is no reason to run an item elsewhere if its input, which
+    // would join the same queue, is larger than its result.
+    const { sender, places, resultBytes } = demand;
+    const ignoresQueue = sender === this.room.record.nodeId && places.totalBytes >= resultBytes;
+    const sumMs = (ignoresQueue ? endMs : this.uplinkFreeMs(endMs)) + alone.returnMs;
     return { ...alone, waitMs, moveMs, returnMs: sumMs - endMs, sumMs };
   }
 

@@ -9,11 +9,11 @@ import { COMPARED_NODES_MAX } from '../limits.ts';
 
 /** The number of recent items that are kept for each node. */
 const SAMPLES_MAX = 8;
-/** A node is the standard for the others only after this many items. */
-const STANDARD_SAMPLES_MIN = 3;
+/** A node is rated once it and the faster nodes have run this many items together. */
+const COMPARED_SAMPLES_MIN = 4;
 /** A node is slow if this many of its latest items, or all that it has run, were slow. */
 const SLOW_SAMPLES = 3;
-/** An item is slow if it exceeds most items of the fastest node by this factor and this time. */
+/** An item is slow if it exceeds most items of each normal node by this factor and this time. */
 const SLOW_FACTOR = 1.25;
 const SLOW_MS_MIN = 100;
 /** A rating that no item has confirmed for this long is dropped. */
@@ -39,15 +39,20 @@ export function addSample(samples: Samples, node: NodeId, sample: Sample): void 
 /** Predicts a quantity from the size of an item's file. */
 type BySize = (bytes: number) => number;
 
+interface NodePace {
+  readonly node: NodeId;
+  readonly own: readonly Sample[];
+  /** The duration of each sample, relative to the usual one for its size. */
+  readonly all: readonly number[];
+}
+
 export class Speeds {
   /** The duration of an item on the fastest nodes. It is undefined until one has succeeded. */
   workMs: BySize | undefined;
   resultBytes: BySize = () => 0;
+  /** The slowness of the slowest node. */
+  slownessMax = 1;
   private readonly slow = new Map<NodeId, { readonly factor: number; readonly at: number }>();
-
-  get hasSlowNodes(): boolean {
-    return this.slow.size > 0;
-  }
 
   /** Returns how many times as long as the fastest nodes this one takes. */
   slownessOf(node: NodeId): number {
@@ -56,6 +61,7 @@ export class Speeds {
 
   expire(now: number): void {
     for (const [node, { at }] of this.slow) if (now - at > RATING_VALID_MS) this.slow.delete(node);
+    this.findSlowest();
   }
 
   /** @param samples They must not be empty. A node without samples keeps its rating. */
@@ -68,23 +74,35 @@ export class Speeds {
       const all = own.map(paceOf);
       return { node, own, all, median: quantile(all, 0.5) };
     }).sort((a, b) => a.median - b.median);
-    const standard = paces.find(({ own }) => own.length >= STANDARD_SAMPLES_MIN);
-    if (standard !== undefined && paces.length > 1) {
-      const upper = quantile(standard.all, 0.75);
-      const isSlow = ({ ms, bytes }: Sample): boolean =>
-        ms > upper * usualMs(bytes) * SLOW_FACTOR + SLOW_MS_MIN;
-      for (const { node, own } of paces) {
-        const latest = own.slice(-SLOW_SAMPLES);
-        const factor = quantile(latest.map(paceOf), 0.5) / standard.median;
-        if (latest.every(isSlow)) this.slow.set(node, { factor, at: now });
-        else this.slow.delete(node);
-      }
-      trimOldest(this.slow, COMPARED_NODES_MAX);
-    }
+    if (paces.length > 1) this.rate(paces, usualMs, now);
     const pace = mean(
       paces.flatMap(({ node, all }) => all.map((one) => one / this.slownessOf(node))),
     );
     this.workMs = (bytes) => pace * usualMs(bytes);
+  }
+
+  private findSlowest(): void {
+    this.slownessMax = Math.max(1, ...Array.from(this.slow.values(), ({ factor }) => factor));
+  }
+
+  /** Compares each node, from the fastest on, with the faster nodes that are not slow. */
+  private rate(paces: readonly NodePace[], usualMs: BySize, now: number): void {
+    const normal = { samples: 0, sum: 0, upper: 0 };
+    const isSlow = ({ ms, bytes }: Sample): boolean =>
+      ms > normal.upper * usualMs(bytes) * SLOW_FACTOR + SLOW_MS_MIN;
+    for (const { node, own, all } of paces) {
+      if (normal.samples === 0 || !own.slice(-SLOW_SAMPLES).every(isSlow)) {
+        this.slow.delete(node);
+        normal.samples += all.length;
+        normal.sum += mean(all) * all.length;
+        normal.upper = Math.max(normal.upper, quantile(all, 0.75));
+      } else if (normal.samples + own.length >= COMPARED_SAMPLES_MIN) {
+        const factor = mean(all.slice(-SLOW_SAMPLES)) / (normal.sum / normal.samples);
+        this.slow.set(node, { factor: Math.max(1, factor), at: now });
+      }
+    }
+    trimOldest(this.slow, COMPARED_NODES_MAX);
+    this.findSlowest();
   }
 }
 

@@ -1,0 +1,48 @@
+/** A batch as `skein exec` submits it, and what a cluster reports about it. */
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
+import { modulesOf } from '../runner/stage.ts';
+import type { SimBlob } from '../workload/files.ts';
+import type { BatchItem } from './cases.ts';
+
+export const BATCH_MS_MAX = 30 * 60_000;
+
+export interface BatchResult {
+  /** The time from the submission until the run has succeeded. */
+  readonly ms: number;
+  /** The executions in the order of their starts, with times since the submission. */
+  readonly timeline: readonly { item: number; host: number; startMs: number }[];
+}
+
+export interface BatchRunner {
+  run(items: readonly BatchItem[]): BatchResult;
+}
+
+export function batchSpec(
+  { cid }: SimBlob,
+  items: readonly BatchItem[],
+  readerNode: string,
+): RunSpec {
+  const size = items.reduce((sum, { bytes }) => sum + bytes, 0);
+  const modules = modulesOf(
+    1,
+    { kind: 'ok', durationMs: 1 },
+    {
+      timeoutMs: 0,
+      foreach: { source: { type: 'param', param: 'files' }, failFast: true, parallelMax: 0 },
+      files: { inputs: [], outputs: [{ name: 'result', pattern: 'result' }] },
+      invocation: {
+        words: [{ pieces: ['crunch'] }],
+        isShell: false,
+        env: [],
+        directory: '',
+        directories: [],
+        stdin: '',
+        stdout: '',
+        isNumbered: false,
+        omitsUnchanged: false,
+      },
+    },
+  );
+  const files = { kind: 'tree', cid, name: '', size, count: items.length };
+  return { name: 'exec', params: { files }, env: {}, bundles: {}, modules, readerNode };
+}
