@@ -1,6 +1,6 @@
 /** A batch as `skein exec` submits it, and what a cluster reports about it. */
-import type { RunSpec } from '../../src/core/cell/spec/types.ts';
-import { modulesOf } from '../runner/stage.ts';
+import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
+import { commandOf } from '../workload/behaviour.ts';
 import type { SimBlob } from '../workload/files.ts';
 import type { BatchItem } from './cases.ts';
 
@@ -23,26 +23,30 @@ export function batchSpec(
   readerNode: string,
 ): RunSpec {
   const size = items.reduce((sum, { bytes }) => sum + bytes, 0);
-  const modules = modulesOf(
-    1,
-    { kind: 'ok', durationMs: 1 },
-    {
-      timeoutMs: 0,
-      foreach: { source: { type: 'param', param: 'files' }, failFast: true, parallelMax: 0 },
-      files: { inputs: [], outputs: [{ name: 'result', pattern: 'result' }] },
-      invocation: {
-        words: [{ pieces: ['crunch'] }],
-        isShell: false,
-        env: [],
-        directory: '',
-        directories: [],
-        stdin: '',
-        stdout: '',
-        isNumbered: false,
-        omitsUnchanged: false,
-      },
+  const each: ModuleSpec = {
+    name: 'crunch',
+    needs: [],
+    action: { type: 'run', command: commandOf({ kind: 'ok', durationMs: 1 }) },
+    env: {},
+    requires: { cpu: 1, memory: 0, labels: [], tools: {}, os: [], arch: [] },
+    retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
+    effectful: false,
+    durationMs: 0,
+    timeoutMs: 0,
+    foreach: { source: { type: 'param', param: 'files' }, failFast: true, parallelMax: 0 },
+    files: { inputs: [], outputs: [{ name: 'result', pattern: 'result' }] },
+    invocation: {
+      words: [{ pieces: ['crunch'] }],
+      isShell: false,
+      env: [],
+      directory: '',
+      directories: [],
+      stdin: '',
+      stdout: '',
+      isNumbered: false,
+      omitsUnchanged: false,
     },
-  );
+  };
   const files = { kind: 'tree', cid, name: '', size, count: items.length };
-  return { name: 'exec', params: { files }, env: {}, bundles: {}, modules, readerNode };
+  return { name: 'exec', params: { files }, env: {}, bundles: {}, modules: [each], readerNode };
 }

@@ -1,6 +1,5 @@
 /** Entry point of `npm run sim:batches -- FIRST LAST`. A single or missed case gets timelines. */
 import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
-import { BatchCluster } from './batch-cluster.ts';
 import type { BatchResult } from './batch-run.ts';
 import { drawCase, type BatchCase } from './cases.ts';
 import { compare, type Comparison } from './comparison.ts';
@@ -38,7 +37,7 @@ function printRatios(name: string, ratios: readonly number[]): void {
   );
 }
 
-function main(): number {
+async function main(): Promise<number> {
   const isFull = process.argv[2] === '--full';
   const given = process.argv.slice(isFull ? 3 : 2).map(Number);
   const [first = 1, last = given[0] ?? 100] = given;
@@ -46,11 +45,13 @@ function main(): number {
     stderr.write('Usage: npm run sim:batches -- [--full] [FIRST_SEED [LAST_SEED]]\n');
     return 2;
   }
+  // Loading the whole runtime takes longer than dozens of modelled cases.
+  const full = isFull ? await import('./batch-cluster.ts') : undefined;
   const results: Comparison[] = [];
   for (let seed = first; seed <= last; seed++) {
     const batch = drawCase(String(seed), isFull ? FULL_SCALE : 1);
     const result = compare(batch, (hosts) =>
-      isFull ? new BatchCluster(String(seed), hosts) : new ModelCluster(hosts),
+      full ? new full.BatchCluster(String(seed), hosts) : new ModelCluster(hosts),
     );
     const { cold, warm, smaller, pullMs } = result;
     results.push(result);
@@ -73,4 +74,4 @@ function main(): number {
   return missed > MISSED_SHARE_MAX * results.length ? 1 : 0;
 }
 
-process.exitCode = main();
+process.exitCode = await main();

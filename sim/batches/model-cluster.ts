@@ -208,7 +208,7 @@ export class ModelCluster implements BatchRunner {
 
   #start(job: Job): void {
     const { module, host } = job;
-    const { item, session, fence } = module;
+    const { item, session } = module;
     const durationMs = Math.round(this.#items[item]!.workMs * host.setup.slowness);
     job.phase = 'running';
     this.#timeline.push({
@@ -218,7 +218,9 @@ export class ModelCluster implements BatchRunner {
     });
     this.#kernel.after(durationMs, undefined, () => {
       this.#jobs.delete(module);
-      this.#enter({ type: 'committing', now: this.#now, session, fences: [fence] });
+      const claims = [...this.#state.sessions.get(session)!.claims.values()];
+      const fences = claims.filter((other) => !this.#jobs.has(other)).map(({ fence }) => fence);
+      this.#enter({ type: 'committing', now: this.#now, session, fences });
       this.#deliver(job, durationMs);
       this.#advance();
     });

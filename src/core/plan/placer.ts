@@ -31,6 +31,8 @@ import { choicesFor, type PlanContext } from './plan-context.ts';
 import type { PendingResults } from './pending-results.ts';
 import {
   ELSEWHERE_WAIT_MS_MAX,
+  AHEAD_MS,
+  FETCHED_BYTES_MIN,
   FORECASTS_MAX,
   HOLDER_RECHECK_MS,
   HOLDER_WAIT_MS_MAX,
@@ -249,8 +251,11 @@ export class Placer {
       batch.firstClaimAt ??= look.now;
       batch.stalledSince = undefined;
     }
-    if (!this.placements.has(module)) return;
-    this.estimator.placed(look, module, room);
+    const isCompared = this.placements.has(module);
+    // A file that seems too small to matter may be on a link that turns out to be slow.
+    if (isCompared || this.batches.bytesOf(module) >= FETCHED_BYTES_MIN)
+      this.estimator.placed(look, module, room);
+    if (!isCompared) return;
     this.fetched.add(
       module,
       room.record.nodeId,
@@ -288,6 +293,11 @@ export class Placer {
       return !isSlow && [...places.here.values()].every((bytes) => bytes - own < look.bytesMin);
     }
     if (judged.verdicts.get(room)?.objection !== undefined) return false;
+    // While the links are busy anyway, a later plan decides with better knowledge and loses nothing.
+    const { links, sender } = this.estimator.demand(look, module, places);
+    const { nodeId } = room.record;
+    const fetches = sender !== undefined && missingBytes(places, nodeId) > 0;
+    if (fetches && links.fetchMs(sender, nodeId, 0) > AHEAD_MS) return false;
     const decision = { room, waits: false, hasFailed: false, judged };
     this.placements.set(
       module,

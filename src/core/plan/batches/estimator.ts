@@ -228,14 +228,14 @@ export class Estimator {
     };
   }
 
-  /** Lists the claims of a node whose results are not home yet, with the queued ones last. */
+  /** Lists the claims of a node whose results are not home yet, in the order of their progress. */
   private claimsOn({ state, now }: PlanContext, { record }: NodeCapacity): Claim[] {
     const started: Claim[] = [];
     const queued: Claim[] = [];
     for (const [fence, module] of record.claims) {
       if (this.init.foresight.isEnding(module)) continue;
       const { startedAt } = module.hedge?.fence === fence ? module.hedge : module;
-      if (state.awaitingCopies.has(fence)) started.push({ module, slot: 'released' });
+      if (state.awaitingCopies.has(fence)) started.unshift({ module, slot: 'released' });
       else if (isQueued(module)) queued.push({ module, slot: 'queued' });
       else started.push({ module, slot: startedAt - now });
     }

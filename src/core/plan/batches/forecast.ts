@@ -5,7 +5,7 @@
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import type { Demand } from '../demand.ts';
 import type { Estimate } from '../estimates.ts';
-import { HOLDER_WAIT_MS_MAX, MOVE_MS_MIN } from '../limits.ts';
+import { AHEAD_MS, HOLDER_WAIT_MS_MAX, MOVE_MS_MIN } from '../limits.ts';
 import type { NodeCapacity } from '../placement.ts';
 import { batchEnd, type WaitingItems } from './batch-end.ts';
 import type { NodeForecast } from './node-forecast.ts';
@@ -42,6 +42,8 @@ export class Forecast {
   readonly claimsMs: ForecastInit['claimsMs'];
   private readonly nodes: readonly NodeForecast[];
   private readonly isWorkKnown: boolean;
+  /** Whether the shared links could not carry all waiting items in time. */
+  private readonly isLinkScarce: boolean;
   private awayLeft: number;
 
   constructor({ nodes, waiting, claimsMs, isWorkKnown }: ForecastInit) {
@@ -51,6 +53,7 @@ export class Forecast {
     this.isWorkKnown = isWorkKnown;
     this.endMs = endMs;
     this.awayLeft = isWorkKnown ? awayMax : Infinity;
+    this.isLinkScarce = this.awayLeft < waiting.count;
   }
 
   /**
@@ -64,7 +67,7 @@ export class Forecast {
     const goodMs = bestMs * (1 + TOLERANCE) + slackMs;
     const deadlineMs = Math.max(goodMs, this.endMs);
     const home = estimates[this.nodes.findIndex(({ room }) => isHome(demand, room))];
-    const staysHome = this.awayLeft < 1 && home !== undefined && home.sumMs <= deadlineMs;
+    const staysHome = this.isLinkFull(demand) && home !== undefined && home.sumMs <= deadlineMs;
     const objectionTo = (estimate: Estimate): Objection | undefined => {
       if (stalledMs >= Math.min(estimate.sumMs, HOLDER_WAIT_MS_MAX)) return undefined;
       if (estimate.sumMs > deadlineMs) return 'late';
@@ -84,6 +87,18 @@ export class Forecast {
     const node = this.nodes.find((one) => one.room.record === room.record);
     node?.add(demand, { slot: 'queued', arrivalMs, workMs, resultBytes });
     if (!isHome(demand, room)) this.awayLeft--;
+  }
+
+  /**
+   * A scarce uplink gets no more inputs than keep it busy. More would delay the copies of the
+   * sender's own results, and its slots wait for those.
+   */
+  private isLinkFull(demand: Demand): boolean {
+    const { links, sender } = demand;
+    if (this.awayLeft < 1) return true;
+    if (!this.isLinkScarce || sender === undefined) return false;
+    const copyingMs = this.nodes.find(({ room }) => isHome(demand, room))?.copyingMs ?? 0;
+    return links.of(sender).up.busyMs + copyingMs > AHEAD_MS;
   }
 }
 

@@ -18,6 +18,8 @@ export class NodeForecast {
   readonly room: NodeCapacity;
   /** The size of the results of all claimed items. */
   resultBytes = 0;
+  /** The time to send the results of the items that have ended. */
+  copyingMs = 0;
   /** When each of the places in which the node can run an item is free, earliest first. */
   private readonly lanesMs: number[];
   /** When each claimed item ends and how long its result takes to send, earliest first. */
@@ -31,18 +33,22 @@ export class NodeForecast {
     this.fetchesAhead = fetchesAhead;
   }
 
-  /** Adds a claimed item, and returns when its result is home. Add queued items last. */
+  /** Adds a claimed item, and returns when its result is home. Add them in the order of their progress. */
   add(demand: Demand, { slot, arrivalMs, workMs, resultBytes }: ClaimedItem): number {
     const { nodeId } = this.room.record;
+    const sendMs = resultBytes / returnBytesPerMs(demand, nodeId);
     let endMs = 0;
-    if (slot !== 'released') {
+    if (slot === 'released') this.copyingMs += sendMs;
+    else {
       const laneMs = this.lanesMs.shift();
       const startMs = Math.max(slot === 'queued' ? (laneMs ?? 0) : slot, arrivalMs);
-      endMs = remainingMs(0, startMs, workMs * (demand.speeds?.slownessOf(nodeId) ?? 1));
+      const lastsMs = workMs * (demand.speeds?.slownessOf(nodeId) ?? 1);
+      // Behind results that are being copied, an item keeps its slot even after it has ended.
+      endMs =
+        this.copyingMs > 0 ? Math.max(0, startMs + lastsMs) : remainingMs(0, startMs, lastsMs);
       if (laneMs !== undefined)
         this.lanesMs.splice(this.lanesMs.findLastIndex((ms) => ms <= endMs) + 1, 0, endMs);
     }
-    const sendMs = resultBytes / returnBytesPerMs(demand, nodeId);
     const after = this.results.findLastIndex((result) => result.endMs <= endMs);
     this.results.splice(after + 1, 0, { endMs, sendMs });
     this.resultBytes += resultBytes;
