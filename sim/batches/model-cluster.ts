@@ -4,12 +4,19 @@
  */
 import { apply } from '../../src/core/cell/cell.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
-import type { ClaimItem, Command, Reply, RunningClaim } from '../../src/core/cell/spec/types.ts';
+import type {
+  ClaimItem,
+  Command,
+  Reply,
+  RunningClaim,
+  RunSpec,
+} from '../../src/core/cell/spec/types.ts';
 import { inputsHashOfModule } from '../../src/core/cell/state/inputs.ts';
 import { createCell, withoutParts, type ModuleRecord } from '../../src/core/cell/state/state.ts';
 import { assert } from '../../src/core/lib/assert.ts';
 import { cellId, nodeId } from '../../src/core/lib/ids.ts';
 import { Planner } from '../../src/core/plan/planner.ts';
+import { COPY_REPORT_MS } from '../../src/runtime/blobs/limits.ts';
 import { coarse } from '../../src/runtime/leader/plannable.ts';
 import type { Timer } from '../../src/ports/clock.ts';
 import { Kernel } from '../kernel/kernel.ts';
@@ -96,11 +103,12 @@ export class ModelCluster implements BatchRunner {
     }
   }
 
-  run(items: readonly BatchItem[]): BatchResult {
+  /** With `oneCopy`, the results that are made on the user's host are not copied. */
+  run(items: readonly BatchItem[], options: Pick<RunSpec, 'oneCopy'> = {}): BatchResult {
     this.#items = items;
     this.#timeline = [];
     this.#beganAt = this.#kernel.now;
-    const spec = batchSpec(anyBlob, items, this.#home.id);
+    const spec = { ...batchSpec(anyBlob, items, this.#home.id), ...options };
     const reply = this.#enter({
       type: 'submit',
       now: this.#now,
@@ -208,7 +216,7 @@ export class ModelCluster implements BatchRunner {
 
   #start(job: Job): void {
     const { module, host } = job;
-    const { item, session } = module;
+    const { item } = module;
     const durationMs = Math.round(this.#items[item]!.workMs * host.setup.slowness);
     job.phase = 'running';
     this.#timeline.push({
@@ -218,11 +226,19 @@ export class ModelCluster implements BatchRunner {
     });
     this.#kernel.after(durationMs, undefined, () => {
       this.#jobs.delete(module);
-      const claims = [...this.#state.sessions.get(session)!.claims.values()];
-      const fences = claims.filter((other) => !this.#jobs.has(other)).map(({ fence }) => fence);
-      this.#enter({ type: 'committing', now: this.#now, session, fences });
+      this.#reportCopying(host);
       this.#deliver(job, durationMs);
       this.#advance();
+    });
+  }
+
+  /** Frees the slots of the claims that still wait for their copies after a while. */
+  #reportCopying(host: ModelHost): void {
+    this.#kernel.after(COPY_REPORT_MS, undefined, () => {
+      const session = this.#state.sessionOfNode.get(host.id)!;
+      const claims = [...this.#state.sessions.get(session)!.claims.values()];
+      const fences = claims.filter((module) => !this.#jobs.has(module)).map(({ fence }) => fence);
+      if (fences.length > 0) this.#enter({ type: 'committing', now: this.#now, session, fences });
     });
   }
 
@@ -252,7 +268,8 @@ export class ModelCluster implements BatchRunner {
       },
       holders: [host.id, keeper.id],
     };
-    host.send(keeper, size, () =>
+    const isSent = host !== this.#home || module.run.spec.oneCopy !== true;
+    host.send(keeper, isSent ? size : 0, () =>
       this.#enter({ type: 'results', now: this.#now, jitter: 0, items: [result] }),
     );
   }

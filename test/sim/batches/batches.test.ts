@@ -32,6 +32,13 @@ for (const [name, hosts, items, seconds] of firstBatches)
     assert.ok(ms <= 1000 * seconds);
   });
 
+test('with one copy, other nodes help despite a slow link at the user [full]', (t) => {
+  const cluster = new ModelCluster([host(50), host(), host()]);
+  const { ms } = cluster.run(files(50, 4, 800), { oneCopy: true });
+  t.diagnostic(`${Math.round(ms)} ms`);
+  assert.ok(ms <= 15_000);
+});
+
 test('whole nodes keep a second batch away from a slow node [full]', () => {
   const hosts = [host(), host(), host(1000, 10)];
   const items = files(28, 0.01, 3000);

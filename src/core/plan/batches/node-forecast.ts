@@ -1,5 +1,4 @@
 /** Predicts how one node gets through the items of a batch. All times count from now. */
-import { remainingMs } from '../backlog.ts';
 import { estimateOn, returnBytesPerMs, type Demand } from '../demand.ts';
 import type { Estimate } from '../estimates.ts';
 import type { NodeCapacity } from '../placement.ts';
@@ -18,7 +17,7 @@ export class NodeForecast {
   readonly room: NodeCapacity;
   /** The size of the results of all claimed items. */
   resultBytes = 0;
-  /** The time to send the results of the items that have ended. */
+  /** The time to send the results of the items that should have ended. */
   copyingMs = 0;
   /** When each of the places in which the node can run an item is free, earliest first. */
   private readonly lanesMs: number[];
@@ -43,9 +42,10 @@ export class NodeForecast {
       const laneMs = this.lanesMs.shift();
       const startMs = Math.max(slot === 'queued' ? (laneMs ?? 0) : slot, arrivalMs);
       const lastsMs = workMs * (demand.speeds?.slownessOf(nodeId) ?? 1);
-      // Behind results that are being copied, an item keeps its slot even after it has ended.
-      endMs =
-        this.copyingMs > 0 ? Math.max(0, startMs + lastsMs) : remainingMs(0, startMs, lastsMs);
+      // An item may keep its slot while its result is copied, so it is not overdue during that time.
+      const dueMs = startMs + lastsMs;
+      if (dueMs <= 0) this.copyingMs += sendMs;
+      endMs = dueMs > 0 ? dueMs : Math.max(0, -dueMs - this.copyingMs);
       if (laneMs !== undefined)
         this.lanesMs.splice(this.lanesMs.findLastIndex((ms) => ms <= endMs) + 1, 0, endMs);
     }
