@@ -196,6 +196,8 @@ scenario('`skein exec` delivers and resumes a batch', { size: 1 }, async (cluste
     const body = 'echo x >> count; mkdir __pycache__; echo {} > __pycache__/m.pyc';
     const { code, stderr } = await user.run(`skein exec ${user.script(body)} < ../list`);
     assert.deepEqual([code, user.read('count'), user.find('skein-*')], [0, 'x\n', []]);
-    assert.match(stderr, /^skein: warning: 3 items each created the same count, [^\n]*\n$/);
+    const [before = '', after = ''] = stderr.split(/(?<=after the quoted command\n)/);
+    assert.match(before, /^skein: warning: the items do not share [^\n]*\n$/);
+    assert.match(after, /^skein: warning: 3 items each created the same count, [^\n]*\n$/);
   });
 });

@@ -11,8 +11,8 @@ import { FILES, LINES, RARE_PROGRAM, type Line } from './exec-lines.ts';
 
 const selection = new RegExp(process.env['EXEC_LINES'] ?? '');
 const ADVISED = /^skein: .*?: ((?:cat .* \| )?skein exec .*)$/m;
-/** A busy cluster may also say why an item waits. */
-const MESSAGE = /^(?:skein: (?!waiting)|error|hint)/m;
+/** On a busy machine, Skein may also report the state of the cluster. */
+const MESSAGE = /^(?:skein: (?!waiting|Can't reach|The cluster is reachable)|error|hint)/m;
 const PLACES = '~/case /tmp/results $NAS';
 const LIST_FILES = `{ find ${PLACES} -printf '%p %y %m %l\\n'; find ${PLACES} -type f -exec cksum {} +; } | sort`;
 /** GNU parallel exits with the number of failures, so this reads the first one's code from its log. */
