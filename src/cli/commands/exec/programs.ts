@@ -9,7 +9,7 @@ import { formatList } from '../../../core/text/list.ts';
 import type { NodeJson } from '../../../http/views/cluster.ts';
 import { isShell } from '../../../pipeline/shell/interpreters.ts';
 import { scanShell } from '../../../pipeline/shell/scanner.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import { searchNodes } from '../../client/submission/probed-nodes.ts';
 import type { CliIo } from '../../io.ts';
 import { say } from './batches/resume.ts';

@@ -1,6 +1,6 @@
 /** Shows the progress of a batch in one transient line on the terminal. */
 import type { StatusLine } from '../../../terminal/output.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../../client/client.ts';
 import type { RunTracker, TrackedModule, Transition } from '../../client/following/tracker.ts';
 import type { RunUpload } from '../../client/submission/run-upload.ts';
 import type { CliIo } from '../../io.ts';
