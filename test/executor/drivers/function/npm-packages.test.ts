@@ -137,7 +137,8 @@ test('a workspace package keeps its own versions, and shares instances with the 
 test('a pipeline file can import a package that the bundler fails on [full]', async (t) => {
   const { directory, place, call } = project(t, {
     ...TOWNS,
-    'node_modules/towns/index.js': `exports.town = (far) => far ? require('absent') : ${READ_TOWN};`,
+    'node_modules/towns/index.js': `exports.town = (far) => far ? [require('absent'), require('./far')] : ${READ_TOWN};`,
+    'node_modules/towns/far.js': "require('absent');",
     'steps.ts': `${TOWNS['steps.ts']} import { definePipeline, isSkeinError } from 'skein';
       export default definePipeline({ name: town() + isSkeinError(0), modules: { a: { uses: './steps.ts#look' } } });`,
   });

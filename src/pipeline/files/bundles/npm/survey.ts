@@ -59,7 +59,8 @@ export async function surveyImports(file: string, options: BuildOptions): Promis
 
   const graph = new ImportGraph(built, base);
   const suspects = new Map<string, Suspect>();
-  const unexplained = new Set(skipped);
+  // A file that only other skipped files import is no longer part of the build.
+  const unexplained = new Set([...skipped].filter(graph.has));
   const direct = imports.filter(({ importer }) => isUsersFile(importer, base));
   for (const [directory, own] of Map.groupBy(direct, (each) => each.directory)) {
     const { name } = own[0]!;
@@ -180,6 +181,7 @@ class ImportGraph {
     }
   }
 
+  readonly has = (file: string): boolean => this.#imports.has(file);
   readonly codeOf = (file: string): string => this.#code.get(file) ?? '';
   readonly usesOwnFiles = (file: string): boolean => USES_OWN_FILES.test(this.codeOf(file));
   readonly importsSkein = (file: string): boolean => this.#skeinImporters.has(file);
