@@ -289,7 +289,7 @@ export class Placer {
     const judged = this.judge(look, module, places);
     if (judged === undefined) {
       const own = places.here.get(room.record.nodeId) ?? 0;
-      const isSlow = (this.batches.of(module)?.speeds.slownessOf(room.record.nodeId) ?? 1) > 1;
+      const isSlow = this.batches.slownessOf(module, room.record.nodeId) > 1;
       return !isSlow && [...places.here.values()].every((bytes) => bytes - own < look.bytesMin);
     }
     if (judged.verdicts.get(room)?.objection !== undefined) return false;

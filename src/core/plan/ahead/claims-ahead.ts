@@ -88,7 +88,10 @@ export class ClaimsAhead {
   onModule(state: CellState, module: ModuleRecord): void {
     if (isQueued(module)) return void this.queued.add(module);
     const wasQueued = this.queued.delete(module);
-    if (module.phase === 'succeeded') this.short.succeeded(state, module);
+    // One slow node must not cost the others their queues.
+    const isOnSlowNode =
+      module.nodeId !== '' && this.init.placer.batches.slownessOf(module, module.nodeId) > 1;
+    if (module.phase === 'succeeded' && !isOnSlowNode) this.short.succeeded(state, module);
     if (wasQueued && module.phase === 'ready' && isUnstarted(module) && module.nodeId !== '')
       this.restsUntil.set(module.nodeId, state.now + QUEUE_REST_MS);
   }

@@ -102,6 +102,11 @@ export class Batches {
     return (this.bytesOf(item) + 1) / ((this.of(item)?.averageBytes ?? 0) + 1);
   }
 
+  /** Returns how many times as long as the fastest nodes a node takes for this module. */
+  slownessOf(module: ModuleRecord, node: NodeId): number {
+    return this.of(module)?.speeds.slownessOf(node) ?? 1;
+  }
+
   succeeded(module: ModuleRecord, node: NodeId, now: number): void {
     const batch = this.of(module);
     const { outcome, reusedFrom, attempt } = module;

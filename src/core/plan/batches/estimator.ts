@@ -131,7 +131,7 @@ export class Estimator {
   /** Returns the expected duration of a module on a node. */
   durationMs(look: PlanContext, module: ModuleRecord, { record }: NodeCapacity): number {
     const { batches } = this.init;
-    const slowness = batches.of(module)?.speeds.slownessOf(record.nodeId) ?? 1;
+    const slowness = batches.slownessOf(module, record.nodeId);
     return slowness * this.workMs(look, module, batches.bytesOf(module));
   }
 

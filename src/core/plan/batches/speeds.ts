@@ -16,6 +16,8 @@ const SLOW_SAMPLES = 3;
 /** An item is slow if it exceeds most items of each normal node by this factor and this time. */
 const SLOW_FACTOR = 1.25;
 const SLOW_MS_MIN = 100;
+/** Files of similar sizes fit either model, so the model changes only if the errors differ this much. */
+const CLEAR_DIFFERENCE = 0.05;
 /** A rating that no item has confirmed for this long is dropped. */
 export const RATING_VALID_MS = 60 * 60_000;
 
@@ -46,12 +48,37 @@ interface NodePace {
   readonly all: readonly number[];
 }
 
+/** Takes a quantity as proportional to the size or as constant, whichever varies less on each node. */
+class SizeModel {
+  private readonly quantity: 'ms' | 'resultBytes';
+  private isConstant = false;
+
+  constructor(quantity: 'ms' | 'resultBytes') {
+    this.quantity = quantity;
+  }
+
+  fit(groups: readonly Sample[][]): BySize {
+    const all = groups.flat();
+    const meanValue = mean(all.map((one) => one[this.quantity]));
+    const meanBytes = mean(all.map(({ bytes }) => bytes));
+    if (meanBytes === 0) return () => meanValue;
+    const errorOf = (shape: BySize): number =>
+      mean(groups.map((own) => variation(own.map((one) => one[this.quantity] / shape(one.bytes)))));
+    const relativeSize: BySize = (bytes) => (bytes + 1) / (meanBytes + 1);
+    const difference = errorOf(relativeSize) - errorOf(() => 1);
+    if (Math.abs(difference) > CLEAR_DIFFERENCE) this.isConstant = difference > 0;
+    return this.isConstant ? () => meanValue : (bytes) => meanValue * relativeSize(bytes);
+  }
+}
+
 export class Speeds {
   /** The duration of an item on the fastest nodes. It is undefined until one has succeeded. */
   workMs: BySize | undefined;
   resultBytes: BySize = () => 0;
   /** The slowness of the slowest node. */
   slownessMax = 1;
+  private readonly durations = new SizeModel('ms');
+  private readonly results = new SizeModel('resultBytes');
   private readonly slow = new Map<NodeId, { readonly factor: number; readonly at: number }>();
 
   /** Returns how many times as long as the fastest nodes this one takes. */
@@ -67,8 +94,8 @@ export class Speeds {
   /** @param samples They must not be empty. A node without samples keeps its rating. */
   learn(samples: Samples, now: number): void {
     const groups = [...samples.values()];
-    this.resultBytes = fit(groups, ({ resultBytes }) => resultBytes);
-    const usualMs = fit(groups, ({ ms }) => ms);
+    this.resultBytes = this.results.fit(groups);
+    const usualMs = this.durations.fit(groups);
     const paceOf = ({ ms, bytes }: Sample): number => ms / usualMs(bytes);
     const paces = Array.from(samples, ([node, own]) => {
       const all = own.map(paceOf);
@@ -104,18 +131,6 @@ export class Speeds {
     trimOldest(this.slow, COMPARED_NODES_MAX);
     this.findSlowest();
   }
-}
-
-/** Takes a quantity as proportional to the size or as constant, whichever varies less on each node. */
-function fit(groups: readonly Sample[][], valueOf: (sample: Sample) => number): BySize {
-  const all = groups.flat();
-  const meanValue = mean(all.map(valueOf));
-  const meanBytes = mean(all.map(({ bytes }) => bytes));
-  const errorOf = (shape: BySize): number =>
-    mean(groups.map((own) => variation(own.map((one) => valueOf(one) / shape(one.bytes)))));
-  const relativeSize: BySize = (bytes) => (bytes + 1) / (meanBytes + 1);
-  const isConstant = errorOf(() => 1) < errorOf(relativeSize);
-  return isConstant ? () => meanValue : (bytes) => meanValue * relativeSize(bytes);
 }
 
 /** Returns the mean deviation as a fraction of the mean. */
