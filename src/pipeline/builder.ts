@@ -22,7 +22,7 @@ interface ParamBase {
   readonly required?: boolean;
 }
 interface NumericParam extends ParamBase {
-  readonly default?: number | ItemExpression;
+  readonly default?: number;
   /** The smallest allowed value. Both `min` and `max` are inclusive. */
   readonly min?: number;
   readonly max?: number;
@@ -41,14 +41,8 @@ export interface NumberParam extends NumericParam {
 }
 export interface BooleanParam extends ParamBase {
   readonly type: 'boolean';
-  readonly default?: boolean | ItemExpression;
+  readonly default?: boolean;
   readonly enum?: readonly boolean[];
-}
-/** A parameter that is declared as a string takes numbers as text. */
-interface NumeralParam extends ParamBase {
-  readonly type: 'string';
-  readonly default?: string | number;
-  readonly enum?: readonly (string | number)[];
 }
 /**
  * A parameter whose files are uploaded from the submitter's machine. Modules receive them through
@@ -115,7 +109,6 @@ export type ParamDefinition =
   | IntegerParam
   | NumberParam
   | BooleanParam
-  | NumeralParam
   | FileParam
   | TableParam;
 
@@ -162,7 +155,7 @@ export interface RequiresDefinition {
    * The programs that the node must have, as a map from name to a version range such as `>=6`. A
    * name or a list of names accepts any version.
    */
-  readonly tools?: string | readonly string[] | Readonly<Record<string, string | number | null>>;
+  readonly tools?: string | readonly string[] | Readonly<Record<string, string>>;
   /**
    * The operating systems on which the module may run: `linux`, `darwin` or `win32`.
    * @default any
@@ -312,6 +305,8 @@ export interface WebhookDefinition {
    * @default 100
    */
   readonly 'max-runs'?: number;
+  /** @deprecated A webhook does not accept this key. Set it in the pipeline's `retention`. */
+  readonly 'cache-age'?: string;
 }
 
 export interface FilesTriggerDefinition {
@@ -360,8 +355,6 @@ interface PullRequestDefinition extends Pick<PushDefinition, 'paths'> {
   readonly branches?: string | readonly string[];
 }
 
-type RepositoryEvent = 'push' | 'pull-request';
-
 export interface TriggersDefinition {
   /** The pushes that start a run in a followed repository. */
   readonly push?: PushDefinition | null;
@@ -399,10 +392,7 @@ export interface CacheDefinition {
    * `${{ hashFiles('package-lock.json') }}`, which hashes source files. The `files` form builds the
    * key from the hash of those files.
    */
-  readonly key:
-    | string
-    | number
-    | { readonly files: string | readonly string[]; readonly prefix?: string };
+  readonly key: string | { readonly files: string | readonly string[]; readonly prefix?: string };
   /** Key prefixes that are tried in order if no cache matches `key`. */
   readonly 'restore-keys'?: string | readonly string[];
   /** The directories, files and patterns to cache, inside the working directory. */
@@ -526,7 +516,7 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly packages?:
     | string
     | readonly string[]
-    | { readonly channels?: string | readonly string[]; readonly dependencies: readonly string[] };
+    | { readonly channels?: readonly string[]; readonly dependencies: readonly string[] };
   /** Whether `run` or `steps` get a throwaway home directory and a read-only system. */
   readonly sandbox?: boolean;
   /**
@@ -650,7 +640,7 @@ export interface ModuleDefinition extends PassthroughFields {
    * every `30s`, and restored for the module's next execution.
    */
   readonly checkpoint?: string;
-  readonly env?: Readonly<Record<string, string | number | boolean | null>>;
+  readonly env?: Readonly<Record<string, string | number | boolean>>;
   /** Files with `NAME=value` lines, relative to the pipeline file. `env` overrides them. */
   readonly 'env-file'?: string | readonly string[];
   /**
@@ -684,8 +674,7 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly source?:
     | boolean
-    | readonly string[]
-    | { readonly folder?: string; readonly paths?: string | readonly string[] };
+    | { readonly folder: string; readonly paths?: string | readonly string[] };
   /**
    * The files to fetch before the module starts. Each key names an environment variable that
    * receives their path; a function finds it in `context.inputs`. Each value is
@@ -744,7 +733,7 @@ export type ModulesDefinition =
   | Readonly<Record<string, ModuleDefinition>>
   | readonly ModuleDefinition[];
 
-type ParamValueOf<P extends ParamDefinition> = P extends { readonly type: 'integer' | 'number' }
+type ParamValueOf<P extends AcceptedParam> = P extends { readonly type: 'integer' | 'number' }
   ? number
   : P extends { readonly type: 'boolean' }
     ? boolean
@@ -755,7 +744,7 @@ type ParamValueOf<P extends ParamDefinition> = P extends { readonly type: 'integ
  * The parameter values that a `modules` function receives. An optional parameter without a default
  * may be null.
  */
-export type ParamValues<P extends Readonly<Record<string, ParamDefinition>>> = {
+export type ParamValues<P extends AcceptedParams> = {
   readonly [K in keyof P]: P[K] extends { readonly required: false; readonly default?: undefined }
     ? ParamValueOf<P[K]> | null
     : ParamValueOf<P[K]>;
@@ -770,7 +759,7 @@ export interface PipelineDefinition<
    */
   readonly name?: string;
   readonly params?: P;
-  readonly env?: Readonly<Record<string, string | number | boolean | null>>;
+  readonly env?: Readonly<Record<string, string | number | boolean>>;
   /** Files with `NAME=value` lines, relative to the pipeline file. `env` overrides them. */
   readonly 'env-file'?: string | readonly string[];
   /** Settings that apply to every module with `run` that does not set its own. */
@@ -783,9 +772,7 @@ export interface PipelineDefinition<
    * The values and artifacts that this pipeline exposes when another one includes it with `uses`,
    * such as `${{ modules.MODULE.outputs.NAME }}`.
    */
-  readonly outputs?: Readonly<
-    Record<string, string | { readonly value: string; readonly description?: string }>
-  >;
+  readonly outputs?: Readonly<Record<string, string>>;
   /**
    * The files that are copied into each module's working directory, as paths and patterns relative
    * to the pipeline file. `.` selects its whole directory. `git: true` adds a `.git` directory, with
@@ -848,11 +835,65 @@ export interface PipelineDefinition<
    * What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.
    * @default only `skein trigger run` starts it
    */
-  readonly on?: TriggersDefinition | RepositoryEvent | readonly RepositoryEvent[];
+  readonly on?: TriggersDefinition;
   /** The modules, or a function that computes them from the parameters when a run is submitted. */
   readonly modules:
     | ModulesDefinition
     | ((params: ParamValues<P>) => ModulesDefinition | Promise<ModulesDefinition>);
+}
+
+// Programs also read the definitions above, so a member's type cannot grow without breaking them.
+// The types below add the other forms of the YAML format, for `definePipeline` and `defineModule`.
+
+/** `T`, whose members also accept the types in `More`. They keep their documentation. */
+type Widened<T, More> = { [K in keyof T]: K extends keyof More ? T[K] | More[K] : T[K] };
+type OneOrList<T> = T | readonly T[];
+
+type AcceptedParam =
+  | ParamDefinition
+  | Widened<IntegerParam | NumberParam | BooleanParam, { default: ItemExpression }>
+  | Widened<
+      StringParam & { readonly type: 'string' },
+      { default: number; enum: readonly (string | number)[] }
+    >;
+type AcceptedParams = Readonly<Record<string, AcceptedParam>>;
+
+/** The further forms of the keys that occur at several levels. */
+interface SharedForms {
+  env: Readonly<Record<string, string | number | boolean | null>>;
+  packages: { readonly channels: string; readonly dependencies: readonly string[] };
+}
+
+interface ModuleForms extends SharedForms {
+  steps: readonly Widened<StepDefinition, SharedForms>[];
+  services: Readonly<Record<string, Widened<ServiceDefinition, SharedForms>>>;
+  requires: Widened<
+    RequiresDefinition,
+    { tools: Readonly<Record<string, string | number | null>> }
+  >;
+  cache: OneOrList<Widened<CacheDefinition, { key: number }>>;
+  source: readonly string[] | { readonly paths: OneOrList<string> };
+}
+type AcceptedModule = Widened<ModuleDefinition, ModuleForms>;
+type AcceptedModules = Readonly<Record<string, AcceptedModule>> | readonly AcceptedModule[];
+
+interface PipelineForms extends SharedForms {
+  defaults: Widened<NonNullable<PipelineDefinition['defaults']>, SharedForms>;
+  outputs: Readonly<
+    Record<string, string | { readonly value: string; readonly description?: string }>
+  >;
+  on: OneOrList<'push' | 'pull-request'>;
+}
+
+interface AcceptedPipeline<P extends AcceptedParams> extends Widened<
+  Omit<PipelineDefinition, 'params' | 'modules'>,
+  PipelineForms
+> {
+  readonly params?: P;
+  /** The modules, or a function that computes them from the parameters when a run is submitted. */
+  readonly modules:
+    | AcceptedModules
+    | ((params: ParamValues<P>) => AcceptedModules | Promise<AcceptedModules>);
 }
 
 /** The result of `definePipeline`. Treat it as opaque: its contents are internal to Skein. */
@@ -880,14 +921,14 @@ export const definitionMark: unique symbol = Symbol.for('skein.pipeline') as nev
  * });
  * ```
  */
-export function definePipeline<const P extends Readonly<Record<string, ParamDefinition>>>(
-  definition: PipelineDefinition<P>,
+export function definePipeline<const P extends AcceptedParams>(
+  definition: AcceptedPipeline<P>,
 ): DefinedPipeline {
   return Object.freeze({ [definitionMark]: true as const, definition });
 }
 
 /** Defines one module with type checking. Use it in functions that generate modules. */
-export function defineModule<const M extends ModuleDefinition>(definition: M): M {
+export function defineModule<const M extends AcceptedModule>(definition: M): M {
   return Object.freeze({ ...definition });
 }
 

@@ -28,6 +28,16 @@ const repository = path.resolve(import.meta.dirname, '../../..');
 const UNITS = 'ms s m h d B K KB Ki KiB M MB Mi MiB G GB Gi GiB T TB Ti TiB'.split(' ');
 const QUANTITIES = UNITS.flatMap((unit) => [`4${unit}`, `1.5 ${unit}`]);
 const TEXTS = ['text', '${{ item }}', 'x2', 'share:data/a', './a.yml', '/a', '4'];
+/** Code that compiles with earlier releases, and would not if a definition's members were widened. */
+const RELEASED_USES = [
+  `({ on }: PipelineDefinition) => on?.webhook?.['cache-age'];`,
+  `({ env, outputs }: PipelineDefinition) => [env!['A']!.toString(), outputs!['a']!.trim()];`,
+  `({ env = {} }: ModuleDefinition) => Object.values(env).map((value) => value.toString());`,
+  `({ source }: ModuleDefinition) => typeof source === 'object' && source.folder.trim();`,
+  `(param: ParamDefinition) => param.type === 'integer' && param.default?.toFixed();`,
+  `<P extends Record<string, ParamDefinition>>(all: PipelineDefinition<P>) => definePipeline(all);`,
+  `(module: ModuleDefinition): ModuleDefinition => defineModule(module);`,
+];
 
 /** Returns values that together use each key and each alternative of a schema. */
 function samplesOf(schema: Schema): readonly unknown[] {
@@ -100,12 +110,14 @@ test('the types accept all forms of the schema and all examples of the manual [f
   ];
   const builder = JSON.stringify(path.join(repository, 'src/pipeline/builder.ts'));
   const lines = [
-    `import type { ModuleDefinition, PipelineDefinition } from ${builder};`,
-    ...pipelines.map((sample) => `(${JSON.stringify(sample)}) satisfies PipelineDefinition;`),
+    `import { defineModule, definePipeline } from ${builder};`,
+    `import type { ModuleDefinition, ParamDefinition, PipelineDefinition } from ${builder};`,
+    ...RELEASED_USES,
+    ...pipelines.map((sample) => `definePipeline(${JSON.stringify(sample)});`),
     ...objectsOf(schema.definitions.module).map(
-      (sample) => `(${JSON.stringify(sample)}) satisfies ModuleDefinition;`,
+      (sample) => `definePipeline({ modules: [${JSON.stringify(sample)}] });`,
     ),
-    `({ requires: { memory: '4X' } }) satisfies ModuleDefinition;`,
+    `defineModule({ requires: { memory: '4X' } });`,
   ];
   const cwd = await folderWith(t, {
     'samples.mts': lines.join('\n'),
