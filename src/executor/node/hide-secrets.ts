@@ -25,13 +25,12 @@ export function hideSecrets(outcome: Outcome, mask: SecretMask): Outcome {
   }
   const { files: _files, digests: _digests, names: _names, ...withoutFiles } = outcome;
   const error = outcome.error ?? (problem === '' ? null : { code: 'MODULE_OUTPUT', message: '' });
-  if (error === null)
-    return outcome.remark === undefined
-      ? outcome
-      : { ...outcome, remark: mask.message(outcome.remark) };
+  const remark = outcome.remark === undefined ? {} : { remark: mask.message(outcome.remark) };
+  if (error === null) return { ...outcome, ...remark };
   const message = [error.message, problem].filter((text) => text !== '').join('; ');
   return {
     ...(outcome.ok ? withoutFiles : outcome),
+    ...remark,
     ok: false,
     values: Object.fromEntries(values),
     error: {

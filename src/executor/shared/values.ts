@@ -17,8 +17,8 @@ import { heldValue, valueOfText } from '../../core/lib/values/output-values.ts';
 
 /** Large values are opaque, so write them with `stringify`. */
 export type Values = Record<string, OutputValue>;
-export type ValuesResult =
-  | { readonly ok: true; readonly values: Values }
+export type ValuesResult<T = Values> =
+  | { readonly ok: true; readonly values: T }
   | { readonly ok: false; readonly message: string };
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_.-]*$/;
@@ -38,7 +38,15 @@ export function problemOfName(name: string): string {
  * as JSON values.
  */
 export function checkValues(values: Readonly<Record<string, unknown>>): ValuesResult {
-  const kept: Values = {};
+  return checkEach(values, (text, value) => (isOpaque(value) ? value : keptValue(text)));
+}
+
+/** @param convert Receives each valid value with its JSON text. */
+function checkEach<T>(
+  values: Readonly<Record<string, unknown>>,
+  convert: (text: string, value: unknown) => T,
+): ValuesResult<Record<string, T>> {
+  const kept: Record<string, T> = {};
   let bytes = 0;
   let count = 0;
   for (const name of Object.keys(values)) {
@@ -60,7 +68,7 @@ export function checkValues(values: Readonly<Record<string, unknown>>): ValuesRe
       return refuse(
         `the values together take more than ${VALUES_BYTES_MAX} bytes (reached at "${name}")`,
       );
-    kept[name] = isOpaque(value) ? value : keptValue(encoded.text);
+    kept[name] = convert(encoded.text, value);
   }
   return { ok: true, values: kept };
 }
@@ -70,8 +78,20 @@ export function checkValues(values: Readonly<Record<string, unknown>>): ValuesRe
  * output `value`, and undefined gives none.
  */
 export function valuesOfReturn(returned: unknown): ValuesResult {
-  if (returned === undefined) return { ok: true, values: {} };
-  return isPlainObject(returned) ? checkValues(returned) : checkValues({ value: returned });
+  return checkValues(namedValues(returned));
+}
+
+/** Like `valuesOfReturn`, but gives JSON text, whose receiver must apply `checkValues`. */
+export function jsonOfReturn(returned: unknown): ValuesResult<string> {
+  const result = checkEach(namedValues(returned), (text) => text);
+  if (!result.ok) return result;
+  // A valid name has no character that JSON escapes.
+  const members = Object.keys(result.values).map((name) => `"${name}":${result.values[name]}`);
+  return { ok: true, values: `{${members.join()}}` };
+}
+
+function namedValues(returned: unknown): Readonly<Record<string, unknown>> {
+  return isPlainObject(returned) ? returned : { value: returned };
 }
 
 /**
@@ -157,6 +177,6 @@ function firstLine(error: unknown): string {
   return errorMessage(error).split('\n', 1)[0] ?? '';
 }
 
-function refuse(message: string): ValuesResult {
+function refuse(message: string): ValuesResult<never> {
   return { ok: false, message };
 }

@@ -6,6 +6,7 @@ import { constants, copyFileSync, lstatSync, mkdirSync, readdirSync, writeSync }
 import { Socket } from 'node:net';
 import { basename, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { StringDecoder } from 'node:string_decoder';
 import { setImmediate } from 'node:timers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -30,7 +31,7 @@ import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { encodeError, ERROR_OUTPUT, REPORTS_ERROR } from '../../shared/error-value.ts';
 import { jsonLosses } from '../../shared/json-losses.ts';
 import { thrownMessage, thrownReport, userStack } from '../../shared/thrown.ts';
-import { valuesOfReturn } from '../../shared/values.ts';
+import { jsonOfReturn } from '../../shared/values.ts';
 import type { CallHead, CallPlace, WrittenHead } from './messages.ts';
 import type { Json } from '../../../records/json.ts';
 import { copierOf, defineNeeds } from './copied-needs.ts';
@@ -39,7 +40,6 @@ import { OwnFiles } from './own-files.ts';
 import { callOrigins, failsCall, unhandledWarning } from './unhandled.ts';
 import type { CallOrigin, UnhandledKind } from './unhandled.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
-import { stringify } from '../../../core/lib/values/output-values.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
@@ -50,6 +50,7 @@ const FLUSH_MS = 50;
 const FLUSH_BYTES = 48 * 1024;
 /** The delay before retrying a write while the socket to the supervisor is full. */
 const WRITE_AGAIN_MS = 1;
+const READ_BYTES = 64 * 1024;
 /** With the default of 10, an error deep in a package lacks the user's own line. */
 const STACK_FRAMES_MAX = 100;
 /** The number of unhandled errors that one call reports. */
@@ -121,7 +122,6 @@ class Context {
 }
 
 const channelFd = 3;
-const channel = new Socket({ fd: channelFd });
 let output: Buffer[] = [];
 let outputBytes = 0;
 const sleeper = new Int32Array(new SharedArrayBuffer(4));
@@ -279,10 +279,13 @@ function fail(error: unknown, kind: 'end' | 'fatal'): void {
   end('MODULE_THREW', message, JSON.stringify(values), kind);
 }
 
-/** Adds a warning to a call's result, and prints it with the error's report. */
+/**
+ * Adds a warning to a call's result, and prints its long form. The short one may end in part of a
+ * secret, which would not be masked in a log.
+ */
 function warn(call: Call, warning: string, report: string): void {
   call.warnings.push(warning);
-  capture(`${sentence('warning', { warning })}\n${report}`);
+  capture(`${sentence('warning', { warning: report })}\n`);
 }
 
 async function execute(id: number, head: CallHead, plain: Plain): Promise<void> {
@@ -329,13 +332,13 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     origin.phase = 'writing';
     if (workDir !== '') await filesAreWritten(workDir);
     origin.phase = 'returned';
-    const result = valuesOfReturn(returned);
+    const result = jsonOfReturn(returned);
     const losses = result.ok ? jsonLosses(returned) : '';
     // Node.js reports an unhandled rejection only after the pending promise callbacks have run.
     await turn();
     if (current?.id !== id) return;
     if (losses !== '') call.warnings.push(sentence('valueLoses', { losses }));
-    if (result.ok) end('', '', stringify(result.values));
+    if (result.ok) end('', '', result.values);
     else end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
   } catch (error) {
     origin.phase = 'returned';
@@ -431,8 +434,9 @@ function onUnhandled(error: unknown, kind: UnhandledKind): void {
   if (current !== undefined && failsCall(kind, current.origin)) return fail(error, 'fatal');
   if (kind === 'exception') isSpent = true;
   if ((current?.warnings ?? unreported).length >= UNHANDLED_MAX) return;
-  const warning = unhandledWarning(thrownMessage(error, codeFolder), current?.origin);
-  const report = `${thrownReport(error, hasSecrets, codeFolder)}\n`;
+  const summary = thrownMessage(error, codeFolder).replaceAll(/\n\s*/g, ' ');
+  const warning = unhandledWarning(summary, current?.origin);
+  const report = unhandledWarning(thrownReport(error, hasSecrets, codeFolder), current?.origin);
   if (current === undefined) unreported.push({ warning, report });
   else warn(current, warning, report);
   const isOwn = current !== undefined && callOrigins.getStore() === current.origin;
@@ -454,7 +458,18 @@ process.on('exit', flushOutput);
 // running functions get the node's grace period.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
 const reader = new LineReader(LINE_LENGTH_MAX, onLine, () => process.exit(1));
-channel.setEncoding('utf8');
-channel.on('data', (text: string) => reader.push(text));
+const decoder = new StringDecoder('utf8');
+const readBuffer = Buffer.allocUnsafe(READ_BYTES);
+// Unlike the `data` event, `onread` allocates no buffer for each call, and bypasses the stream.
+const channel = new Socket({
+  fd: channelFd,
+  onread: {
+    buffer: readBuffer,
+    callback(length) {
+      reader.push(decoder.write(readBuffer.subarray(0, length)));
+      return true;
+    },
+  },
+});
 channel.on('close', () => process.exit(0));
 channel.on('error', () => process.exit(0));

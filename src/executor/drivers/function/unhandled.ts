@@ -33,9 +33,8 @@ export function failsCall(kind: UnhandledKind, current: CallOrigin): boolean {
 }
 
 /** Returns the warning for the error that is being handled, which names the call at fault. */
-export function unhandledWarning(summary: string, current: CallOrigin | undefined): string {
+export function unhandledWarning(why: string, current: CallOrigin | undefined): string {
   const origin = callOrigins.getStore();
-  const why = summary.replaceAll(/\n\s*/g, ' ');
   if (origin === undefined) return sentence('unhandledError', { when: 'in the background', why });
   const call =
     origin === current ? 'the function' : `module ${origin.module} of run ${origin.runId}`;

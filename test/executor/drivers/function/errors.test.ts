@@ -24,6 +24,8 @@ const STEPS = `
   export const query = () => new Promise(() => { open = () => { throw new Error('bad row'); }; port.postMessage(1); });
   export function task() { throw new TypeError('as ' + secret, { cause: Object.assign(new Error('inner'), { status: 404, sent: { [secret]: secret }, body: Buffer.from(secret) }) }); }
   task[Symbol.for('skein.reportsError')] = true;
+  export const long = () => void Promise.reject(new Error(secret.repeat(200)));
+  export const leaky = () => { save(); return secret; };
 `;
 
 test('errors of functions in a warm process', async (t) => {
@@ -58,10 +60,19 @@ test('errors of functions in a warm process', async (t) => {
     assert.match(warningIn(other.remark!)!, /after module later .*locked \*\*\*/);
   });
 
+  await t.test('a warning shows no part of a secret, even if the call then fails', async () => {
+    const outcome = await call('leaky');
+    assert.equal(outcome.error!.code, 'MODULE_OUTPUT');
+    assert.doesNotMatch(JSON.stringify(outcome), /s3cr3t/);
+    assert.match((await call('long')).tail, /unhandled error .*: Error: \*\*\*\n/);
+  });
+
   await t.test("a rejection between calls reaches the node's log and the next call", async () => {
     process.kill((await call('whenIdle')).values['value'] as number, 'SIGHUP');
     const expected = /module whenIdle of run r1-c0ffee .*locked \*\*\*/;
     assert.ok(await until(() => notes.some(({ message }) => expected.test(message))));
+    const stranger = await run({ ...bundled(STEPS, 'connect', { secrets }), submitter: 'other' });
+    assert.deepEqual([stranger.ok, stranger.remark, stranger.tail], [true, undefined, '']);
     assert.match((await call('connect')).remark!, expected);
   });
 
