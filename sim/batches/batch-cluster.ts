@@ -1,4 +1,5 @@
 /** Runs batches on simulated nodes with the production runtime. */
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
 import { MBIT } from '../ports/host-links.ts';
 import { Scene } from '../scenarios/scene.ts';
@@ -33,8 +34,11 @@ export class BatchCluster implements BatchRunner {
     this.scene.form();
   }
 
-  /** Runs a batch of new files, once the copies of earlier batches have been made. */
-  run(items: readonly BatchItem[]): BatchResult {
+  /** Submits a batch of new files, once the copies of earlier batches have been made. */
+  submit(
+    items: readonly BatchItem[],
+    change: Partial<RunSpec> = {},
+  ): { key: string; list: SimBlob; beganAt: number } {
     const { scene } = this;
     const { nodes, kernel } = scene.cluster;
     const home = nodes[0]!;
@@ -49,7 +53,15 @@ export class BatchCluster implements BatchRunner {
       incarnation!.executor.job = ({ module }) => jobs[module - 1]!;
     for (const blob of [...files, list]) uploadBlob(home, blob);
     const beganAt = kernel.now;
-    const key = scene.submitRun(batchSpec(list, items, home.id), { node: home });
+    const key = scene.submitRun({ ...batchSpec(list, items, home.id), ...change }, { node: home });
+    return { key, list, beganAt };
+  }
+
+  run(items: readonly BatchItem[]): BatchResult {
+    const { scene } = this;
+    const { nodes, kernel } = scene.cluster;
+    const home = nodes[0]!;
+    const { key, list, beganAt } = this.submit(items);
     const hasSucceeded = (): boolean => scene.runOf(key, home)?.phase === 'succeeded';
     if (!scene.cluster.runUntil(hasSucceeded, BATCH_MS_MAX, STEP_MS))
       throw new Error(scene.cluster.violation?.message ?? 'the batch did not succeed');

@@ -48,7 +48,7 @@ function avoidableBytes(spec: RunSpec, { moduleList }: Run): number {
     if (!isMadeHere || holders.length < 2 || !names.has(item?.of ?? name)) continue;
     for (const { cid, size } of Object.values(files)) sizes.set(cid, size);
   }
-  return sizes.values().reduce((sum, size) => sum + size, 0);
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }
 
 /** A hint is not worth an error after the results have arrived. */

@@ -11,7 +11,7 @@ import {
 } from '../../ports/blobs.ts';
 import type { BlobMessage, TransferMessage } from '../../protocol/blobs/blob-codec.ts';
 import { readCid } from '../../protocol/blobs/cid.ts';
-import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
+import { BLOB_PIECE_BYTES, TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { LinkReport } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, type Flow } from '../flow.ts';
@@ -778,9 +778,17 @@ export class Blobs implements LocalBlobs {
   }
 
   readonly #send = (to: NodeId, message: BlobMessage): boolean => {
-    if (message.type === 'find') this.#roundTrip.asked(to, message.cid, this.#context.now());
+    if (message.type === 'find' && this.#isLinkIdle(to))
+      this.#roundTrip.asked(to, message.cid, this.#context.now());
     return this.#context.sendBlob(to, this.#markRepair(to, message));
   };
+
+  /** Whether a request to the peer, and its reply, would not queue behind files. */
+  #isLinkIdle(peer: NodeId): boolean {
+    return (
+      this.#asks.isIdle && this.#context.ports.transport.queued(peer, 'blob') < BLOB_PIECE_BYTES
+    );
+  }
 
   #markRepair(to: NodeId, message: BlobMessage): BlobMessage {
     if (message.type !== 'want' && message.type !== 'wantPack') return message;

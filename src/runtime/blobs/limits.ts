@@ -123,11 +123,17 @@ export const INTERESTED_MAX = 64;
  */
 export const SEND_AHEAD_BYTES = 4 * 1024 * 1024;
 /**
- * Nothing can overtake what is queued, so a measured link queues only this much time's worth. The
- * minimum keeps the queue long enough to measure (LINK_BACKLOG_BYTES_MIN).
+ * Nothing can overtake what is queued, so a measured link queues only this much time's worth.
+ * Compression must prepare the next pieces within that time. The minimum keeps the queue long
+ * enough to measure (LINK_BACKLOG_BYTES_MIN).
  */
-export const SEND_AHEAD_MS = 25;
+export const SEND_AHEAD_MS = 150;
 export const SEND_AHEAD_BYTES_MIN = 640 * 1024;
+/**
+ * On a very slow link, even that minimum would delay requests and replies until they time out. The
+ * queue therefore never holds more than the peer has been receiving in this time.
+ */
+export const SEND_AHEAD_MS_MAX = 250;
 /**
  * The send queue limit while the speed of the link to a peer is unknown. Nothing is compressed
  * until the speed is known.

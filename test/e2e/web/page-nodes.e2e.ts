@@ -162,3 +162,32 @@ scenario(
     );
   },
 );
+
+scenario(
+  'the nodes page shows the links that a transfer has measured',
+  { size: 2, skip: noBrowser },
+  async (cluster) => {
+    const node = await cluster.leader();
+    const make = ({ name }: TestNode) => ({
+      requires: { node: name },
+      run: 'head -c 4000000 /dev/urandom > o',
+      outputs: { o: 'o' },
+    });
+    const makers = {
+      here: make(node),
+      there: { ...make(cluster.others(node)[0]!), needs: ['here'] },
+    };
+    const runId = await cluster.submit(node, {
+      ledger: cluster.ledger,
+      name: 'files',
+      modules: makers,
+    });
+    await cluster.run(runId, 'has succeeded', (run) => run.phase === 'succeeded');
+    const { page } = await openPage(node, '/machines', 1440);
+    await rowOf(page, node.name)
+      .getByText(/iB\/s down.*iB\/s up/)
+      .waitFor();
+    await page.getByText(/^[\d.]+ ms round trip$/).waitFor();
+    await page.close();
+  },
+);

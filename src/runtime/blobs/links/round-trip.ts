@@ -1,6 +1,6 @@
 /**
- * Measures the round trip to this node's nearest peer by timing its searches for blobs. A reply may
- * queue behind files, so the shortest recent time counts.
+ * Measures the round trip to this node's nearest peer by timing its searches for blobs. A peer may
+ * be busy, so the shortest recent time counts.
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { FIND_TIMEOUT_MS, ROUND_TRIP_TTL_MS } from '../limits.ts';

@@ -23,9 +23,11 @@ import {
   SEND_AHEAD_BYTES,
   SEND_AHEAD_BYTES_MIN,
   SEND_AHEAD_MS,
+  SEND_AHEAD_MS_MAX,
   SEND_AHEAD_UNKNOWN_BYTES,
   COMPRESS_SLOWDOWN_TTL_MS,
 } from '../limits.ts';
+import type { RateMeter } from '../links/rate-meter.ts';
 import type { RateLimit } from './rate-limit.ts';
 
 /** The fields of a response that compression reads and updates. */
@@ -67,7 +69,10 @@ export class Compression {
    */
   readonly #waiting: ((compressor: Compressor) => boolean)[] = [];
 
-  constructor(context: NodeContext, rate: RateLimit) {
+  readonly #receipts: Pick<RateMeter, 'of'> | undefined;
+
+  constructor(context: NodeContext, rate: RateLimit, receipts?: Pick<RateMeter, 'of'>) {
+    this.#receipts = receipts;
     this.#context = context;
     this.#compressor = context.ports.compressor;
     this.#rate = rate;
@@ -82,9 +87,17 @@ export class Compression {
     const now = this.#context.now();
     const line = getOrCreate(this.#lines, peer, () => new LinkRate());
     line.look(queued, now);
+    const slowBytesPerMs = this.#slowRateOf(peer);
+    if (slowBytesPerMs !== undefined) return Math.max(1, slowBytesPerMs * SEND_AHEAD_MS_MAX);
     const bytesPerMs = line.bytesPerMs(now);
     if (bytesPerMs === Infinity) return SEND_AHEAD_UNKNOWN_BYTES;
     return Math.min(SEND_AHEAD_BYTES, Math.max(SEND_AHEAD_BYTES_MIN, bytesPerMs * SEND_AHEAD_MS));
+  }
+
+  /** Returns a peer's bytes per ms from its receipts, if it is too slow for a measurable queue. */
+  #slowRateOf(peer: NodeId): number | undefined {
+    const bytesPerMs = (this.#receipts?.of(peer)?.bytesPerSecond ?? Infinity) / 1000;
+    return bytesPerMs * SEND_AHEAD_MS_MAX < SEND_AHEAD_BYTES_MIN ? bytesPerMs : undefined;
   }
 
   /**
@@ -187,6 +200,7 @@ export class Compression {
     const lineBytesPerMs = Math.min(
       this.#rate.bytesPerMs,
       this.#lines.get(to)?.bytesPerMs(now) ?? Infinity,
+      this.#slowRateOf(to) ?? Infinity,
     );
     const tookMs = compressMs(bytes);
     if (tookMs >= bytes / lineBytesPerMs) return 0;

@@ -98,7 +98,8 @@ export class ResponseQueue<T extends QueuedResponse> {
 
   /** Records that the background responses, if there are any, had to wait for another one. */
   yielded(now: number): void {
-    if (!this.#entries.values().some(({ response }) => response.urgency === 'background')) return;
+    if (![...this.#entries.values()].some(({ response }) => response.urgency === 'background'))
+      return;
     this.#backgroundSeenAt = now;
     this.#yieldingSince = Math.min(this.#yieldingSince, now);
   }

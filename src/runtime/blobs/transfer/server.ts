@@ -87,7 +87,7 @@ export class BlobServer {
 
   constructor(init: ServerInit) {
     this.#init = init;
-    this.#compression = new Compression(init.context, init.rate);
+    this.#compression = new Compression(init.context, init.rate, this.uplink.meter);
   }
 
   /** The bytes sent since the node started, before compression. */

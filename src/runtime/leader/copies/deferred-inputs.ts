@@ -5,17 +5,19 @@ import type { Cid } from '../../../core/lib/ids.ts';
 import { PACK_FILE_BYTES_MAX } from '../../blobs/limits.ts';
 
 /**
- * Whether the copy of a submitted file or list is put off. Only `skein exec` qualifies, because its
- * client has the files and stays until the end. Small files are copied anyway, because their packs
- * cost less than a request from each item.
+ * Returns the submitted files and lists whose copies are put off. Only `skein exec` qualifies,
+ * because its client has the files and stays until the end. Small files are copied anyway, because
+ * their packs cost less than a request from each item.
  */
+export function deferredInputs(run: RunRecord): Cid[] {
+  if (!isAttachedExec(run)) return [];
+  return [...submittedFiles(run.spec.params).values()]
+    .filter(({ share, size, count }) => share === undefined && size > count * PACK_FILE_BYTES_MAX)
+    .map(({ cid }) => cid);
+}
+
 export function isCopyDeferred(run: RunRecord, cid: Cid): boolean {
-  if (!isAttachedExec(run)) return false;
-  const files = submittedFiles(run.spec.params)
-    .values()
-    .find((each) => each.cid === cid);
-  if (files === undefined || files.share !== undefined) return false;
-  return files.size > files.count * PACK_FILE_BYTES_MAX;
+  return deferredInputs(run).includes(cid);
 }
 
 /** A rerun has the commands of `skein exec` too, but no client that reads its results. */

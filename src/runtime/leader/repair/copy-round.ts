@@ -59,8 +59,7 @@ export class CopyRound {
 
   *run(): Flow<RoundResult> {
     const { context, shortfall, targets } = this.#init;
-    if (Iterator.from(shortfall.values()).every((blob) => this.#isDeferred(blob)))
-      return this.#result;
+    if (this.#areAllDeferred()) return this.#result;
     yield* all(Array.from(targets(), (node) => this.#ask(node, [], '')));
     let looked = 0;
     for (const blob of shortfall.values()) {
@@ -72,6 +71,11 @@ export class CopyRound {
     }
     for (const batch of this.#batches.values()) yield* this.#send(batch);
     return this.#result;
+  }
+
+  #areAllDeferred(): boolean {
+    for (const blob of this.#init.shortfall.values()) if (!this.#isDeferred(blob)) return false;
+    return true;
   }
 
   /** A copy is not put off if another run needs the blob too, or if its holder is leaving. */

@@ -6,6 +6,7 @@
  */
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
+import { SUBMITTED } from '../../../core/cell/state/files/blob-refs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
 import { backoffMs } from '../../../core/lib/backoff.ts';
@@ -27,6 +28,7 @@ import {
 import { retainedBy } from '../../blobs/retained.ts';
 import { triggerBlobs } from '../../blobs/roots.ts';
 import { run, type Flow } from '../../flow.ts';
+import { deferredInputs } from '../copies/deferred-inputs.ts';
 import type { Duty, Holds } from '../duties/duty.ts';
 import { Audit, ownersOf, type AuditInit, type Owner } from './audit.ts';
 import { CopyRound, type CopyRoundInit, type RoundResult } from './copy-round.ts';
@@ -212,9 +214,20 @@ export class Repair implements Duty {
   handOver(node: NodeId): number {
     if (this.#isActive && isTemporary(this.#init.state(), node)) return this.#handOverForGood(node);
     const isHopeless = this.#init.targets().size === 0 || (this.#lastRound?.left ?? 0) > 0;
+    if (!isHopeless && this.#hasUncountedInputs(node)) return 1;
     const count = isHopeless ? 0 : this.#shortfall.countOn(node);
     if (count > 0) this.#roundAt = this.#graceUntil = 0;
     return count;
+  }
+
+  /** Whether the node may have inputs whose copies were put off, and that no audit has seen yet. */
+  #hasUncountedInputs(node: NodeId): boolean {
+    return [...this.#init.state().runs.values()].some((record) => {
+      if (record.spec.readerNode !== node || deferredInputs(record).length === 0) return false;
+      const changed = this.#changed.get(record.number);
+      const isPending = changed === 'all' || changed?.has(SUBMITTED) === true;
+      return isPending || this.#isAuditing || this.#upsetsAudited < this.#upsets;
+    });
   }
 
   /**

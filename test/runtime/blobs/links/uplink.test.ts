@@ -45,7 +45,7 @@ function assertBetween(value: number, min: number, max: number): void {
   assert.ok(value >= min && value <= max, `${value} is not between ${min} and ${max}`);
 }
 
-test('both ends measure a transfer, and other nodes learn the results', () => {
+test('both ends measure a transfer, and other nodes learn the results [full]', () => {
   const lab = new LinkLab();
   lab.run(40_000);
   const beaconOf = ({ id }: SimNode) => lab.other.runtime!.beacons.node(id)!.beacon;
@@ -62,7 +62,7 @@ for (const receiver of ['one', 'other'] as const)
     lab.secondsUntil(lab[receiver], copy);
   });
 
-test('a copy goes first once somebody waits for it', () => {
+test('a copy goes first once somebody waits for it [full]', () => {
   const lab = new LinkLab();
   lab.request(lab.one, 4, 'ahead');
   const copy = lab.request(lab.other, 3, 'background');
@@ -71,7 +71,7 @@ test('a copy goes first once somebody waits for it', () => {
   assertBetween(lab.secondsUntil(lab.other, copy), 2.5, 5);
 });
 
-test('a slow receiver does not hold up a copy for a fast one', () => {
+test('a slow receiver does not hold up a copy for a fast one [full]', () => {
   const lab = new LinkLab(0.15);
   lab.request(lab.one, 4);
   assertBetween(lab.secondsUntil(lab.other, lab.request(lab.other, 3, 'background')), 3, 4);

@@ -1,0 +1,143 @@
+/** The copies of a batch's inputs and results on unequal links, in the simulator. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { BatchCluster } from '../../../../sim/batches/batch-cluster.ts';
+import { hasDurably } from '../../../../sim/checkers/files/copies.ts';
+import type { SimNode } from '../../../../sim/sim-node.ts';
+import { blobsOfList } from '../../../../sim/workload/files.ts';
+import { blobsOfOutcome, filesOfParam } from '../../../../src/core/cell/spec/files/files.ts';
+import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import type { ModuleRecord, RunRecord } from '../../../../src/core/cell/state/state.ts';
+import type { Cid } from '../../../../src/core/lib/ids.ts';
+
+const ITEMS = Array.from({ length: 24 }, () => ({
+  bytes: 600_000,
+  resultBytes: 300_000,
+  workMs: 1600,
+}));
+const EQUAL = [150, 150, 150];
+const FAR_NODE = [150, 150, 1.5];
+const WIFI = [2, 150, 150];
+const WAIT_MS = 90_000;
+
+/** A batch that has just been submitted on the first node. */
+class Batch extends BatchCluster {
+  readonly nodes = this.scene.cluster.nodes;
+  /** The node whose state the test reads. */
+  witness = this.nodes[0]!;
+  readonly inputs: readonly Cid[];
+  readonly #key: string;
+
+  constructor(mbits: readonly number[], change: Partial<RunSpec> = {}) {
+    super(
+      'copies',
+      mbits.map((mbit) => ({ slots: 2, slowness: 1, upMbit: mbit, downMbit: mbit })),
+    );
+    this.#key = this.submit(ITEMS, change).key;
+    this.until('the run', () => this.scene.runOf(this.#key, this.witness) !== undefined);
+    this.inputs = blobsOfList(filesOfParam(this.record.spec.params, 'files')!.cid).map(
+      ({ cid }) => cid,
+    );
+    assert.ok(this.inputs.length >= ITEMS.length);
+  }
+
+  get record(): RunRecord {
+    return this.scene.runOf(this.#key, this.witness)!;
+  }
+
+  get recorded(): ModuleRecord[] {
+    return this.record.modules.filter(({ item, phase }) => item !== -1 && phase === 'succeeded');
+  }
+
+  get results(): Cid[] {
+    return this.recorded.flatMap(({ outcome }) => blobsOfOutcome(outcome)).map(({ cid }) => cid);
+  }
+
+  /** Returns how many of the blobs have fewer than two synced copies on these nodes. */
+  uncopied(cids: readonly Cid[], nodes: readonly SimNode[] = this.nodes): number {
+    return cids.filter((cid) => nodes.filter(({ blobs }) => hasDurably(blobs, cid)).length < 2)
+      .length;
+  }
+
+  until(what: string, isDone: () => boolean): void {
+    this.scene.until(what, isDone, WAIT_MS, 50);
+  }
+
+  finish(): void {
+    this.until('the end of the run', () => this.record.phase === 'succeeded');
+  }
+
+  copyEverything(): void {
+    this.until('all copies', () => this.uncopied([...this.inputs, ...this.results]) === 0);
+  }
+}
+
+test('an attached exec gets the copies of its inputs when it has ended [full]', () => {
+  const batch = new Batch(EQUAL);
+  batch.finish();
+  assert.ok(batch.uncopied(batch.inputs) >= ITEMS.length / 4);
+  batch.copyEverything();
+});
+
+test('a run without an attached client gets the copies of its inputs at once [full]', () => {
+  const batch = new Batch(EQUAL, { readerNode: undefined });
+  batch.copyEverything();
+  assert.ok(batch.recorded.length < ITEMS.length / 2);
+});
+
+test('a node that leaves during an exec hands its inputs over first [full]', () => {
+  const batch = new Batch(EQUAL);
+  batch.witness = batch.nodes[1]!;
+  batch.until('the node has left', batch.scene.leave(batch.nodes[0]!));
+  batch.finish();
+});
+
+test('second copies avoid a far node [full]', () => {
+  const batch = new Batch(FAR_NODE);
+  const [desk, tower, far] = batch.nodes;
+  batch.finish();
+  const late = batch.recorded.filter(({ nodeId }) => nodeId === desk!.id).slice(2);
+  assert.ok(late.length >= 6);
+  for (const { holders } of late) assert.deepEqual(holders, [desk!.id, tower!.id]);
+  const countOnFar = (): number => batch.inputs.filter((cid) => far!.blobs.whole.has(cid)).length;
+  const before = countOnFar();
+  batch.copyEverything();
+  assert.equal(countOnFar(), before);
+});
+
+for (const [at, name] of ["the user's node", 'the near node', 'the far node'].entries())
+  test(`no recorded result is lost if ${name} loses power during a batch [full]`, () => {
+    const batch = new Batch(FAR_NODE);
+    const victim = batch.nodes[at]!;
+    const survivors = batch.scene.others(victim);
+    batch.until('half of the results', () => batch.recorded.length >= ITEMS.length / 2);
+    const { results } = batch;
+    const fences = batch.recorded.map(
+      ({ index, acceptedFence }) => [index, acceptedFence] as const,
+    );
+    batch.scene.crash(victim, 'power');
+    batch.witness = survivors[0]!;
+    batch.until('two copies on the other nodes', () => batch.uncopied(results, survivors) === 0);
+    // The remaining inputs were only on the user's node.
+    if (at > 0) batch.finish();
+    for (const [index, fence] of fences)
+      assert.equal(batch.record.modules[index]!.acceptedFence, fence);
+  });
+
+for (const oneCopy of [false, true])
+  test(`a batch on a slow link ends ${oneCopy ? 'before its copies with' : 'after its copies without'} oneCopy [full]`, () => {
+    const batch = new Batch(WIFI, { oneCopy });
+    batch.finish();
+    assert.equal(batch.uncopied(batch.results) > 0, oneCopy);
+    batch.copyEverything();
+  });
+
+test('a batch with oneCopy gets all its copies after a partition [full]', () => {
+  const batch = new Batch(FAR_NODE, { oneCopy: true });
+  batch.until('some results', () => batch.recorded.length >= ITEMS.length / 4);
+  batch.scene.isolate(batch.nodes[1]!);
+  batch.scene.run(30_000);
+  batch.scene.healAll();
+  batch.finish();
+  batch.copyEverything();
+});
