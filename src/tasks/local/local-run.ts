@@ -10,6 +10,7 @@ import { foundSource } from '../../pipeline/files/source/submit-source.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
 import type { Pipeline, PipelineModule } from '../../pipeline/model.ts';
 import type { ModuleContext, NeededModule } from '../../ports/module-function.ts';
+import { stdout } from '../../terminal/standard-streams.ts';
 import { definitionOf, dependenciesOf, type TaskDefinition } from '../definition.ts';
 import { INPUT_FILE, INPUT_PARAM, RESULT_OUTPUT } from '../names.ts';
 import { callTask, encodeElements, neededResult, type Outputs } from '../node/call.ts';
@@ -192,11 +193,11 @@ class LocalRun {
       idempotencyKey: `${this.#id}/${name}`,
       item,
       signal: this.#signal,
-      log: (...parts) => void process.stdout.write(`${format(...parts)}\n`),
+      log: (...parts) => stdout.write(`${format(...parts)}\n`),
       progress: () => undefined,
     };
     const called = withProcessState(context.workDir, { ...context.env, ...context.inputs }, () =>
-      callTask(task, context, directory),
+      callTask(task, context, { directory, write: (text) => stdout.write(text) }),
     );
     try {
       const outputs = await called;

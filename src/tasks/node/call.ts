@@ -15,18 +15,17 @@ import {
 import type { ItemContext } from '../types.ts';
 import { decode } from '../values/decode.ts';
 import { encode } from '../values/encode.ts';
-import { execIn } from './exec.ts';
+import { execIn, type CommandPlace } from './exec.ts';
 
 export type Outputs = Readonly<Record<string, Json>>;
 
-/** @param directory Where commands run. The default is the current directory. */
 export async function callTask(
   task: TaskDefinition,
   module: ModuleContext,
-  directory = '.',
+  place: CommandPlace,
 ): Promise<Outputs> {
   const mode = module.env[MODE_VARIABLE] as Mode | undefined;
-  const context = contextOf(task, module, directory);
+  const context = contextOf(task, module, place);
   const fn = mode === 'condition' ? (task.condition as TaskFunction) : task.fn;
   const isItem = module.item !== undefined;
   const result = await fn(
@@ -55,7 +54,7 @@ export function encodeElements(list: unknown, name: string): string[] {
 }
 
 /** The getters spare a call the work for what it does not read. */
-function contextOf(task: TaskDefinition, module: ModuleContext, directory: string): ItemContext {
+function contextOf(task: TaskDefinition, module: ModuleContext, place: CommandPlace): ItemContext {
   const { log, progress, attempt, runId, idempotencyKey, fence, workDir, checkpointDir } = module;
   const {
     [TASK_VARIABLE]: _task,
@@ -75,7 +74,7 @@ function contextOf(task: TaskDefinition, module: ModuleContext, directory: strin
     workDir,
     checkpointDir,
     env,
-    exec: execIn(directory, module),
+    exec: execIn(place, module),
     inputs: Object.fromEntries(
       task.inputs.map(([key, from]) => {
         const isMissing =

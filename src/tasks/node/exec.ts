@@ -7,8 +7,17 @@ import type { Exec, ExecOptions, ExecResult } from '../types.ts';
 /** The most characters of each stream that a result holds. All of them go to the log. */
 const OUTPUT_LENGTH_MAX = 16_000_000;
 
+/** Where commands run, and where their output goes. */
+export interface CommandPlace {
+  readonly directory: string;
+  readonly write: (text: string, stream: 'stdout' | 'stderr') => void;
+}
+
 /** @param context Its `signal` is created on first use, so it is read only when a command starts. */
-export function execIn(directory: string, context: { readonly signal: AbortSignal }): Exec {
+export function execIn(
+  { directory, write }: CommandPlace,
+  context: { readonly signal: AbortSignal },
+): Exec {
   return async (command: string, second?: readonly string[] | ExecOptions, third?: ExecOptions) => {
     const args = Array.isArray(second) ? (second as readonly string[]) : undefined;
     const options = (args === undefined ? (second as ExecOptions | undefined) : third) ?? {};
@@ -25,7 +34,7 @@ export function execIn(directory: string, context: { readonly signal: AbortSigna
       // The command stays in the function's process group, which the node measures and kills.
       mode: 'foreground',
       onText(text, stream) {
-        process[stream].write(text);
+        write(text, stream);
         if (texts[stream].length <= OUTPUT_LENGTH_MAX) texts[stream] += text;
       },
     });

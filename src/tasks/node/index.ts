@@ -25,7 +25,11 @@ export function runSkeinTask(context: ModuleContext): Promise<Outputs> {
     throw new Error(
       `loading the file did not define task "${name}"; define it at the top level of the file that calls defineTasks`,
     );
-  return callTask(task, context);
+  // In a function's process, both streams lead to the module's log and not to a terminal.
+  return callTask(task, context, {
+    directory: '.',
+    write: (text, stream) => process[stream].write(text),
+  });
 }
 // This is `REPORTS_ERROR` of the executor, whose file would add to every bundle.
 Object.assign(runSkeinTask, { [Symbol.for('skein.reportsError')]: true });

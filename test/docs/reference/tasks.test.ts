@@ -28,7 +28,7 @@ function declarationsOf(file: string): Declaration[] {
   return Array.from(read(file).matchAll(DECLARATION), ([, comment, name, body]) => ({
     name: name!,
     comment: oneLine(comment!),
-    base: /extends (\w+)(?:<[\w\s,]*>)? \{$/m.exec(body!)?.[1],
+    base: /extends (?!Error)(\w+)(?:<[\w\s,]*>)? \{$/m.exec(body!)?.[1],
     members: Array.from(
       body!.matchAll(MEMBER),
       ([, text, code]) => [signatureOf(code!), oneLine(text!)] as const,
