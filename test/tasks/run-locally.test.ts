@@ -3,13 +3,13 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { defineTasks, runLocally, TaskError } from '../../src/tasks/index.ts';
-import { cases, type Runner } from './support/cases.ts';
+import { cases } from './support/cases.ts';
 import { build, echo, relay } from './support/sample-tasks.ts';
 
 const task = defineTasks(import.meta.filename);
 const fn = (): number => 1;
 
-for (const [title, check] of Object.entries(cases)) test(title, () => check(runLocally as Runner));
+for (const [title, check] of Object.entries(cases)) test(title, () => check(runLocally));
 
 test('replaces results by name', async () => {
   assert.equal(await runLocally(relay, 1, { results: { echo: 2 } }), 2);

@@ -93,7 +93,7 @@ class Encoder {
       return `Set {${Array.from(value, (member, at) => this.#at(['values', at], member)).join(', ')}}`;
     if (kind === 'Map' && types.isMap(value)) {
       const entries = Array.from(
-        value as Map<unknown, unknown>,
+        value,
         ([key, member], at) =>
           `${this.#at(['keys', at], key)} => ${this.#at(['values', at], member)}`,
       );

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { connect } from 'skein/tasks';
-import { cases, type Runner } from '../../tasks/support/cases.ts';
+import { cases } from '../../tasks/support/cases.ts';
 import { runCli } from '../support/cli.ts';
 import { NODE_WITH_TOOLS, scenario } from '../support/scenario.ts';
 
@@ -36,7 +36,7 @@ scenario('files of tasks', NODE_WITH_TOOLS, async (cluster, step) => {
 
   const client = connect({ dataDir });
   for (const [title, check] of Object.entries(cases))
-    await step(title, () => check(client.run.bind(client) as Runner));
+    await step(title, () => check(client.run.bind(client)));
 
   await step('the project of `skein init` runs locally, on a node and as a trigger', async () => {
     await skein('init', 'typescript', '--dir', join(root, 'new'));
