@@ -97,7 +97,7 @@ export const LINES: Readonly<Record<string, Line>> = {
     ...unsent,
   },
   'results: an unpacked archive': {
-    setup: 'tar cf t.tar *.txt',
+    setup: 'tar --sort=name --mtime=2020-01-01 -cf t.tar *.txt',
     list: 'ls *.tar',
     command: 'tar xf {} -C out',
   },
@@ -107,7 +107,7 @@ export const LINES: Readonly<Record<string, Line>> = {
     remedy: { afterwards: `mkdir -p a 'b c'` },
   },
   'results: an empty directory in an archive': {
-    setup: 'tar cf t.tar albums',
+    setup: 'tar --sort=name --mtime=2020-01-01 -cf t.tar albums',
     list: 'ls *.tar',
     command: 'tar xf {} -C out',
     says: /empty directories .*: mkdir -p out\/albums\/one\/scans\n/,
