@@ -11,7 +11,7 @@ const MISSED_SHARE_MAX = 0.05;
 /** Whole nodes copy and hash every byte, so their files and links are scaled down. */
 const FULL_SCALE = 0.1;
 
-const print = (text: string): void => void stdout.write(`${text}\n`);
+const print = (text: string): void => stdout.write(`${text}\n`);
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 const addedNodeRatio = ({ warm, smaller }: Comparison): number => warm.ms / smaller.ms;
 

@@ -38,6 +38,8 @@ export const HOLDER_WAITS_MAX = 100;
 export const ELSEWHERE_WAIT_MS_MAX = 10_000;
 /** Maximum number of batches that one planner call forecasts. Further items are placed one by one. */
 export const FORECASTS_MAX = 16;
+/** The forecasts of one planner call may cover this many slots together, because they visit every claim. */
+export const FORECAST_SLOTS_MAX = 4096;
 /** Interval at which the planner reconsiders modules that are waiting for a better node. */
 export const HOLDER_RECHECK_MS = 250;
 /** The leader does not track which nodes have fetched an input smaller than this. */

@@ -27,12 +27,13 @@ import type { FileSources } from './batches/file-sources.ts';
 import type { Forecast, Objection, Verdict } from './batches/forecast.ts';
 import { estimateOn } from './demand.ts';
 import type { Estimate } from './estimates.ts';
-import { choicesFor, type PlanContext } from './plan-context.ts';
+import { choicesFor, totalMilliCpuOf, type PlanContext } from './plan-context.ts';
 import type { PendingResults } from './pending-results.ts';
 import {
   ELSEWHERE_WAIT_MS_MAX,
   AHEAD_MS,
   FETCHED_BYTES_MIN,
+  FORECAST_SLOTS_MAX,
   FORECASTS_MAX,
   HOLDER_RECHECK_MS,
   HOLDER_WAIT_MS_MAX,
@@ -41,7 +42,7 @@ import {
   PLACEMENTS_MAX,
 } from './limits.ts';
 import { FetchedFiles, missingBytes, type InputLocations } from './locality.ts';
-import { gpusOn } from '../cell/spec/matching.ts';
+import { gpusOn, MILLI } from '../cell/spec/matching.ts';
 import {
   Choices,
   hasCapacity,
@@ -345,7 +346,11 @@ export class Placer {
     if (!this.isCompared(look, module, places) || !this.isInterchangeable(look, module, places))
       return undefined;
     const forecasts = (look.forecasts ??= new Map<Batch, Forecast>());
-    if (!forecasts.has(batch) && forecasts.size >= FORECASTS_MAX) return undefined;
+    const affordable = Math.min(
+      FORECASTS_MAX,
+      (FORECAST_SLOTS_MAX * MILLI) / totalMilliCpuOf(look),
+    );
+    if (!forecasts.has(batch) && forecasts.size + 1 > affordable) return undefined;
     const forecast = getOrCreate(forecasts, batch, () =>
       this.estimator.forecast(look, module, choicesFor(look, module).all()),
     );

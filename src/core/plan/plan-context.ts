@@ -62,6 +62,10 @@ export function newPlanContext(
   };
 }
 
+export function totalMilliCpuOf(look: PlanContext): number {
+  return (look.totalMilliCpu ??= look.rooms.reduce((sum, room) => sum + room.totalMilliCpu, 0));
+}
+
 /**
  * Returns the names of the free nodes that the module avoids because modules keep failing on them.
  * The list is empty unless every free node is avoided and some other node meets the module's

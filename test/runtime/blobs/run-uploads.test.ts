@@ -300,7 +300,7 @@ for (const [level, phases] of [
     const lab = new Lab({ nodes: 3, level });
     const node = lab.others(lab.leader)[0]!;
     const large = simBlobOf(new Uint8Array(300_000));
-    lab.list = listOf(files.with(-1, large));
+    lab.list = listOf(files.with(COUNT - 1, large));
     const films = { kind: 'tree', cid: lab.list.cid, name: '', size: 300_030, count: COUNT };
     lab.put(node, [lab.list]);
     lab.report(node, 0);

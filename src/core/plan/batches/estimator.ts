@@ -21,7 +21,7 @@ import {
 } from '../locality.ts';
 import type { PendingResults } from '../pending-results.ts';
 import type { NodeCapacity } from '../placement.ts';
-import type { PlanContext } from '../plan-context.ts';
+import { totalMilliCpuOf, type PlanContext } from '../plan-context.ts';
 import type { Proposals } from '../proposals.ts';
 import type { ReadyModules } from '../ready.ts';
 import type { WaitingItems } from './batch-end.ts';
@@ -287,8 +287,7 @@ function hidesSlowNodes(look: PlanContext, item: ModuleRecord, slowness: number)
   // It matters which node gets one of the few places under a limit.
   if (keepsOrder(item)) return false;
   const { open, claimed } = expansionOf(item);
-  look.totalMilliCpu ??= look.rooms.reduce((sum, room) => sum + room.totalMilliCpu, 0);
   return (
-    (open - claimed) * item.requirement.milliCpu > HIDING_FACTOR * slowness * look.totalMilliCpu
+    (open - claimed) * item.requirement.milliCpu > HIDING_FACTOR * slowness * totalMilliCpuOf(look)
   );
 }
