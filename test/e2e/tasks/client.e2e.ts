@@ -118,7 +118,7 @@ scenario('the task client', { size: 3, profile: 'default' }, async (cluster, ste
   await step('downloads the final files, or those of one task', async () => {
     const run = await connect({ api: followerUrl }).submit(site);
     const files = await run.download(directory);
-    assert.deepEqual(files, [join(directory, 'site/a.html'), join(directory, 'site/b.html')]);
+    assert.deepEqual(files, [join(directory, 'a.html'), join(directory, 'b.html')]);
     files.push(...(await run.download(directory, { task: 'draft' })));
     assert.deepEqual(
       files.map((file) => readFileSync(file, 'utf8')),

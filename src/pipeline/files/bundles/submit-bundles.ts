@@ -9,10 +9,10 @@ import { isFileName } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
 import type { Bundle, BundlePackages } from './bundle.ts';
 import type { BlobPlace } from '../params/param-files.ts';
-import { TASK_EXPORT } from './task-export.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { NpmPackages } from '../../../records/npm-packages.ts';
 import { packParts } from './npm/archive.ts';
+import { TASK_EXPORT } from './task-export.ts';
 
 /**
  * A bundle in the form stored in a run specification: inline source code, or a reference to a blob.
@@ -56,8 +56,13 @@ export async function putBundles(
 ): Promise<Map<string, AttachedBundle>> {
   const put = new Map<string, AttachedBundle>();
   const byHash = new Map<string, Promise<AttachedBundle>>();
+  // Each file of tasks brings its own runtime. They share one budget, so that they fit in a trigger.
+  const taskFiles = [...bundles.values()].filter(({ exports }) => exports.includes(TASK_EXPORT));
+  const sharers = place === undefined ? 1 : Math.max(1, taskFiles.length);
   const putOnce = (file: string, bundle: Bundle): Promise<AttachedBundle> =>
-    getOrCreate(byHash, bundle.hash, () => putBundle(file, bundle, place));
+    getOrCreate(byHash, bundle.hash, () =>
+      putBundle(file, bundle, place, BUNDLE_IN_LOG_BYTES_MAX / sharers),
+    );
   for (const [file, bundle] of bundles) put.set(file, await putOnce(file, bundle));
 
   const archives = new Map<string, Promise<FilesRef[]>>();
@@ -109,12 +114,11 @@ async function putArchive(
 
 async function putBundle(
   file: string,
-  { hash, source, bytes, exports }: Bundle,
+  { hash, source, bytes }: Bundle,
   place: BlobPlace | undefined,
+  inLogBytesMax: number,
 ): Promise<AttachedBundle> {
-  // A program may submit thousands of runs of one task, and each would add the code to the log.
-  const isShared = place !== undefined && exports.includes(TASK_EXPORT);
-  if (bytes <= BUNDLE_IN_LOG_BYTES_MAX && !isShared) return { name: hash, carried: source };
+  if (bytes <= inLogBytesMax) return { name: hash, carried: source };
   const what = `the bundle of ${quote(file)}`;
   if (place === undefined)
     throw new SkeinError(
