@@ -18,7 +18,7 @@ export const KERNEL_IMPORTS = 89;
  * are direct on purpose: replaying a log depends on their order, and hooks would hide it.
  */
 export const kernelImports: Readonly<Record<string, readonly string[]>> = {
-  'client/submission/remote-shares.ts': ['shares/io/questions.ts', 'shares/io/share-access.ts'],
+  'client/submission/remote-shares.ts': ['shares/io/share-access.ts'],
   'cli/commands/runs.ts': ['history/cli/client.ts', 'history/cli/history.ts'],
   'cli/commands/runs/view.ts': ['history/cli/client.ts', 'history/cli/history.ts'],
   'cli/commands/setup/join.ts': ['elastic/io/power-source.ts'],

@@ -2,13 +2,12 @@
 import { randomUUID } from 'node:crypto';
 import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
 import { isSkeinError } from '../../errors.ts';
-import type { Question } from '../../features/shares/io/questions.ts';
 import { shareAccess, type ShareResults } from '../../features/shares/io/share-access.ts';
 import type { ShareAccess } from '../../pipeline/files/params/param-files.ts';
 import type { Client } from '../client.ts';
 
 export function remoteShares(client: Client): ShareAccess {
-  const ask = async (question: Question): Promise<ShareResults> => {
+  const ask: Parameters<typeof shareAccess>[0] = async (question) => {
     const input = { body: { ...question, id: randomUUID() }, isRepeatable: true };
     for (;;) {
       const { results } = await client
