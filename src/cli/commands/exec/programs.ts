@@ -24,16 +24,25 @@ const SHELL_WORD =
   /^(?:break|case|continue|done|esac|eval|exit|export|fi|for|local|return|set|shift|source|trap|unset)$/;
 /** These start the program that follows their options, numbers and assignments. */
 const WRAPPER = /^(?:env|exec|ionice|nice|nohup|setsid|stdbuf|taskset|time|timeout|xargs)$/;
-const WRAPPER_ARGUMENT = /^(?:-|[\d.,-]+[smhd]?$|\w+=)/;
+const WRAPPER_ARGUMENT = /^(?:-|[\d.,-]+[smhd]?$|\w+=|[A-Z]{2,}$|\{\}$)/;
+/** A script that looks a program up with one of these can do without it. */
+const LOOKUP = /^(?:command -[vV]|hash|type|which) /;
+const INSTALLATION = / (?:add|install) /;
+const FUNCTION = /\bfunction\s+([\w.+-]+)|(?<![\w.+-])([\w.+-]+)\s*\(\)/g;
+/** After one of these, the script may have another PATH than its node. */
+const CHANGES_PATH = /^(?:\.|eval|source|\S+ (?:activate|load|use))(?: |$)/;
 
 /** Returns the names that the command looks up on the node's PATH, as far as its text shows. */
 export function programsOf(command: Pick<Invocation, 'words' | 'isShell'>): string[] {
   const { words } = command;
-  if (words.some((word) => /\bPATH=/.test(word))) return [];
+  if (words.some((word) => /\bPATH\+?=/.test(word))) return [];
   const names = command.isShell ? programsOfScript(words.join(' ')) : programsOfWords(words);
   if (!command.isShell && isShell(names.at(-1)!)) {
     const option = words.findIndex((word) => /^-[a-z]*c$/.test(word));
-    if (option !== -1) names.push(...programsOfScript(words[option + 1] ?? ''));
+    const readsProfile = words
+      .slice(words.indexOf(names.at(-1)!), option + 1)
+      .some((word) => /^(?:-[a-z]*[il]|--login)/.test(word));
+    if (option !== -1 && !readsProfile) names.push(...programsOfScript(words[option + 1] ?? ''));
   }
   return [...new Set(names)]
     .filter((name) => isProgramTool(name) && absenceTool(name).length <= NAME_LENGTH_MAX)
@@ -50,13 +59,21 @@ function programsOfWords(words: readonly string[]): string[] {
   return names;
 }
 
+/** Leaves out the programs that the script defines, or first looks up or installs. */
 function programsOfScript(script: string): string[] {
-  return scanShell(script)
-    .commands.flatMap(({ words, head }) => {
-      const texts = words.map(({ text }) => text);
-      return head === undefined ? [] : programsOfWords(texts.slice(texts.indexOf(head)));
-    })
-    .filter((name) => !BUILTIN.test(name) && !SHELL_WORD.test(name));
+  const optional = new Set(Array.from(script.matchAll(FUNCTION), (match) => match[1] ?? match[2]));
+  const names: string[] = [];
+  for (const { words, head } of scanShell(script).commands) {
+    if (head === undefined) continue;
+    const texts = words.map(({ text }) => text);
+    const command = texts.slice(texts.indexOf(head));
+    const line = command.join(' ');
+    if (CHANGES_PATH.test(line)) break;
+    names.push(...programsOfWords(command).filter((name) => !optional.has(name)));
+    if (LOOKUP.test(line) || INSTALLATION.test(line))
+      for (const word of command) optional.add(word);
+  }
+  return names.filter((name) => !BUILTIN.test(name) && !SHELL_WORD.test(name));
 }
 
 /**

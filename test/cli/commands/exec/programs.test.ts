@@ -13,6 +13,15 @@ test('finds the programs of a command, behind wrappers and in shell scripts', ()
     [['sh', '-c', 'flac {}'], 'sh flac'],
     ['cd in && LANG=C flac -dc {} | lame - {.}.mp3; echo "oggenc"', 'flac lame'],
     ['command -v flac || ./own/lame', ''],
+    ['if command -v pigz > /dev/null; then pigz {}; else gzip {}; fi', 'gzip'],
+    ['pip install yt-dlp && yt-dlp {}', 'pip'],
+    ['mkdir flac && flac {}', 'mkdir flac'],
+    ['convert() { magick "$@"; }; convert {}', 'magick'],
+    ['flac -d {}; . /opt/venv/bin/activate; whisper {}', 'flac'],
+    ['module load bio; samtools index {}', ''],
+    ['PATH+=:/opt/bin; flac {}', ''],
+    [['bash', '-lc', 'flac {}'], 'bash'],
+    [['timeout', '-s', 'KILL', '5m', 'flac'], 'timeout flac'],
   ];
   for (const [command, programs] of cases) {
     const found = programsOf({ words: [command].flat(), isShell: typeof command === 'string' });
