@@ -2,6 +2,7 @@
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import type { ModuleError, Outcome } from '../../core/cell/spec/types.ts';
 import { ITEM_STAMP } from '../../core/lib/paths/exec-item.ts';
+import { isReadOnlyCommand } from '../../core/lib/read-only-programs.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { StampedFile, Stamps } from '../../ports/shares.ts';
 import type { ShareUse } from './share-files.ts';
@@ -27,10 +28,13 @@ export function containsItem({ share }: ShareUse, item: ShareUse | undefined): b
  * other side of a partition may have run the command without this side's knowledge.
  */
 export function changedItemError(
+  { spec }: Execution,
   item: ShareUse,
   [now]: readonly StampedFile[],
 ): ModuleError | undefined {
   if (now?.cid === item.files[0]!.cid) return undefined;
+  const { words, isShell } = spec.invocation!;
+  if (isReadOnlyCommand(words[0]?.pieces.join('') ?? '', isShell)) return undefined;
   const message = `${sharePathText(item.share)} has changed since the batch began, perhaps through this command on a node that was lost; check the file before you run the command on it again`;
   return { code: 'MODULE_INPUT', message };
 }

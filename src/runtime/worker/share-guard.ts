@@ -84,12 +84,13 @@ export class ShareGuard {
     const stamps = filesOrError(yield* wait<Stamped>((done) => begun(this.#stamp(uses, done))));
     if ('code' in stamps) return stamps;
     const item = editableItemOf(execution, uses);
-    const refusal = item && changedItemError(item, stamps[uses.indexOf(item)]!);
+    const refusal = item && changedItemError(execution, item, stamps[uses.indexOf(item)]!);
     if (refusal !== undefined) return refusal;
     const hasher = new Hasher().word(this.#disturbed);
     let differing = '';
     for (const [at, use] of uses.entries()) {
-      differing ||= firstChange(use, use.files, stamps[at]!, ({ cid }) => cid);
+      if (!containsItem(use, item))
+        differing ||= firstChange(use, use.files, stamps[at]!, ({ cid }) => cid);
       if (!use.isItem) for (const { path, cid } of stamps[at]!) hasher.text(path).text(cid);
     }
     return { uses, stamps, item, differing, version: hasher.hex() };

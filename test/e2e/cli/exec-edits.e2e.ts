@@ -31,7 +31,7 @@ scenario(
       write(nas, { 'edit/a': 'a', 'edit/b': 'b', 'edit/gone': '' });
       const script = 'if test -s {}; then printf + >> {}; else rm {}; fi';
       const first = await user.run(
-        `echo 'share:nas/edit/*' | skein exec --in share:nas/edit --shell '${script}'`,
+        `echo 'share:nas/edit/*' | skein exec -j 1 --in share:nas/edit --shell '${script}'`,
       );
       assert.deepEqual(
         [first.code, first.stderr, existsSync(join(nas, 'edit/gone'))],
@@ -77,6 +77,21 @@ scenario(
       assert.deepEqual([code, ...onShare('stop/a', 'stop/b')], [125, 'a+', 'new+'], stderr);
     });
 
+    await step(
+      'a program that only reads gets an item that changed after the submission',
+      async () => {
+        const user = newUser();
+        write(nas, { 'read/a': 'a', 'read/b': 'b' });
+        // This stands for a service that appends to the second file while the first one is read.
+        write(bin, { zcat: `#!/bin/sh\ncat "$1"; printf + >> ${nas}/read/b\n` });
+        chmodSync(join(bin, 'zcat'), 0o755);
+        const { code, stdout, stderr } = await user.run(
+          "echo 'share:nas/read/*' | skein exec -j 1 --node tower zcat {}",
+        );
+        assert.deepEqual([code, stdout], [0, 'ab+'], stderr);
+      },
+    );
+
     await step('items avoid the node that lacks their program', async () => {
       const user = newUser();
       const command = 'seq 8 | skein exec --request-key squeeze squeeze {}';
@@ -87,7 +102,7 @@ scenario(
       );
       const calls = readFileSync(join(bin, 'calls'), 'utf8').trim().split('\n');
       assert.equal(calls.sort().join(' '), '1 2 3 4 5 6 7 8');
-      const named = await user.run('skein exec --node des squeeze < /dev/null');
+      const named = await user.run('skein exec --node desk squeeze < /dev/null');
       assert.equal(named.code, 127, named.stderr);
       chmodSync(join(bin, 'squeeze'), 0o644);
       assert.equal(

@@ -4,6 +4,7 @@
  */
 import { unreachable } from '../../../../core/lib/assert.ts';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
+import { isReadOnlyCommand } from '../../../../core/lib/read-only-programs.ts';
 import type { PinnedPackages } from '../../../../core/cell/images/package-pins.ts';
 import type { Packaging } from '../../../../pipeline/fields/module/action/packages.ts';
 import type { ExecFlags } from '../flags.ts';
@@ -177,7 +178,7 @@ export class Batch {
         this.runs.set(entry.layout.runId, entry);
         for (const { number, stamp } of entry.layout.tasks) {
           this.runOf.set(number, entry.layout.runId);
-          if (stamp !== undefined) this.shareItems.set(number, { before: stamp });
+          if (stamp !== undefined) this.#addShareItem(number, stamp);
         }
         return;
       case 'stamped':
@@ -225,6 +226,12 @@ export class Batch {
       default:
         return unreachable(entry);
     }
+  }
+
+  #addShareItem(number: number, before: string): void {
+    const { words, flags } = this.command!;
+    const isReadOnly = isReadOnlyCommand(words[0]!, flags.shell === true);
+    this.shareItems.set(number, isReadOnly ? { before, after: before } : { before });
   }
 
   #addEnded(ended: Ended): void {
