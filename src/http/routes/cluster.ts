@@ -9,7 +9,7 @@ import * as view from '../views/cluster.ts';
 import { warningShape } from '../views/common.ts';
 import { operation, alias } from '../server/operation.ts';
 import { notImplemented } from '../server/problem.ts';
-import { nodesCalled } from '../../core/lib/node-lookup.ts';
+import { nodesMatching } from '../../core/lib/node-lookup.ts';
 
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 
@@ -199,7 +199,7 @@ async function drain(
 }
 
 function findNode(nodes: readonly NodeView[], wanted: string): NodeView {
-  const found = nodesCalled(nodes, wanted);
+  const found = nodesMatching(nodes, wanted);
   const [first] = found;
   if (first !== undefined && found.length === 1) return first;
   const shown = JSON.stringify(wanted.slice(0, 100));

@@ -11,7 +11,7 @@ import { nodeViews } from '../client/views/node-views.ts';
 import { writeId } from '../client/write-ids.ts';
 import { requestWake } from '../../features/elastic/runtime/wake-request.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
-import { nodesCalled } from '../../core/lib/node-lookup.ts';
+import { nodesMatching } from '../../core/lib/node-lookup.ts';
 
 export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
   return {
@@ -130,7 +130,7 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
 
 function findNode(runtime: NodeRuntime, text: string): NodeId {
   const nodes = nodeViews(runtime);
-  const found = nodesCalled(nodes, text);
+  const found = nodesMatching(nodes, text);
   if (found.length === 1) return found[0]!.nodeId;
   const what = found.length === 0 ? 'no node has' : `${found.length} nodes have`;
   throw new SkeinError(

@@ -89,6 +89,7 @@ test('`exec --node` completes a name that only one node can mean', () => {
   }));
   assert.deepEqual(
     ['tower', 'tower2', 'mini-a', 'mini', 'tow'].map((text) => fullNodeName(text, named)),
-    ['tower-zfNdDy', 'tower2-Qr71aa', 'mini-aaaaaa', 'mini', 'tow'],
+    ['tower-zfNdDy', 'tower2-Qr71aa', 'mini-a', 'mini', 'tow'],
   );
+  assert.equal(fullNodeName('tower', named.slice(1)), 'tower');
 });

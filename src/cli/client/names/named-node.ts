@@ -3,14 +3,17 @@ import { nameTool } from '../../../core/cell/spec/builtin-tools.ts';
 import { nodeNameHint } from '../../../core/plan/explain/named-node.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { NodeJson } from '../../../http/views/cluster.ts';
-import { nodesCalled } from '../../../core/lib/node-lookup.ts';
+import { nodesNamed } from '../../../core/lib/node-lookup.ts';
 
-/** Returns the name of the only node that the text abbreviates, or else the text itself. */
+/**
+ * Returns the name of the only node that the text names, or else the text itself. A mere prefix does
+ * not count, because a command for `web1`, which has left, must not run on `web10`.
+ */
 export function fullNodeName(
   text: string,
   nodes: readonly Pick<NodeJson, 'name' | 'nodeId'>[],
 ): string {
-  const [only, another] = nodesCalled(nodes, text);
+  const [only, another] = nodesNamed(nodes, text);
   return only !== undefined && another === undefined ? only.name : text;
 }
 

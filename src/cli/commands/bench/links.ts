@@ -4,7 +4,7 @@ import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { NodeJson } from '../../../http/views/cluster.ts';
 import type { LinkFigures, LinkResult } from '../../../io/libp2p/bench/messages.ts';
 import { rounded, type BenchSession } from './session.ts';
-import { nodesCalled } from '../../../core/lib/node-lookup.ts';
+import { nodesMatching } from '../../../core/lib/node-lookup.ts';
 
 /**
  * The most nodes whose links one `skein bench` measures.
@@ -40,7 +40,7 @@ export function chooseNodes(
 }
 
 function find(nodes: readonly NodeJson[], text: string): NodeJson {
-  const [found, another] = nodesCalled(nodes, text);
+  const [found, another] = nodesMatching(nodes, text);
   if (found === undefined) throw new SkeinError('NODE_NOT_FOUND', `No node is named ${text}`);
   if (another !== undefined)
     throw new SkeinError('NODE_NOT_FOUND', `Several nodes are named ${text}; use the node's ID`);

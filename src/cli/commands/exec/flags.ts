@@ -58,7 +58,7 @@ export const execOptions = {
   '--gpu <n>': { help: 'Take this many GPUs', parse: wholeNumber(0, PARALLEL_MAX) },
   '--label <k[=v]>': repeatable('Run only on a node with this label (repeatable)'),
   '--node <name>': {
-    help: 'Run only on the node with this name, or the only one whose name begins with it',
+    help: 'Run only on the node with this name; `tower` also finds the default name `tower-zfNdDy`',
     conflicts: ['allNodes', 'local'],
   },
   '--container <image>': 'Run the command in a container of this image',
