@@ -228,6 +228,8 @@ export const runRest = struct({
   readerNode: added(7, name),
   /** Whether a result counts before its final artifacts have their second copy. */
   oneCopy: added(8, flag),
+  /** Whether `skein exec` shows the run's failures on a terminal. */
+  watched: added(8, flag),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

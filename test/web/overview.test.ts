@@ -23,8 +23,8 @@ test('the overview page flags a failed run until it is superseded, rerun or dism
     [{ phase: 'cancelled' }, ['old']],
     [{ phase: 'running', rerunOf: 'old' }, []],
     [{ phase: 'failed' }, ['new']],
-    [{ phase: 'failed', name: 'exec', command: 'flac {}' }, ['old']],
-    [{ phase: 'failed', name: 'exec', command: 'flac {}', rerunOf: 'old' }, ['new']],
+    [{ phase: 'failed', name: 'exec', command: 'flac {}', watched: true }, ['old']],
+    [{ phase: 'failed', name: 'exec', command: 'flac {}' }, ['new', 'old']],
     [{ phase: 'failed', runId: 'dismissed' }, []],
     [{ phase: 'failed', failure: rejected }, ['old']],
   ];

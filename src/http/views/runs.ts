@@ -43,6 +43,10 @@ export const runSummaryShape = {
   shortId: z.string(),
   name: z.string(),
   command: execCommand,
+  watched: z
+    .boolean()
+    .exactOptional()
+    .meta({ description: 'True if `skein exec` submitted the run from a terminal' }),
   phase: runPhase,
   status,
   submittedAt: time,

@@ -36,6 +36,8 @@ export interface RunSummary {
   readonly name: string;
   /** The command, if `skein exec` submitted the run. */
   readonly command?: string;
+  /** True if `skein exec` submitted the run from a terminal. */
+  readonly watched?: boolean;
   readonly phase: RunPhase;
   readonly status: Status;
   /** When the run was submitted, in Unix milliseconds. */

@@ -106,7 +106,7 @@ export function mergedRuns(
 /**
  * Returns the failures that need attention: for each pipeline the newest run that succeeded or
  * failed, if it failed and was neither rerun nor dismissed. A rejected approval is a decision, and
- * is ignored like a cancellation. `skein exec` has shown its failure to the user, unless it is a rerun.
+ * is ignored like a cancellation. So is a failure that `skein exec` has shown on a terminal.
  * @param runs The runs, newest first.
  */
 export function openFailures(
@@ -122,7 +122,6 @@ export function openFailures(
     if ((isFailure || run.phase === 'succeeded') && !newest.has(title)) newest.set(title, run);
   }
   return [...newest.values()].filter(
-    ({ phase, runId, command, rerunOf }) =>
-      phase === 'failed' && !handled.has(runId) && (command === undefined || rerunOf !== ''),
+    ({ phase, runId, watched }) => phase === 'failed' && !handled.has(runId) && watched !== true,
   );
 }

@@ -229,6 +229,7 @@ scenario(
       await running.saw(/1\/2 done[^;]*; running slow on /);
       writeFileSync(gate, '');
       assert.match((await running.done).stderr, /\[Kskein: 2 items in \S+: \d on [^\n]+\n$/);
+      assert.equal((await latest()).watched, true);
     });
 
     await step('more than 10,000 items form one run, and its wait reason is shown', async () => {

@@ -7,7 +7,7 @@ import type { Client } from '../../../client/client.ts';
 import { newRequestKey } from '../../../client/request-key.ts';
 import { withAdvice } from '../../client/writes/write.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
-import { line, type CliIo } from '../../io.ts';
+import { isLive, line, type CliIo } from '../../io.ts';
 import { prepareLocalRun, withClient } from '../../local/local-node.ts';
 import { postRun } from '../../../client/submission/post-run.ts';
 import { compilePlan, planRun, type Compiled } from './compile.ts';
@@ -320,7 +320,8 @@ async function run(session: Session, job: Job): Promise<number> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   await upload.begin(spec, requestKey);
   const submit = async (): Promise<string> => {
-    const placed = await withRequiredPrograms(io, client, job, spec);
+    const marked = isLive(io, io.stderr) ? { ...spec, watched: true } : spec;
+    const placed = await withRequiredPrograms(io, client, job, marked);
     const submitted = flags.local === true ? spec : await withReaderNode(client, placed, flags);
     const { runId } = await upload
       .submit(() => postRun(client, submitted, requestKey))

@@ -79,6 +79,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'tableWarnings',
   'readerNode',
   'oneCopy',
+  'watched',
   'given',
   'noCache',
   'repeats',

@@ -137,7 +137,7 @@
  *    - Stored item names have a fixed order for the keys that a list's `fields` omit.
  *    - The messages `askDigest` and `stateDigest`, and the event `state-differs` in `alert`.
  *    - The messages `hurry` and `receipt`, `urgency` in blob requests, and `link` in keepalives and
- *      beacons. Runs have `oneCopy`.
+ *      beacons. Runs have `oneCopy` and `watched`.
  *    - Modules have `requires.programs`, and nodes advertise the tools `skein:without:NAME`.
  */
 export const LEVEL = 8;

@@ -139,6 +139,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     shortId: run.shortId,
     name: run.spec.name,
     ...commandField(run.spec),
+    ...(run.spec.watched === true && { watched: true }),
     phase: run.phase,
     status: statusOfRun(run.phase),
     submittedAt: run.submittedAt,

@@ -169,6 +169,7 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
     repeats: _repeats,
     readerNode: _readerNode,
     oneCopy: _oneCopy,
+    watched: _watched,
     ...same
   } = spec;
   const rest = {
