@@ -116,6 +116,9 @@ await bundle();
 writeFileSync(path.join(dist, 'commit.txt'), `${commit}\n`);
 copyPythonRunner();
 copyPythonClient();
+cpSync(path.join(root, 'examples/first-tasks'), path.join(dist, 'first-tasks'), {
+  recursive: true,
+});
 writeTypes();
 
 /**

@@ -51,3 +51,11 @@ export const pythonClientFolder = fileURLToPath(
     import.meta.url,
   ),
 );
+
+/** The directory with the example that `skein init typescript` writes. */
+export const firstTasksFolder = fileURLToPath(
+  new URL(
+    import.meta.url.endsWith('.ts') ? '../examples/first-tasks' : './first-tasks',
+    import.meta.url,
+  ),
+);

@@ -1,43 +1,16 @@
 /** `skein init typescript`: writes a project of tasks. */
-import { existsSync, lstatSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { errorMessage, usageError } from '../../../errors.ts';
 import { programName } from '../../../io/program-name.ts';
-import { programPath } from '../../../programs.ts';
-
-const tasks = `import { defineTasks } from 'skein/tasks';
-
-const task = defineTasks(import.meta.filename);
-
-export const words = task('words', {
-  fn: (input?: { text: string }) => (input?.text ?? 'hello wide world').split(' '),
-});
-
-// On a cluster, the words are processed in parallel.
-export const shout = task.each('shout', words, { fn: (word) => word.toUpperCase() });
-
-export const greet = task('greet', {
-  needs: { shout },
-  fn: (_, { needs }) => {
-    const greeting = needs.shout.join(' ');
-    console.log(greeting);
-    return { greeting, at: new Date() };
-  },
-});
-
-// This is the task that \`skein run tasks.ts\` runs.
-export default greet;
-`;
-
-const main = `import { connect, runLocally } from 'skein/tasks';
-import { greet } from './tasks.ts';
-
-const input = { text: 'hello from TypeScript' };
-const result = process.argv.includes('--cluster')
-  ? await connect().run(greet, input)
-  : await runLocally(greet, input);
-console.log(result);
-`;
+import { firstTasksFolder, programPath } from '../../../programs.ts';
 
 const compilerOptions = {
   strict: true,
@@ -64,9 +37,10 @@ export function writeTypeScriptProject(directory: string): string[] {
     devDependencies: { '@types/node': '^24', typescript: '>=5.8' },
   };
   const json = (value: object): string => `${JSON.stringify(value, null, 2)}\n`;
+  const example = (name: string): string => readFileSync(path.join(firstTasksFolder, name), 'utf8');
   const files = {
-    'tasks.ts': tasks,
-    'main.ts': main,
+    'tasks.ts': example('tasks.ts'),
+    'main.ts': example('main.ts'),
     'package.json': json(manifest),
     'tsconfig.json': json({ compilerOptions }),
   };
