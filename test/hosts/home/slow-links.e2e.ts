@@ -45,7 +45,7 @@ homeTest('batches on slow links', async (home, t) => {
     );
   });
 
-  await t.test('with --one-copy, exec ends before the copies, which are still made', async () => {
+  await t.test('with --one-copy, exec gives no hint, and the copies are still made', async () => {
     assert.equal(
       await onWifi('one', 'ls *.in | skein exec --node desk --one-copy -- crunch {} 1'),
       '',
