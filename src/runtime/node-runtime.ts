@@ -570,6 +570,7 @@ export class NodeRuntime {
 
   #leave(now: boolean, isPatient: boolean, done: (departure: Departure) => void): void {
     this.#finder.stop();
+    this.blobs.stopYielding();
     const left = (departure: Departure): void => {
       this.beacons.publish();
       this.context.after(50, () => {

@@ -220,6 +220,11 @@ export class Blobs implements LocalBlobs {
     return isRecent ? rate.bytesPerSecond : undefined;
   }
 
+  /** Gives background copies an equal share of the uplink, because this node will soon be gone. */
+  stopYielding(): void {
+    this.#server.stopYielding();
+  }
+
   /** The total size of the responses that this node has received. */
   get receivedBytes(): number {
     return this.#asks.receivedBytes;

@@ -19,6 +19,8 @@ export const FAULTS_MAX = 8;
 export const FETCHES_MAX = 64;
 /** How many of the FETCHES_MAX slots are reserved for urgent fetches. */
 export const FETCHES_RESERVED = 16;
+/** How many of those the inputs of queued claims leave free, because their sender may pause them. */
+export const FETCHES_RESERVED_WAITED = 8;
 /**
  * How many files of one file list are queued for fetching at a time. This is far more than
  * FETCHES_MAX, so the queue never runs empty.
@@ -348,6 +350,8 @@ export const YIELD_AGAIN_MS = 20;
 export const YIELD_PAUSE_MS_MAX = 2000;
 /** A chunk that has waited this long gets one piece, well within RESPONSE_WAIT_MS_MAX. */
 export const RESPONSE_STARVED_MS = 30_000;
+/** The size of that piece. Full pieces for all waiting chunks could take up a slow link. */
+export const STARVED_PIECE_BYTES = 4096;
 /**
  * How long second copies yield to the transfers that are waited for. After that, they get an equal
  * share of the link. @limit files

@@ -123,9 +123,10 @@ export class ChunkRequests {
   }
 
   /** Raises the urgency of the requests for a blob that is now needed sooner. */
-  hurry(cid: Cid, urgency: Urgency): void {
+  hurry(cid: Cid, wanted: Urgency): void {
     for (const [id, under] of this.#underWay) {
       const { ask } = under;
+      const urgency = urgencyFor(ask, wanted);
       if (!isMoreUrgent(urgency, under.urgency) || !cidsOf(ask).includes(cid)) continue;
       under.urgency = urgency;
       if (this.#counts(ask))
@@ -136,7 +137,7 @@ export class ChunkRequests {
 
   #urgencyOfRequest(ask: ChunkRequest): Urgency {
     if (ask.isUnstored === true || !this.#knowsLinks(ask.node)) return 'waited';
-    return mostUrgent(cidsOf(ask).map(this.#urgencyOf));
+    return urgencyFor(ask, mostUrgent(cidsOf(ask).map(this.#urgencyOf)));
   }
 
   #knowsLinks(peer: NodeId): boolean {
@@ -268,6 +269,15 @@ export class ChunkRequests {
       tookMs: under.movedAt - under.askedAt,
     });
   }
+}
+
+/**
+ * Packs and manifests for queued claims do not yield. Nothing would keep them from timing out, and
+ * paused packs would use up the few that may be in flight.
+ */
+function urgencyFor(ask: ChunkRequest, wanted: Urgency): Urgency {
+  const isChunk = 'cid' in ask && ask.chunk >= 0;
+  return wanted === 'ahead' && !isChunk ? 'waited' : wanted;
 }
 
 function cidsOf(ask: ChunkRequest): readonly Cid[] {

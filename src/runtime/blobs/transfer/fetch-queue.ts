@@ -13,6 +13,7 @@ import {
   FETCH_YIELDING_BYTES_MAX,
   FETCHES_MAX,
   FETCHES_RESERVED,
+  FETCHES_RESERVED_WAITED,
   FETCHES_WAITING_MAX,
   HINT_MS,
   PACK_BLOBS_MIN,
@@ -24,9 +25,6 @@ import type { PackSource, PackRemainder } from './packs.ts';
 import { mostUrgent, type Urgency } from './urgency.ts';
 
 export type FetchDone = (error: Error | undefined, size: number) => void;
-
-/** The queue in which a fetch waits to start. The inputs of queued claims count as `waited`. */
-type Priority = Exclude<Urgency, 'ahead'>;
 
 interface Wish {
   /** Whether the blob has a single chunk, and so may be small enough for a pack. */
@@ -42,11 +40,12 @@ interface Wish {
 }
 
 /**
- * The concurrency limits for each priority. A fetch or pack may start only while the total number
- * in flight, of both priorities, is below its limit.
+ * The concurrency limits for each urgency. A fetch or pack may start only while the total number
+ * in flight, of all urgencies, is below its limit.
  */
-const places: Readonly<Record<Priority, { readonly fetches: number; readonly packs: number }>> = {
+const places: Readonly<Record<Urgency, { readonly fetches: number; readonly packs: number }>> = {
   waited: { fetches: FETCHES_MAX, packs: PACKS_MAX },
+  ahead: { fetches: FETCHES_MAX - FETCHES_RESERVED_WAITED, packs: PACKS_MAX },
   background: { fetches: FETCHES_MAX - FETCHES_RESERVED, packs: PACKS_MAX - PACKS_RESERVED },
 };
 
@@ -62,8 +61,9 @@ export class FetchQueue {
   /** All requested blobs, oldest first. */
   readonly #wishes = new Map<Cid, Wish>();
   /** Requested blobs whose fetch has not started. */
-  readonly #queues: Readonly<Record<Priority, Set<Cid>>> = {
+  readonly #queues: Readonly<Record<Urgency, Set<Cid>>> = {
     waited: new Set(),
+    ahead: new Set(),
     background: new Set(),
   };
   /** Blobs that are being fetched individually. */
@@ -73,8 +73,9 @@ export class FetchQueue {
    * Set when too few blobs of a queue could be combined into a pack. Its next `left` attempts are
    * skipped, unless the preferred source node (`giver`) changes.
    */
-  readonly #vain: Record<Priority, { readonly giver: NodeId | undefined; left: number }> = {
+  readonly #vain: Record<Urgency, { readonly giver: NodeId | undefined; left: number }> = {
     waited: { giver: undefined, left: 0 },
+    ahead: { giver: undefined, left: 0 },
     background: { giver: undefined, left: 0 },
   };
   #bytesTaken = 0;
@@ -180,14 +181,14 @@ export class FetchQueue {
   }
 
   /**
-   * Puts a request in the queue for its current priority. The priority can change when a caller is
+   * Puts a request in the queue for its current urgency. The urgency can change when a caller is
    * added or cancels.
    */
   #enqueue(cid: Cid, wish: Wish): void {
     if (wish.fetch !== undefined || wish.state === 'packed') return;
-    const priority = priorityOf(wish);
-    this.#queues[priority === 'waited' ? 'background' : 'waited'].delete(cid);
-    this.#queues[priority].add(cid);
+    const own = this.#queues[urgencyOf(wish)];
+    for (const queue of Object.values(this.#queues)) if (queue !== own) queue.delete(cid);
+    own.add(cid);
   }
 
   /** Requeues the blobs that a pack did not contain. */
@@ -222,27 +223,33 @@ export class FetchQueue {
     });
   }
 
+  get #isUrgentQueued(): boolean {
+    return this.#queues.waited.size + this.#queues.ahead.size > 0;
+  }
+
   #start(): void {
-    if (this.#queues.waited.size > 0) this.#startPacks('waited');
-    this.#startThose('waited');
+    for (const urgency of ['waited', 'ahead'] as const) {
+      if (this.#queues[urgency].size > 0) this.#startPacks(urgency);
+      this.#startThose(urgency);
+    }
     // Background blobs are fetched in packs too, but only while no urgent blob is queued.
-    if (this.#queues.waited.size === 0) this.#startPacks('background');
+    if (!this.#isUrgentQueued) this.#startPacks('background');
     this.#startThose('background');
   }
 
-  #startPacks(priority: Priority): void {
-    const queue = this.#queues[priority];
-    const vain = this.#vain[priority];
+  #startPacks(urgency: Urgency): void {
+    const queue = this.#queues[urgency];
+    const vain = this.#vain[urgency];
     if (vain.giver === this.#packs.giver && vain.left > 0) {
       vain.left--;
       return;
     }
     while (
       (queue.size >= PACK_BLOBS_MIN || [...queue].some((cid) => this.#isPackedAnyway(cid))) &&
-      this.#packs.underWay < places[priority].packs &&
+      this.#packs.underWay < places[urgency].packs &&
       !this.#context.stopped
     ) {
-      const pack = this.#nextPack(priority);
+      const pack = this.#nextPack(urgency);
       if (pack === undefined) return;
       for (const cid of pack.cids) {
         queue.delete(cid);
@@ -251,7 +258,7 @@ export class FetchQueue {
       this.#packs.ask(pack.node, pack.cids);
       // A short pack only saves the search, so a silent node must not delay urgent blobs for long.
       // Other blobs wait, because the link may only be slow and would then carry them twice.
-      if (priority === 'waited' && pack.cids.length < PACK_BLOBS_MIN)
+      if (urgency !== 'background' && pack.cids.length < PACK_BLOBS_MIN)
         this.#context.after(HINT_MS, () =>
           this.unpacked(pack.node, { left: [], absent: [], failed: pack.cids }),
         );
@@ -270,14 +277,14 @@ export class FetchQueue {
    * file.
    */
   #nextPack(
-    priority: Priority,
+    urgency: Urgency,
   ): { readonly node: NodeId; readonly cids: readonly Cid[] } | undefined {
     const peers = new Set(this.#packs.givers());
     const { giver } = this.#packs;
     let node: NodeId | undefined;
     const cids: Cid[] = [];
     let looked = 0;
-    for (const cid of this.#queues[priority]) {
+    for (const cid of this.#queues[urgency]) {
       if (cids.length === PACK_BLOBS_MAX || ++looked > PACK_SCAN_MAX) break;
       const { isRaw, holders, state } = this.#wishes.get(cid)!;
       if (!isRaw || state !== 'queued') continue;
@@ -292,13 +299,13 @@ export class FetchQueue {
     const packed =
       cids.length >= PACK_BLOBS_MIN ? cids : cids.filter((cid) => this.#isPackedAnyway(cid));
     if (node !== undefined && packed.length > 0) return { node, cids: packed };
-    this.#vain[priority] = { giver, left: looked };
+    this.#vain[urgency] = { giver, left: looked };
     return undefined;
   }
 
-  #startThose(priority: Priority): void {
-    const { fetches, packs } = places[priority];
-    for (const cid of this.#queues[priority]) {
+  #startThose(urgency: Urgency): void {
+    const { fetches, packs } = places[urgency];
+    for (const cid of this.#queues[urgency]) {
       if (this.#active.size >= fetches || this.#context.stopped) return;
       const wish = this.#wishes.get(cid)!;
       // The maximum number of packs is in flight. Leave this small blob queued, so that it can go
@@ -307,10 +314,10 @@ export class FetchQueue {
         this.#packs.underWay >= packs &&
         wish.isRaw &&
         wish.state === 'queued' &&
-        this.#queues[priority].size >= PACK_BLOBS_MIN
+        this.#queues[urgency].size >= PACK_BLOBS_MIN
       )
         return;
-      this.#queues[priority].delete(cid);
+      this.#queues[urgency].delete(cid);
       this.#active.set(cid, wish);
       const memory: Memory = {
         take: (bytes) => this.#take(bytes, wish),
@@ -330,16 +337,16 @@ export class FetchQueue {
   #take(bytes: number, wish: Wish): boolean {
     const bytesMax = urgencyOf(wish) === 'waited' ? FETCH_BYTES_MAX : FETCH_YIELDING_BYTES_MAX;
     if (this.#bytesTaken > 0 && this.#bytesTaken + bytes > bytesMax) return false;
-    if (priorityOf(wish) === 'background' && this.#isInTheWay()) return false;
+    if (urgencyOf(wish) === 'background' && this.#isInTheWay()) return false;
     this.#bytesTaken += bytes;
     return true;
   }
 
   #isInTheWay(): boolean {
     let background = 0;
-    let waited = this.#queues.waited.size > 0;
+    let waited = this.#isUrgentQueued;
     for (const wish of this.#active.values()) {
-      if (priorityOf(wish) === 'waited') waited = true;
+      if (urgencyOf(wish) !== 'background') waited = true;
       else background += wish.fetch?.bytesTaken ?? 0;
     }
     return waited && background > 0;
@@ -348,8 +355,4 @@ export class FetchQueue {
 
 function urgencyOf({ listeners }: Wish): Urgency {
   return mostUrgent(listeners.values());
-}
-
-function priorityOf(wish: Wish): Priority {
-  return urgencyOf(wish) === 'background' ? 'background' : 'waited';
 }

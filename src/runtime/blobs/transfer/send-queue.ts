@@ -4,13 +4,15 @@
  * next begins, so that its module can start.
  */
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { trimOldest } from '../../../core/lib/collections/trim-oldest.ts';
+import { BLOB_PIECE_BYTES } from '../../../protocol/limits.ts';
 import {
   BACKGROUND_GAP_MS,
   BACKGROUND_YIELD_MS_MAX,
   RESPONSE_STARVED_MS,
   SERVED_PER_PEER_MAX,
+  STARVED_PIECE_BYTES,
 } from '../limits.ts';
-import { trimOldest } from '../../../core/lib/collections/trim-oldest.ts';
 import { mostUrgent, type Urgency } from './urgency.ts';
 
 export interface QueuedResponse {
@@ -19,6 +21,14 @@ export interface QueuedResponse {
   /** The blob that the response is a chunk of. It is absent for a pack or a manifest. */
   readonly file?: string;
   urgency: Urgency;
+}
+
+/** The permission to send one piece of a response. */
+export interface Turn<T> {
+  readonly response: T;
+  /** The urgency that the response has by now. */
+  readonly urgency: Urgency;
+  readonly bytesMax: number;
 }
 
 interface Entry<T> {
@@ -64,23 +74,23 @@ export class ResponseQueue<T extends QueuedResponse> {
     return this.#entries.get(id)?.response;
   }
 
-  /** Returns the response whose piece is next, and the urgency that it has by now. */
-  next(now: number): { readonly response: T; readonly urgency: Urgency } | undefined {
+  /** @param mayYield Whether background responses may still wait for the others. */
+  next(now: number, mayYield = true): Turn<T> | undefined {
     const entries = [...this.#entries.values()].filter(({ isTaken }) => !isTaken);
     if (entries.length === 0) return undefined;
     const starved = entries.filter((entry) => isStarved(entry, now));
     if (starved.length > 0) {
       const { response } = starved.reduce((a, b) => (b.servedAt < a.servedAt ? b : a));
-      return { response, urgency: 'waited' };
+      return { response, urgency: 'waited', bytesMax: STARVED_PIECE_BYTES };
     }
-    const isOverdue = now - this.#yieldingSince >= BACKGROUND_YIELD_MS_MAX;
+    const isOverdue = !mayYield || now - this.#yieldingSince >= BACKGROUND_YIELD_MS_MAX;
     const urgencyOf = ({ response }: Entry<T>): Urgency =>
       isOverdue && response.urgency === 'background' ? 'waited' : response.urgency;
     const urgency = mostUrgent(entries.map(urgencyOf));
     const { response } = entries
       .filter((entry) => urgencyOf(entry) === urgency)
       .reduce((a, b) => (this.#compare(a, b) <= 0 ? a : b));
-    return { response, urgency };
+    return { response, urgency, bytesMax: BLOB_PIECE_BYTES };
   }
 
   /** Gives a response its turn. It is passed over until `putBack`. */

@@ -23,7 +23,7 @@ import {
 } from '../limits.ts';
 import { Uplink } from '../links/uplink.ts';
 import type { RateLimit } from './rate-limit.ts';
-import { ResponseQueue, type QueuedResponse } from './send-queue.ts';
+import { ResponseQueue, type QueuedResponse, type Turn } from './send-queue.ts';
 
 export interface ServerInit {
   readonly context: NodeContext;
@@ -67,6 +67,7 @@ interface Answer extends Compressible, QueuedResponse {
 /** A piece of a response that is ready to send. */
 interface Ready {
   readonly answer: Answer;
+  readonly length: number;
   /** The bytes of the piece; undefined if the read failed. */
   bytes: Uint8Array | undefined;
   /** The compressed bytes; undefined if the piece is sent uncompressed. */
@@ -84,6 +85,7 @@ export class BlobServer {
   readonly #reading = new Map<NodeId, Set<Answer>>();
   readonly #compression: Compression;
   #sentBytes = 0;
+  #mayYield = true;
 
   constructor(init: ServerInit) {
     this.#init = init;
@@ -219,6 +221,10 @@ export class BlobServer {
     if (answer !== undefined) answer.urgency = urgency;
   }
 
+  stopYielding(): void {
+    this.#mayYield = false;
+  }
+
   stopped(from: NodeId, id: number): void {
     this.#answers.get(from)?.remove(id);
     // Cancel any piece of this response that is currently being read from disk, so that it is not
@@ -255,7 +261,7 @@ export class BlobServer {
     if (queue === undefined || this.#reading.has(peer)) return;
     const { context, rate } = this.#init;
     const now = context.now();
-    const next = queue.next(now);
+    const next = queue.next(now, this.#mayYield);
     if (next === undefined) return;
     const { response, urgency } = next;
     if (response.load !== undefined && response.whole === undefined)
@@ -267,7 +273,7 @@ export class BlobServer {
       queue.yielded(now);
       return this.#wait(peer, YIELD_AGAIN_MS);
     }
-    const waitMs = rate.take(now, pieceBytes(response));
+    const waitMs = rate.take(now, pieceBytes(next));
     if (waitMs > 0) this.#wait(peer, waitMs);
     else this.#read(peer, queue, now);
   }
@@ -288,22 +294,21 @@ export class BlobServer {
     this.#reading.set(peer, reading);
     let left = BLOB_PIECE_BYTES;
     for (
-      let next = queue.next(now)?.response;
+      let next = queue.next(now, this.#mayYield);
       next !== undefined && batch.length < READ_TOGETHER_MAX;
-      next = queue.next(now)?.response
+      next = queue.next(now, this.#mayYield)
     ) {
-      if (
-        batch.length > 0 &&
-        (pieceBytes(next) > left || (next.load !== undefined && next.whole === undefined))
-      )
-        break;
+      const answer = next.response;
+      const length = pieceBytes(next);
+      const mustLoad = answer.load !== undefined && answer.whole === undefined;
+      if (batch.length > 0 && (length > left || mustLoad)) break;
       // `#serve` has charged the batch's first piece to the rate limit. Charge the other pieces
       // here, which delays the next batch.
-      if (batch.length > 0) rate.add(pieceBytes(next));
-      left -= pieceBytes(next);
-      reading.add(next);
-      queue.take(next, now);
-      batch.push({ answer: next, bytes: undefined, compressed: undefined });
+      if (batch.length > 0) rate.add(length);
+      left -= length;
+      reading.add(answer);
+      queue.take(answer, now);
+      batch.push({ answer, length, bytes: undefined, compressed: undefined });
     }
     let unread = batch.length;
     const end = (): void => {
@@ -313,8 +318,7 @@ export class BlobServer {
       this.#serve(peer);
     };
     for (const each of batch) {
-      const { answer } = each;
-      const length = pieceBytes(answer);
+      const { answer, length } = each;
       const read = (bytes: Uint8Array | undefined): void => {
         each.bytes = bytes;
         if (bytes === undefined || !reading.has(answer)) return end();
@@ -392,6 +396,6 @@ function laneOfFile(size: number): string {
   return `files ${Math.ceil(Math.log2(pieces) / Math.log2(LANE_SIZE_FACTOR))}`;
 }
 
-function pieceBytes({ total, sent }: Answer): number {
-  return Math.min(BLOB_PIECE_BYTES, total - sent);
+function pieceBytes({ response, bytesMax }: Turn<Answer>): number {
+  return Math.min(bytesMax, response.total - response.sent);
 }

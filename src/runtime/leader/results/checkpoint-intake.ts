@@ -16,6 +16,7 @@ import type { Fence, NodeId } from '../../../core/lib/ids.ts';
 import type { WorkMessage } from '../../../protocol/messages.ts';
 import type { CopiesInit } from '../copies/copies-init.ts';
 import { HAND_OVER_NOW_MS, UNTRACKED_REQUESTS_MAX } from '../../blobs/limits.ts';
+import { slowLast } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 
 type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
@@ -151,14 +152,15 @@ export class CheckpointIntake {
       if (this.#asked >= UNTRACKED_REQUESTS_MAX) return;
       if (pending.giveUp !== undefined) continue;
       const { run, module } = pending.copied.claim;
+      const { size } = pending.copied.files;
+      const order = (nodes: NodeId[]): NodeId[] =>
+        slowLast(rankedNodes(nodes, run, module), size, this.#init.rateTo);
       this.#asked++;
       pending.giveUp = () => undefined;
       this.#ask(
         fence,
         pending,
-        this.#init
-          .couldKeep(pending.from, (nodes) => rankedNodes(nodes, run, module))
-          .slice(0, ASKED_FOR_ONE_MAX),
+        this.#init.couldKeep(pending.from, order).slice(0, ASKED_FOR_ONE_MAX),
       );
     }
   }

@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { SimNode } from '../../../../sim/sim-node.ts';
-import { BACKGROUND_YIELD_MS_MAX } from '../../../../src/runtime/blobs/limits.ts';
+import {
+  BACKGROUND_YIELD_MS_MAX,
+  FETCHES_MAX,
+  HAND_OVER_NOW_MS,
+  RESPONSE_STARVED_MS,
+} from '../../../../src/runtime/blobs/limits.ts';
 import type { Urgency } from '../../../../src/runtime/blobs/transfer/urgency.ts';
 import { file, Lab, MIB, type File } from '../blob-lab.ts';
 
@@ -88,4 +93,30 @@ test('a copy yields for a bounded time, and is sent only once [full]', () => {
   );
   lab.secondsUntil(lab.one, input);
   assertBetween(lab.sent(lab.sender) / MIB, 71.9, 72.1);
+});
+
+test('inputs that are fetched ahead leave room for one that is waited for [full]', () => {
+  const lab = new LinkLab();
+  lab.request(lab.one, 12);
+  lab.run(500);
+  for (let i = 0; i < FETCHES_MAX + 8; i++) lab.request(lab.one, 1 / 16, 'ahead');
+  lab.run(2000);
+  assertBetween(lab.secondsUntil(lab.one, lab.request(lab.one, 1 / 16)), 0, 4);
+});
+
+test('a backlog of copies on a slow link does not hold up an input [full]', () => {
+  const lab = new LinkLab(0.15);
+  for (let i = 0; i < 24; i++) lab.request(lab.one, 1 / 2, 'background');
+  lab.run(RESPONSE_STARVED_MS + 2000);
+  assertBetween(lab.secondsUntil(lab.one, lab.request(lab.one, 1 / 16)), 0, 10);
+});
+
+test('the copies of a leaving node do not yield [full]', () => {
+  const lab = new LinkLab();
+  lab.request(lab.one, 12);
+  lab.run(500);
+  const checkpoint = lab.request(lab.one, 1, 'background');
+  lab.run(200);
+  lab.sender.runtime!.blobs.stopYielding();
+  assertBetween(lab.secondsUntil(lab.one, checkpoint), 1, HAND_OVER_NOW_MS / 1000);
 });

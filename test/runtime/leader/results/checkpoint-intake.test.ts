@@ -28,11 +28,14 @@ class Bench {
   asked: CopyRequest[] = [];
   readonly recorded: (Command & { type: 'checkpoint' })[] = [];
   others: NodeId[] = ['b', 'c'].map(nodeId);
+  /** If it is set, the intake orders the nodes, and this one has a very slow link. */
+  slow: NodeId | undefined;
   readonly intake = new CheckpointIntake({
     context: this.fake.context,
     state: () => this.cell.state,
     stamp: () => 1,
-    couldKeep: () => this.others,
+    couldKeep: (_node, order) => (this.slow === undefined ? this.others : order(this.others)),
+    rateTo: (node) => (node === this.slow ? 1 : 0),
     requests: {
       ask: (request) => {
         this.asked.push(request);
@@ -156,4 +159,11 @@ test('the checkpoints of a lost node do not delay those of other nodes', () => {
   bench.cell.apply({ type: 'sessionExpire', session: bench.session, reason: 'silent' });
   bench.intake.sessionClosed();
   assert.deepEqual([bench.asked.map(({ refs }) => refs[0]!.cid), bench.kept], [[files(2).cid], []]);
+});
+
+test('a checkpoint is not copied to a node with a slow link', () => {
+  const bench = new Bench();
+  bench.slow = nodeId('b');
+  for (const claim of bench.begin(16)) bench.came(claim, 1);
+  assert.deepEqual(new Set(bench.asked.map(({ node }) => node)), new Set(['c']));
 });
