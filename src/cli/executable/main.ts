@@ -26,7 +26,10 @@ const contentOf = (path: string): Uint8Array => new Uint8Array(getRawAsset(path)
 const { id, files } = JSON.parse(Buffer.from(contentOf('manifest.json')).toString()) as Manifest;
 
 const hasSourceMaps = process.argv[2] === '--enable-source-maps';
-const [first = '', ...rest] = process.argv.slice(hasSourceMaps ? 3 : 2);
+// Node.js does not read its own options here, and it is too late to set the size of the heap.
+const [first = '', ...rest] = process.argv
+  .slice(hasSourceMaps ? 3 : 2)
+  .filter((argument, at) => at > 0 || !argument.startsWith('--max-old-space-size='));
 if (isAbsolute(first) && CHILD_PROGRAM.test(first)) runChildProgram(first, rest);
 else runCommandLine();
 

@@ -22,12 +22,12 @@ import { spawnTied, type LogLine } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
 
 const PIPELINE = `modules:
-  double: { uses: ./double.ts#double }
+  double: { uses: ./double.ts#double, requires: { memory: 512MiB } }
   say: { needs: [double], env: { N: "\${{ needs.double.outputs.n }}" }, run: echo "it is $N" }
 `;
-const FUNCTION = `export function double(): { n: number } {
+const FUNCTION = `import half from 'half'; export function double(): { n: number } {
   console.log(new Error('here').stack);
-  return { n: 21 * 2 };
+  return { n: half * 2 };
 }
 `;
 
@@ -50,6 +50,10 @@ test('the single executable works without Node.js', { skip }, async (t) => {
   symlinkSync('/bin/sh', join(env.PATH, 'sh'));
   writeFileSync(join(work, 'pipeline.yaml'), PIPELINE);
   writeFileSync(join(work, 'double.ts'), FUNCTION);
+  const half = join(work, 'node_modules/half');
+  mkdirSync(half, { recursive: true });
+  writeFileSync(join(half, 'index.js'), "module.exports = require(__dirname + '/half.json');");
+  writeFileSync(join(half, 'half.json'), '21');
 
   await t.test(
     'several instances of the executable can start concurrently on first use',
