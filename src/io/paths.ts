@@ -4,6 +4,8 @@ import { readdirSync } from 'node:fs';
 import { homedir, tmpdir, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 
+export { cacheRoot } from '../process/cache-root.ts';
+
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Nodes without `--data-dir` use the directories `0`, `1`, … in turn, up to this number. */
@@ -23,18 +25,6 @@ export function dataRoot(env: Environment = process.env): string {
   const local = env['LOCALAPPDATA'];
   if (process.platform === 'win32' && local !== undefined) return join(local, 'skein');
   return join(env['HOME'] ?? homedir(), '.local', 'share', 'skein');
-}
-
-/**
- * Returns `$XDG_CACHE_HOME/skein`, by default under `~/.cache` (`%LOCALAPPDATA%` on Windows). Its
- * contents are disposable.
- */
-export function cacheRoot(env: Environment = process.env): string {
-  const set = env['XDG_CACHE_HOME'];
-  if (set !== undefined && set !== '') return join(set, 'skein');
-  const local = env['LOCALAPPDATA'];
-  if (process.platform === 'win32' && local !== undefined) return join(local, 'skein', 'cache');
-  return join(env['HOME'] ?? homedir(), '.cache', 'skein');
 }
 
 export function defaultDataDir(env: Environment, slot: number): string {

@@ -11,7 +11,7 @@ import type { Bundle, BundlePackages } from './bundle.ts';
 import type { BlobPlace } from '../params/param-files.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { NpmPackages } from '../../../records/npm-packages.ts';
-import { packParts } from './npm/archive.ts';
+import { partsOf } from './npm/archive.ts';
 import { TASK_EXPORT } from './task-export.ts';
 
 /**
@@ -105,7 +105,7 @@ async function putArchive(
       { file },
     );
   const parts: FilesRef[] = [];
-  for await (const part of packParts(layout)) {
+  for (const part of await partsOf(layout)) {
     const { cid, size } = await place.putBytes(part);
     parts.push({ kind: 'file', cid, name: 'node_modules', size, count: 1 });
   }

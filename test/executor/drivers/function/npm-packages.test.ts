@@ -13,6 +13,8 @@ import { executorFileStore } from '../../../../src/executor/node/executor-file-s
 import { UNUSED_NPM_ARCHIVES_MAX } from '../../../../src/executor/shared/limits.ts';
 import { compileRun, type CompileOptions } from '../../../../src/pipeline/compile/compile.ts';
 import { attachedFilesOf } from '../../../../src/pipeline/compile/origin.ts';
+import { confinedTo } from '../../../../src/pipeline/disk.ts';
+import { bundleWithin } from '../../../../src/pipeline/files/bundles/bundle.ts';
 import { encodePart } from '../../../../src/pipeline/files/bundles/npm/archive.ts';
 import type { BlobPlace } from '../../../../src/pipeline/files/params/param-files.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
@@ -32,6 +34,7 @@ const TOWNS: Files = {
 /** @param files A text that begins with `-> ` makes a symlink. */
 function project(t: TestContext, files: Files) {
   const directory = temporaryFolder(t);
+  process.env['XDG_CACHE_HOME'] = temporaryFolder(t);
   const blobs = testBlobs(join(temporaryFolder(t), 'blobs'));
   const store = executorFileStore(blobs.store);
   const { run, workDir } = bench(t, { files: store });
@@ -106,6 +109,52 @@ test('keys cover the files of a named package, which an edit does not send again
     [{ town: 'Lindau' }, { byName: 'Lindau' }],
   );
   assert.equal(fs.readdirSync(join(workDir, 'npm')).length, 1);
+});
+
+test('a package is probed only after it changes, and never for a followed repository [full]', async (t) => {
+  const { compile, write, directory } = project(t, TOWNS);
+  const log = join(directory, 'imports.log');
+  write({
+    'imports.log': '',
+    'node_modules/towns/index.js': `require('fs').appendFileSync(${JSON.stringify(log)}, 'x');
+      require('roads'); ${TOWNS['node_modules/towns/index.js']}`,
+    'node_modules/roads/index.js': '',
+  });
+  const boundary = { root: fs.realpathSync(directory), pointers: new Set<string>(), tsconfigs: [] };
+  await confinedTo(boundary, () => compile());
+  assert.equal(fs.statSync(log).size, 0);
+  await compile();
+  write({ 'steps.ts': `${TOWNS['steps.ts']} export const edited = true;` });
+  assert.deepEqual((await compile()).modules[0]!.npmPackages?.names, ['towns']);
+  assert.equal(fs.statSync(log).size, 2);
+  write({ 'node_modules/roads/index.js': '__dirname.length;' });
+  assert.match(unknownAt(7, await compile()) ?? '', /npm package/);
+});
+
+test('a probe that lacks resources fails the compilation, and is not cached [full]', async (t) => {
+  const { compile, write, directory } = project(t, TOWNS);
+  const busy = join(directory, 'busy');
+  write({
+    busy: '',
+    'node_modules/towns/index.js': `${TOWNS['node_modules/towns/index.js']}
+      if (typeof __dirname === 'undefined' && require('fs').existsSync(${JSON.stringify(busy)}))
+        throw new Error('EMFILE: too many open files');`,
+  });
+  await assert.rejects(compile(), /whether the package towns needs its files: EMFILE/);
+  fs.rmSync(busy);
+  assert.equal(unknownAt(7, await compile()), undefined);
+});
+
+test('a bundle that is submitted again keeps the files that its key covers [full]', async (t) => {
+  const { compile, write, directory, place } = project(t, {
+    ...TOWNS,
+    'package.json': '{ "skein": { "external": ["towns"] } }',
+  });
+  const bundle = await bundleWithin(join(directory, 'steps.ts'), 'm0', './steps.ts');
+  const options = { place, bundles: new Map([['./steps.ts', bundle]]) };
+  const first = await compile(undefined, options);
+  write({ 'node_modules/towns/town.txt': 'Bregenz' });
+  assert.deepEqual(await compile(undefined, options), first);
 });
 
 test('a cached function is warned of files that its key lacks [full]', async (t) => {

@@ -22,7 +22,24 @@ export interface ArchiveEntry {
 
 type ListedEntry = Omit<ArchiveEntry, 'content'> & { readonly size: number };
 
-export async function* packParts({ files, links }: PackageLayout): AsyncGenerator<Buffer> {
+const packed = new WeakMap<PackageLayout, Promise<Buffer[]>>();
+
+/**
+ * Packs a layout only once. A program keeps the bundles of its tasks, and files that have changed
+ * since then must not be sent under the old digest.
+ */
+export function partsOf(layout: PackageLayout): Promise<Buffer[]> {
+  let parts = packed.get(layout);
+  if (parts === undefined) {
+    parts = packParts(layout);
+    packed.set(layout, parts);
+    parts.catch(() => packed.delete(layout));
+  }
+  return parts;
+}
+
+async function packParts({ files, links }: PackageLayout): Promise<Buffer[]> {
+  const parts: Buffer[] = [];
   const entries = Array.from(links, ([path, link]): ArchiveEntry => ({
     path,
     link,
@@ -35,15 +52,16 @@ export async function* packParts({ files, links }: PackageLayout): AsyncGenerato
       let content = readFileSync(source);
       while (content.length > free) {
         entries.push({ path, isExecutable, content: content.subarray(0, free) });
-        yield await encodePart(entries.splice(0));
+        parts.push(await encodePart(entries.splice(0)));
         content = content.subarray(free);
         free = PART_BYTES_MAX;
       }
       entries.push({ path, isExecutable, content });
       free -= content.length;
     }
-    yield await encodePart(entries.splice(0));
+    parts.push(await encodePart(entries.splice(0)));
   }
+  return parts;
 }
 
 export function encodePart(entries: readonly ArchiveEntry[]): Promise<Buffer> {

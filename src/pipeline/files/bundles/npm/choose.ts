@@ -35,7 +35,7 @@ export async function choosePackages(
 ): Promise<ChosenPackages | undefined> {
   const sent: Verdict[] = [];
   for (const suspect of survey.suspects) {
-    const verdict = await judge(suspect, survey.file);
+    const verdict = await judge(suspect, survey);
     if (verdict !== undefined) sent.push(verdict);
   }
   if (sent.length === 0) return undefined;
@@ -62,13 +62,13 @@ function namesOf(packages: Iterable<Suspect>): string[] {
 }
 
 /** Returns undefined for a package that works only when it is bundled. */
-async function judge(suspect: Suspect, file: string): Promise<Verdict | undefined> {
+async function judge(suspect: Suspect, survey: Survey): Promise<Verdict | undefined> {
   const { reason, directory, imports } = suspect;
   if (reason === 'named')
     return { ...suspect, need: 'always', isNative: nativeFiles(directory, ALL_KINDS).length > 0 };
   const [withoutAddons, bundled] = await Promise.all([
-    probeInstalled(suspect),
-    reason === 'unbundleable' ? undefined : probeBundled(suspect, file),
+    probeInstalled(suspect, survey),
+    reason === 'unbundleable' ? undefined : probeBundled(suspect, survey),
   ]);
   const { loads, triesAddon } = withoutAddons;
   if (bundled?.loads !== true) {

@@ -14,7 +14,8 @@ export async function installedPlugins(file: string): Promise<Plugin[]> {
   if (survey === undefined || survey.suspects.length === 0) return [];
   const roots: Suspect[] = [];
   for (const suspect of survey.suspects) {
-    const probe = suspect.reason === 'own-files' ? await probeInstalled(suspect) : undefined;
+    const probe =
+      suspect.reason === 'own-files' ? await probeInstalled(suspect, survey) : undefined;
     if (probe === undefined || probe.loads || probe.triesAddon) roots.push(suspect);
   }
   const { places } = placePackages(roots, survey.imports);

@@ -98,6 +98,8 @@ export interface PackageFile {
   readonly source: string;
   readonly size: number;
   readonly isExecutable: boolean;
+  /** Unlike the modification time, this is never restored by an installer. */
+  readonly changedAtMs: number;
 }
 
 /**
@@ -115,7 +117,13 @@ export function filesOf(directory: string): Generator<PackageFile> {
       if (stats?.isDirectory() === true)
         yield* walk(realpathSync(source), `${name}/`, [...above, real]);
       else if (stats?.isFile() === true)
-        yield { name, source, size: stats.size, isExecutable: (stats.mode & 0o100) !== 0 };
+        yield {
+          name,
+          source,
+          size: stats.size,
+          isExecutable: (stats.mode & 0o100) !== 0,
+          changedAtMs: stats.ctimeMs,
+        };
     }
   }
   return walk(directory, '', []);

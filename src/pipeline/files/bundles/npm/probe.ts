@@ -4,36 +4,38 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { SkeinError } from '../../../../errors.ts';
-import { runProgram } from '../../../../process/run-program.ts';
+import { failureText, lastLine, runProgram } from '../../../../process/run-program.ts';
 import { programPath } from '../../../../programs.ts';
 import { existsSync } from '../../../disk.ts';
 import { buildFile } from '../build.ts';
-import type { Suspect } from './survey.ts';
+import { cachedProbe, type Probe } from './probe-cache.ts';
+import type { Survey, Suspect } from './survey.ts';
 
 const PROBE_MS_MAX = 120_000;
-
-export interface Probe {
-  readonly loads: boolean;
-  /** Whether it tried to load an addon. */
-  readonly triesAddon: boolean;
-}
+/** A probe gets only these environment variables, so that keys are the same in every shell. */
+const KEPT_VARIABLE = /^(?:PATH|HOME|USERPROFILE|SYSTEMROOT|TMPDIR|TEMP|(?:DY)?LD_LIBRARY_PATH)$/i;
 
 /** Loads the installed files. Addons are refused, as on a platform that they do not fit. */
-export function probeInstalled({ name, imports }: Suspect): Promise<Probe> {
+export function probeInstalled(suspect: Suspect, survey: Survey): Promise<Probe> {
+  const { name, imports } = suspect;
   const lines = imports.map(({ target, isEsModule }) =>
     isEsModule
       ? `await import(${JSON.stringify(pathToFileURL(target).href)});`
       : `createRequire(import.meta.url)(${JSON.stringify(target)});`,
   );
-  return probe(name, ["import { createRequire } from 'node:module';", ...lines].join('\n'));
+  const code = ["import { createRequire } from 'node:module';", ...lines].join('\n');
+  return cachedProbe(suspect, survey, code, () => probe(name, code));
 }
 
 /** Loads a bundle of the package alone, far from its files. */
-export async function probeBundled({ name, imports }: Suspect, file: string): Promise<Probe> {
+export function probeBundled(suspect: Suspect, survey: Survey): Promise<Probe> {
+  const { name, imports } = suspect;
   const contents = imports.map(({ target }) => `import ${JSON.stringify(target)};`).join('\n');
-  const stdin = { contents, resolveDir: path.dirname(file) };
-  const { code } = await buildFile(file, { stdin, sourcemap: false });
-  return probe(name, code);
+  const stdin = { contents, resolveDir: path.dirname(survey.file) };
+  return cachedProbe(suspect, survey, contents, async () => {
+    const { code } = await buildFile(survey.file, { stdin, sourcemap: false });
+    return probe(name, code);
+  });
 }
 
 /** @throws SkeinError BUNDLE_FAILED if there is no answer, because keys must not depend on chance. */
@@ -42,16 +44,19 @@ async function probe(name: string, code: string): Promise<Probe> {
   try {
     const file = path.join(cwd, 'package.mjs');
     await writeFile(file, code);
-    const { ok, end } = await runProgram({
+    const result = await runProgram({
       argv: [process.execPath, programPath('package-probe'), file],
       cwd,
-      env: { ...process.env, NODE_OPTIONS: '', NODE_PATH: '' },
+      env: Object.fromEntries(
+        Object.entries(process.env).filter(([key]) => KEPT_VARIABLE.test(key)),
+      ),
       timeoutMs: PROBE_MS_MAX,
     });
-    if (end === 'exited') return { loads: ok, triesAddon: existsSync(`${file}.addon`) };
+    if (result.end === 'exited' && existsSync(`${file}.answered`))
+      return { loads: result.ok, triesAddon: existsSync(`${file}.addon`) };
     throw new SkeinError(
       'BUNDLE_FAILED',
-      `the package ${name} did not finish loading (${end}); check that Node.js can import it`,
+      `could not check whether the package ${name} needs its files: ${lastLine(failureText(result))}. Try again, or add "skein": { "external": ["${name}"] } to your package.json`,
     );
   } finally {
     await rm(cwd, { recursive: true, force: true });

@@ -119,6 +119,6 @@ test('the compiler opens the paths that a pipeline names only through disk.ts', 
       .map((file) => path.basename(file, '.ts'))
       .toSorted()
       .join(' '),
-    'disk history links load-script name-clashes output-rows portable-repository remote-checkout run-git source-repository',
+    'disk history links load-script load-tasks name-clashes output-rows portable-repository probe probe-cache probe-main remote-checkout run-git source-repository task-entry',
   );
 });
