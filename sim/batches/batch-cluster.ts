@@ -19,8 +19,11 @@ export class BatchCluster implements BatchRunner {
   readonly scene: Scene;
   #blobs = 0;
 
-  constructor(seed: string, hosts: readonly BatchHost[]) {
-    this.scene = new Scene({ seed, mutants: new Set() }, { nodes: hosts.length, timing: TIMING });
+  constructor(seed: string, hosts: readonly BatchHost[], takeover?: 'always') {
+    this.scene = new Scene(
+      { seed, mutants: new Set() },
+      { nodes: hosts.length, timing: TIMING, ...(takeover && { takeover }) },
+    );
     const { nodes, network } = this.scene.cluster;
     for (const [at, { slots, slowness, upMbit, downMbit }] of hosts.entries()) {
       const node = Object.assign(nodes[at]!, {

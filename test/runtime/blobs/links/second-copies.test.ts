@@ -28,13 +28,14 @@ class Batch extends BatchCluster {
   readonly inputs: readonly Cid[];
   readonly #key: string;
 
-  constructor(mbits: readonly number[], change: Partial<RunSpec> = {}) {
+  constructor(mbits: readonly number[], change: Partial<RunSpec> = {}, takeover?: 'always') {
     super(
       'copies',
       mbits.map((mbit) => ({ slots: 2, slowness: 1, upMbit: mbit, downMbit: mbit })),
+      takeover,
     );
     this.#key = this.submit(ITEMS, change).key;
-    this.until('the run', () => this.scene.runOf(this.#key, this.witness) !== undefined);
+    this.until('the run', () => this.isOn(this.witness));
     this.inputs = blobsOfList(filesOfParam(this.record.spec.params, 'files')!.cid).map(
       ({ cid }) => cid,
     );
@@ -57,6 +58,10 @@ class Batch extends BatchCluster {
   uncopied(cids: readonly Cid[], nodes: readonly SimNode[] = this.nodes): number {
     return cids.filter((cid) => nodes.filter(({ blobs }) => hasDurably(blobs, cid)).length < 2)
       .length;
+  }
+
+  isOn(node: SimNode): boolean {
+    return this.scene.runOf(this.#key, node) !== undefined;
   }
 
   until(what: string, isDone: () => boolean): void {
@@ -141,3 +146,23 @@ test('a batch with oneCopy gets all its copies after a partition [full]', () => 
   batch.finish();
   batch.copyEverything();
 });
+
+for (const hasEnded of [false, true])
+  test(`a batch with oneCopy gets all its copies after a takeover and a merge ${hasEnded ? 'after' : 'before'} its end [full]`, () => {
+    const batch = new Batch(EQUAL, { oneCopy: true }, 'always');
+    const { scene, nodes, witness: home } = batch;
+    const countCells = (): number => new Set(nodes.map(({ runtime }) => runtime?.cell)).size;
+    batch.until('the first result', () => batch.recorded.length > 0);
+    scene.isolate(home);
+    scene.writeTo(home);
+    batch.until('the takeover', () => countCells() === 2 && home.replica?.leads === true);
+    if (hasEnded) batch.finish();
+    else batch.until('half of the results', () => batch.recorded.length >= ITEMS.length / 2);
+    assert.ok(batch.uncopied(batch.inputs) > 0 && batch.uncopied(batch.results) > 0);
+    scene.healAll();
+    batch.until('the merge', () => countCells() === 1 && nodes.every((node) => batch.isOn(node)));
+    assert.equal(batch.record.phase === 'succeeded', hasEnded);
+    batch.finish();
+    assert.equal(batch.recorded.length, ITEMS.length);
+    batch.copyEverything();
+  });
