@@ -23,6 +23,17 @@ export function remainingMs(now: number, startedAt: number, lastsMs: number): nu
   return Math.abs(startedAt + lastsMs - now);
 }
 
+/** Returns the time until this many GPUs have been released, assuming that they are large enough. */
+export function gpusReleasedMs(releases: readonly Release[], count: number): number {
+  if (count <= 0) return 0;
+  let released = 0;
+  for (const { inMs, gpus = 0 } of releases.toSorted((a, b) => a.inMs - b.inMs)) {
+    released += gpus;
+    if (released >= count) return inMs;
+  }
+  return Infinity;
+}
+
 /**
  * The projected capacity of one node, allocated first come, first served: a module never takes
  * capacity that an earlier one is waiting for.

@@ -20,11 +20,11 @@ import { getOrCreate } from '../lib/collections/get-or-create.ts';
 import { trimOldest } from '../lib/collections/trim-oldest.ts';
 import { mutant } from '../lib/mutants.ts';
 import { preferenceOf, type AffinityVerdict, type Preference } from './affinity.ts';
-import { Backlog, remainingMs, type Release } from './backlog.ts';
+import { Backlog, gpusReleasedMs, remainingMs, type Release } from './backlog.ts';
 import { Batches, keepsOrder, type Batch } from './batches/batches.ts';
 import { Estimator } from './batches/estimator.ts';
 import type { FileSources } from './batches/file-sources.ts';
-import type { Forecast, Objection, Verdict } from './batches/forecast.ts';
+import type { Forecast, Judged, Objection } from './batches/forecast.ts';
 import { estimateOn } from './demand.ts';
 import type { Estimate } from './estimates.ts';
 import { choicesFor, totalMilliCpuOf, type PlanContext } from './plan-context.ts';
@@ -106,12 +106,6 @@ interface Decision {
   readonly hasFailed: boolean;
   readonly affinity?: Placement['affinity'];
   readonly judged?: Judged;
-}
-
-/** What the forecast of a batch says about one item on each node. */
-interface Judged {
-  readonly forecast: Forecast;
-  readonly verdicts: ReadonlyMap<NodeCapacity, Verdict>;
 }
 
 interface Wait {
@@ -209,7 +203,9 @@ export class Placer {
     if (decision.waits && decision.judged !== undefined) return this.stall(look, queue);
     if (decision.waits) {
       this.wait(look, module, places, decision.room);
-      return 'wait';
+      const holdsBackOthers =
+        module.item !== -1 && keepsOrder(module) && this.isInterchangeable(look, module, places);
+      return holdsBackOthers ? 'skip' : 'wait';
     }
     const keeper = orKeeper(decision.room);
     const room =
@@ -246,6 +242,7 @@ export class Placer {
 
   /** Updates the node's backlog and fetched files after a module was placed on it. */
   placed(look: PlanContext, module: ModuleRecord, room: NodeCapacity): void {
+    if (look.lastJudged !== undefined) look.lastJudged = undefined;
     look.backlogs.get(room)?.begin(module.requirement, this.lastsMs(look, module, room));
     const batch = this.batches.of(module);
     if (batch !== undefined) {
@@ -286,11 +283,12 @@ export class Placer {
   admitAhead(look: PlanContext, module: ModuleRecord, room: NodeCapacity): boolean {
     if (this.awaitsSizes(look, module)) return false;
     const places = this.placesOf(look, module);
-    if (!this.isCompared(look, module, places)) return true;
+    if (look.rooms.length < 2 || !this.isCompared(look, module, places)) return true;
     const judged = this.judge(look, module, places);
     if (judged === undefined) {
       const own = places.here.get(room.record.nodeId) ?? 0;
-      const isSlow = this.batches.slownessOf(module, room.record.nodeId) > 1;
+      const isSlow =
+        look.policy === 'least-loaded' && this.batches.slownessOf(module, room.record.nodeId) > 1;
       return !isSlow && [...places.here.values()].every((bytes) => bytes - own < look.bytesMin);
     }
     if (judged.verdicts.get(room)?.objection !== undefined) return false;
@@ -340,6 +338,7 @@ export class Placer {
     module: ModuleRecord,
     places: InputLocations,
   ): Judged | undefined {
+    if (look.lastJudged?.item === module) return look.lastJudged;
     const batch = this.batches.of(module);
     if (batch === undefined || look.policy !== 'least-loaded' || look.rooms.length < 2)
       return undefined;
@@ -355,10 +354,9 @@ export class Placer {
       this.estimator.forecast(look, module, choicesFor(look, module).all()),
     );
     const stalledMs = look.now - (batch.stalledSince ?? look.now);
-    return {
-      forecast,
-      verdicts: forecast.judge(this.estimator.demand(look, module, places), stalledMs),
-    };
+    const verdicts = forecast.judge(this.estimator.demand(look, module, places), stalledMs);
+    look.lastJudged = { item: module, forecast, verdicts };
+    return look.lastJudged;
   }
 
   /** Whether the nodes that suit this item suit the others too. Large artifacts tie it to their holders. */
@@ -535,13 +533,8 @@ export class Placer {
     if (!requirement.usesGpus || hasFreeGpus(room, requirement)) return waitMs;
     const { capabilities } = room.record;
     const request = gpusOn(requirement, capabilities)!;
-    let lacking = request.count - (room.gpus?.countFor(request) ?? 0);
-    // This assumes that the released devices are large enough.
-    for (const release of this.releasesOf(look, room).sort((a, b) => a.inMs - b.inMs)) {
-      lacking -= release.gpus ?? 0;
-      if (lacking <= 0) return Math.max(waitMs, release.inMs);
-    }
-    return Infinity;
+    const lacking = request.count - (room.gpus?.countFor(request) ?? 0);
+    return Math.max(waitMs, gpusReleasedMs(this.releasesOf(look, room), lacking));
   }
 
   private backlogOf(look: PlanContext, room: NodeCapacity): Backlog {

@@ -5,7 +5,7 @@ import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';
 import type { Backlog } from './backlog.ts';
 import type { Batch } from './batches/batches.ts';
-import type { Forecast } from './batches/forecast.ts';
+import type { Forecast, Judged } from './batches/forecast.ts';
 import type { LinkQueues } from './batches/link-queues.ts';
 import type { FailingNodes } from './failing-nodes.ts';
 import { MOVE_MS_MIN } from './limits.ts';
@@ -36,6 +36,8 @@ export interface PlanContext {
   totalMilliCpu?: number;
   links?: LinkQueues;
   forecasts?: Map<Batch, Forecast>;
+  /** It is kept until the next claim, because one item may be offered to the queue of every node. */
+  lastJudged?: Judged | undefined;
 }
 
 export function newPlanContext(

@@ -7,7 +7,7 @@ import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { Backlog, remainingMs, type Release } from '../backlog.ts';
+import { Backlog, gpusReleasedMs, remainingMs, type Release } from '../backlog.ts';
 import { UNKNOWN_DURATION_MS } from '../durations.ts';
 import type { Demand } from '../demand.ts';
 import { knownSpeed } from '../estimates.ts';
@@ -128,11 +128,11 @@ export class Estimator {
     };
   }
 
-  /** Returns the expected duration of a module on a node. */
+  /** Returns the expected duration on a node. It does not grow, so a module can become overdue. */
   durationMs(look: PlanContext, module: ModuleRecord, { record }: NodeCapacity): number {
     const { batches } = this.init;
     const slowness = batches.slownessOf(module, record.nodeId);
-    return slowness * this.workMs(look, module, batches.bytesOf(module));
+    return slowness * this.expectedMs(look, module, batches.bytesOf(module));
   }
 
   /** Adds a module to the queues of the links, and to the forecast of its batch. */
@@ -165,6 +165,7 @@ export class Estimator {
         room,
         item,
         claims.filter((claim) => !isOwn(claim)),
+        claims.filter((claim) => isOwn(claim) && claim.slot !== 'released').length,
       );
       const node = new NodeForecast(
         room,
@@ -186,15 +187,21 @@ export class Estimator {
     return new Forecast({ nodes, waiting, claimsMs, isWorkKnown: speeds.workMs !== undefined });
   }
 
-  private workMs({ state, now }: PlanContext, module: ModuleRecord, fileBytes: number): number {
+  private workMs(look: PlanContext, module: ModuleRecord, fileBytes: number): number {
+    const batch = this.init.batches.of(module);
+    const expectedMs = this.expectedMs(look, module, fileBytes);
+    if (batch?.firstClaimAt === undefined || batch.speeds.workMs !== undefined) return expectedMs;
+    // No item has ended yet, so they take at least as long as the first has run.
+    return Math.max(expectedMs, look.now - batch.firstClaimAt);
+  }
+
+  private expectedMs({ state }: PlanContext, module: ModuleRecord, fileBytes: number): number {
     const batch = this.init.batches.of(module);
     if (batch === undefined) return this.init.ready.expectedMs(state, module);
     if (batch.speeds.workMs !== undefined) return batch.speeds.workMs(fileBytes);
     // The duration in the state is that of any earlier `skein exec`, whatever its command was.
     const isExec = specOf(module).invocation !== undefined;
-    const assumedMs = isExec ? UNKNOWN_DURATION_MS : this.init.ready.expectedMs(state, module);
-    // No item has ended yet, so they take at least as long as the first has run.
-    return Math.max(assumedMs, now - (batch.firstClaimAt ?? now));
+    return isExec ? UNKNOWN_DURATION_MS : this.init.ready.expectedMs(state, module);
   }
 
   /** Returns the online node with the most of the inputs, and among those the one that is done first. */
@@ -250,6 +257,7 @@ export class Estimator {
     room: NodeCapacity,
     { requirement }: ModuleRecord,
     others: readonly Claim[],
+    ownClaims: number,
   ): number[] {
     const { capabilities } = room.record;
     const free = { milliCpu: room.totalMilliCpu, memory: capabilities.memory };
@@ -262,19 +270,24 @@ export class Estimator {
         slot === 'queued' ? 0 : slot,
         this.durationMs(look, module, room),
       );
-      releases.push({ inMs, milliCpu, memory });
+      const gpus = gpusOn(module.requirement, capabilities)?.count;
+      releases.push({ inMs, milliCpu, memory, gpus });
       free.milliCpu -= milliCpu;
       free.memory -= memory;
     }
-    const gpus = gpusOn(requirement, capabilities)?.count ?? 0;
-    const lanesMax = gpus === 0 ? LANES_MAX : (capabilities.gpuDevices?.length ?? 0) / gpus;
+    const request = gpusOn(requirement, capabilities);
     const backlog = new Backlog(free, releases);
     const lanesMs: number[] = [];
-    for (let lanes = 1; lanes <= lanesMax; lanes++) {
-      const ms = backlog.waitMs({
+    for (let lanes = 1; lanes <= LANES_MAX; lanes++) {
+      const slotMs = backlog.waitMs({
         milliCpu: lanes * requirement.milliCpu,
         memory: lanes * requirement.memory,
       });
+      const lackingGpus =
+        request === undefined
+          ? 0
+          : (lanes - ownClaims) * request.count - (room.gpus?.countFor(request) ?? 0);
+      const ms = Math.max(slotMs, gpusReleasedMs(releases, lackingGpus));
       if (ms === Infinity) break;
       lanesMs.push(ms);
     }

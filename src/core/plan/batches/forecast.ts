@@ -28,6 +28,13 @@ export interface Verdict {
   readonly objection: Objection | undefined;
 }
 
+/** What the forecast of a batch says about one item on each node. */
+export interface Judged {
+  readonly item: ModuleRecord;
+  readonly forecast: Forecast;
+  readonly verdicts: ReadonlyMap<NodeCapacity, Verdict>;
+}
+
 export interface ForecastInit {
   readonly nodes: readonly NodeForecast[];
   readonly waiting: WaitingItems;
