@@ -9,8 +9,9 @@ import { supports } from '../core/cell/spec/level.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { Command, ModuleSpec, ResultItem, RunSpec } from '../core/cell/spec/types.ts';
 import { kindOf } from '../records/actions.ts';
-import { changed } from '../records/level.ts';
+import { atLevel, changed } from '../records/level.ts';
 import { specAtLevel } from '../records/run.ts';
+import { uploadValue } from '../records/upload.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
 import {
   LEGACY_FOREACH_ITEMS_MAX,
@@ -24,7 +25,8 @@ import { withOutputError } from './read-back.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(given: Command, level: number): Command {
-  const marked = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const reported = given.type === 'upload' ? atLevel(uploadValue, level)(given) : given;
+  const marked = supports(level, 'opaqueValues') ? reported : withPlainValues(reported);
   const parsed = supports(level, 'oneForm') ? marked : withoutMarks(marked);
   const command = supports(level, 'packs') ? parsed : withoutLargeValues(parsed);
   const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));

@@ -249,3 +249,11 @@ test('rejects a log entry with unknown fields, to prevent state divergence', () 
   const fields = decode(bytesOf(released['command']![0]!)) as unknown[];
   assert.throws(() => decodeCommand(encode([...fields, 1])), /trailing fields/);
 });
+
+test('a log below level 8 omits early files, whose claims older members would refuse', () => {
+  const list = { cid: 'list', count: 3, arrived: 0, failed: [] };
+  const report = { type: 'upload', now: 1, key: 'k', sequence: 1, node: 'a', problem: '' } as const;
+  const command = { ...report, lists: [{ ...list, early: [2] }] };
+  assert.deepEqual(commandAtLevel(command, 7), { ...report, lists: [list] });
+  assert.deepEqual(commandAtLevel(command, 8), command);
+});
