@@ -4,12 +4,14 @@ import type { RunSpec } from '../core/cell/spec/types.ts';
 import { getOrCreate } from '../core/lib/collections/get-or-create.ts';
 import { SkeinError } from '../errors.ts';
 import type { DefinedPipeline } from '../pipeline/builder.ts';
+import { runWarnings } from '../pipeline/check/warnings.ts';
 import { compileRun } from '../pipeline/compile/compile.ts';
 import { bundleFiles } from '../pipeline/compile/function-files.ts';
 import type { BlobPlace } from '../pipeline/files/params/param-files.ts';
 import { VALUE_BYTES_MAX } from '../pipeline/limits.ts';
 import { loadPipeline } from '../pipeline/load.ts';
 import type { Params } from '../pipeline/params/spec.ts';
+import { warnProcess } from '../terminal/process-warning.ts';
 import { definitionOf, isMappable } from './definition.ts';
 import { INPUT_PARAM } from './names.ts';
 import { pipelineOf } from './pipeline.ts';
@@ -36,6 +38,8 @@ export class TaskCompiler {
     text: new WeakMap<AnyTask, Template>(),
     items: new WeakMap<AnyTask, Template>(),
   };
+  /** The warnings of each task's latest compilation, which the next one does not repeat. */
+  readonly #warnings = new WeakMap<AnyTask, readonly string[]>();
 
   constructor(place: BlobPlace) {
     this.#place = place;
@@ -80,6 +84,11 @@ export class TaskCompiler {
     return { ...spec, modules: spec.modules.with(0, { ...mapped, foreach }) };
   }
 
+  /** Makes the next run of a task upload its files again. Its code stays the same. */
+  forgetUploads(task: AnyTask): void {
+    for (const templates of Object.values(this.#templates)) templates.delete(task);
+  }
+
   /** Returns undefined if each run of the task must be compiled. */
   #template(task: AnyTask, form: 'text' | 'items'): Promise<RunSpec> | undefined {
     const templates = this.#templates[form];
@@ -97,6 +106,16 @@ export class TaskCompiler {
     const pipeline = await loadPipeline(defined);
     const bundling = getOrCreate(this.#bundles, task, () => bundleFiles(pipeline));
     bundling.catch(() => this.#bundles.delete(task));
-    return compileRun(pipeline, params, { place: this.#place, bundles: await bundling });
+    const doubts: string[] = [];
+    const spec = await compileRun(pipeline, params, {
+      place: this.#place,
+      bundles: await bundling,
+      onDoubt: (doubt) => void doubts.push(doubt),
+    });
+    const warned = this.#warnings.get(task) ?? [];
+    const warnings = runWarnings(spec, doubts);
+    for (const warning of warnings) if (!warned.includes(warning)) warnProcess(warning);
+    this.#warnings.set(task, warnings);
+    return spec;
   }
 }

@@ -3,11 +3,7 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ELEMENTS_OUTPUT } from '../core/text/task-elements.ts';
 import { SkeinError } from '../errors.ts';
-import {
-  definePipeline,
-  type DefinedPipeline,
-  type ModuleDefinition,
-} from '../pipeline/builder.ts';
+import { definePipeline, type DefinedPipeline } from '../pipeline/builder.ts';
 import { TASK_EXPORT } from '../pipeline/files/bundles/task-export.ts';
 import { dependenciesOf, type TaskDefinition } from './definition.ts';
 import {
@@ -18,7 +14,7 @@ import {
   TASK_VARIABLE,
   type Mode,
 } from './names.ts';
-import { moduleKeys, pipelineKeys } from './types.ts';
+import { moduleKeys, pipelineKeys, type AcceptedModule } from './types.ts';
 
 /** How a run gets its input: in a parameter of either type, or as the items of a map. */
 export type InputForm = 'text' | 'file' | 'items';
@@ -148,18 +144,18 @@ function commonKeys(task: TaskDefinition, layout: Layout, mode: Mode | undefined
       ...(module.cache === 'strict' &&
         layout.form === 'text' && { [INPUT_FILE]: INPUT_EXPRESSION }),
     },
-  } satisfies ModuleDefinition;
+  } satisfies AcceptedModule;
 }
 
 export function conditionName({ name }: TaskDefinition): string {
   return `${name}:if`;
 }
 
-function conditionModule(task: TaskDefinition, layout: Layout): ModuleDefinition {
+function conditionModule(task: TaskDefinition, layout: Layout): AcceptedModule {
   return { name: conditionName(task), ...commonKeys(task, layout, 'condition'), source: false };
 }
 
-function taskModule(task: TaskDefinition, layout: Layout): ModuleDefinition {
+function taskModule(task: TaskDefinition, layout: Layout): AcceptedModule {
   const { name, condition } = task;
   const { 'max-parallel': _parallel, 'fail-fast': _failFast, ...withoutItems } = task.module;
   const common = commonKeys(task, layout, layout.modes.get(task));
@@ -184,7 +180,7 @@ function taskModule(task: TaskDefinition, layout: Layout): ModuleDefinition {
   };
 }
 
-function foreachOf({ list }: TaskDefinition, { form, modes }: Layout): ModuleDefinition['foreach'] {
+function foreachOf({ list }: TaskDefinition, { form, modes }: Layout): AcceptedModule['foreach'] {
   if (form === 'items') return ['undefined'];
   return (
     list && `\${{ ${outputOf(list.name, modes.has(list) ? ELEMENTS_OUTPUT : RESULT_OUTPUT)} }}`

@@ -6,7 +6,7 @@ import { INPUT_PARAM, RESULT_OUTPUT } from './names.ts';
 import { decode } from './values/decode.ts';
 import { encode } from './values/encode.ts';
 
-interface EndedModule {
+export interface EndedModule {
   readonly name: string;
   readonly phase: string;
   readonly item: { readonly of: string; readonly index: number } | null;
@@ -28,6 +28,17 @@ export function resultOf(run: SucceededRun): unknown {
   return itemsOf(run, final)
     .filter(({ phase }) => SUCCESSES.has(phase))
     .map(valueOf);
+}
+
+/** Returns the modules whose values `resultOf` reads. */
+export function resultModules(run: SucceededRun): EndedModule[] {
+  const final = finalModule(run);
+  return final.items === null ? [final] : itemsOf(run, final);
+}
+
+/** Whether a module has succeeded and shows no values. An older cluster may have dropped them. */
+export function showsNoValues({ phase, values }: EndedModule): boolean {
+  return SUCCESSES.has(phase) && Object.keys(values).length === 0;
 }
 
 /** The compiler appends modules such as `publish build`. No task has a space in its name. */

@@ -1,5 +1,5 @@
 /** The public types of tasks. Their comments become docs/reference/tasks.md. */
-import type { ModuleDefinition, PipelineDefinition } from '../pipeline/builder.ts';
+import type { defineModule, definePipeline, ModuleDefinition } from '../pipeline/builder.ts';
 import type { ModuleContext } from '../ports/module-function.ts';
 
 /** A function with its dependencies. A run of it takes the input `I` and gives the result `R`. */
@@ -98,6 +98,9 @@ export interface ExecResult {
   readonly stderr: string;
 }
 
+/** Unlike `ModuleDefinition`, this type has all the forms that a key accepts. */
+export type AcceptedModule = Parameters<typeof defineModule>[0];
+
 /** The keys of a module that mean the same for a task. */
 export const moduleKeys = [
   'description',
@@ -125,7 +128,7 @@ export const moduleKeys = [
   'max-parallel',
   'fail-fast',
 ] as const;
-export type ModuleOptions = Pick<ModuleDefinition, (typeof moduleKeys)[number]>;
+export type ModuleOptions = Pick<AcceptedModule, (typeof moduleKeys)[number]>;
 
 /** The top-level keys of a pipeline that `defineTasks` accepts. */
 export const pipelineKeys = [
@@ -140,7 +143,10 @@ export const pipelineKeys = [
   'max-parallel',
   'retention',
 ] as const;
-export type PipelineOptions = Pick<PipelineDefinition, (typeof pipelineKeys)[number]>;
+export type PipelineOptions = Pick<
+  Parameters<typeof definePipeline>[0],
+  (typeof pipelineKeys)[number]
+>;
 
 /** The conditions of tasks that run although a dependency has failed. */
 export type CleanupCondition = 'always()' | 'failure()';

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { defineTasks, runLocally, TaskError } from '../../src/tasks/index.ts';
+import { stdout } from '../../src/terminal/standard-streams.ts';
 import { cases } from './support/cases.ts';
 import { build, echo, relay } from './support/sample-tasks.ts';
 
@@ -38,6 +40,46 @@ test('stops a command when the signal aborts', async () => {
     fn: (_, { exec }) => Promise.all([exec('sleep', ['600']), Promise.resolve(controller.abort())]),
   });
   await assert.rejects(runLocally(slow, 0, { signal: controller.signal }), { name: 'AbortError' });
+});
+
+test('fails a task at its timeout, and obeys `retry.never`', async () => {
+  const signals: AbortSignal[] = [];
+  const stuck = task('stuck', {
+    timeout: '1ms',
+    retry: { attempts: 3, never: ['MODULE_TIMEOUT'] },
+    fn: (_, { signal }) => new Promise(() => void signals.push(signal)),
+  });
+  await assert.rejects(runLocally(stuck), { code: 'MODULE_TIMEOUT', message: /ran longer than/ });
+  assert.deepEqual(
+    signals.map(({ aborted }) => aborted),
+    [true],
+  );
+});
+
+test('keeps a task that has timed out in its own directory', async () => {
+  let isInWorkDir = false;
+  const late = task('late', {
+    timeout: '1ms',
+    outputs: { log: 'log.txt' },
+    async fn(_, { signal, workDir }) {
+      await once(signal, 'abort');
+      await readFile(import.meta.filename);
+      isInWorkDir = process.cwd() === workDir;
+    },
+  });
+  await assert.rejects(runLocally(late), { code: 'MODULE_TIMEOUT' });
+  assert.ok(isInWorkDir);
+});
+
+test('warns once of progress that is not a fraction', async (t) => {
+  const write = t.mock.method(stdout, 'write', () => undefined);
+  await runLocally(
+    task('percent', { fn: (_, { progress }) => [1, 50, 100].map((done) => progress(done)) }),
+  );
+  assert.deepEqual(
+    write.mock.calls.map((call) => call.arguments[0]),
+    ['warning: progress() takes a number from 0 to 1, but got 50\n'],
+  );
 });
 
 test('refuses mistakes in definitions', async () => {

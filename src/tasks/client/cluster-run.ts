@@ -4,14 +4,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { usageError } from '../../errors.ts';
 import { RESULT_OUTPUT } from '../names.ts';
-import { finalModule, resultOf } from '../results.ts';
+import { finalModule, resultModules, resultOf, showsNoValues } from '../results.ts';
 import { decode } from '../values/decode.ts';
 import { abortable } from './abortable.ts';
 import type { Connection } from './connection.ts';
 import { throwWithHint, withHint } from './hints.ts';
 import { logLines } from './log-lines.ts';
 import { checkOptions } from './options.ts';
-import { failureOf, mapResultOf, pipelineResultOf } from './outcome.ts';
+import { checkValuesKept, failureOf, mapResultOf, pipelineResultOf } from './outcome.ts';
 import { hasEnded, taskOfModule } from './run-facts.ts';
 import type { Ending } from './shared-stream.ts';
 import type { DownloadOptions, LogLine, Run, RunProgress, WaitOptions } from './types.ts';
@@ -66,6 +66,9 @@ export class ClusterRun<R> implements Run<R> {
     if (view.phase !== 'succeeded') throw failureOf(view);
     const isTask =
       origin.kind === 'unknown' ? await reader.isOfTasks(this.id, signal) : origin.kind === 'task';
+    // Only the rows of results tell dropped values from a module that returned nothing.
+    const empty = (isTask ? resultModules(view) : view.moduleList).filter(showsNoValues);
+    if (empty.length > 0) checkValuesKept(await reader.results(this.id, signal), empty);
     return isTask ? resultOf(view) : pipelineResultOf(view);
   }
 

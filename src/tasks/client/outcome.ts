@@ -3,9 +3,8 @@ import { SkeinError } from '../../errors.ts';
 import { decodeError, ERROR_OUTPUT } from '../../executor/shared/error-value.ts';
 import type { RunResultsJson } from '../../http/views/results.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
-import { RESULT_OUTPUT } from '../names.ts';
+import { valueOf, type EndedModule } from '../results.ts';
 import { TaskError } from '../task-error.ts';
-import { decode } from '../values/decode.ts';
 import type { PipelineResult } from './types.ts';
 
 export function failureOf({ runId, name, phase, reason, moduleList }: RunJson): TaskError {
@@ -60,10 +59,30 @@ export function mapResultOf({ rows }: RunResultsJson, task: string, count: numbe
   return Array.from({ length: count }, (_, index) => {
     const name = `${task}[${index}]`;
     const row = byName.get(name);
-    if (row === undefined || row.valuesDropped) throw missingResult(name);
-    const text = row.values[RESULT_OUTPUT];
-    return typeof text === 'string' ? decode(text, `the result of "${name}"`) : undefined;
+    if (row === undefined) throw missingResult(name);
+    checkRow(row);
+    return valueOf(row);
   });
+}
+
+/** @throws SkeinError BLOB_NOT_FOUND if the values of one of the modules are missing */
+export function checkValuesKept({ rows }: RunResultsJson, modules: readonly EndedModule[]): void {
+  const names = new Set(modules.map(({ name }) => name));
+  for (const row of rows) if (names.has(row.name)) checkRow(row);
+}
+
+function checkRow({
+  name,
+  valuesDropped,
+  valuesUnavailable,
+}: RunResultsJson['rows'][number]): void {
+  if (valuesUnavailable) throw missingResult(name);
+  if (valuesDropped)
+    throw new SkeinError(
+      'BLOB_NOT_FOUND',
+      `an older version of Skein dropped the result of "${name}" when the run finished`,
+      { hint: 'Upgrade all nodes and run it again, or pass the result as a file.' },
+    );
 }
 
 function missingResult(module: string): SkeinError {

@@ -46,8 +46,9 @@ export class RunReader {
     );
   }
 
+  /** Returns the rows of a run that is known to have ended, including those that lack values. */
   results(run: string, signal?: AbortSignal): Promise<RunResultsJson> {
-    const input = { run, query: { consistency: 'strong' }, signal } as const;
+    const input = { run, query: { consistency: 'strong', partial: 'true' }, signal } as const;
     return this.#read(() => this.#client.call('GET /api/v1/runs/{run}/results', input), signal);
   }
 

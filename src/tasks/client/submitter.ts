@@ -32,7 +32,7 @@ export type Work =
 export class Submitter {
   readonly #client: Client;
   readonly #place: Uploads;
-  #compiler: TaskCompiler;
+  readonly #compiler: TaskCompiler;
 
   constructor(client: Client) {
     this.#client = client;
@@ -43,15 +43,13 @@ export class Submitter {
   /** @param signal Prevents the request, but does not interrupt it: only its response names the run. */
   async submit(work: Work, requestKey: string, signal?: AbortSignal): Promise<AcceptedJson> {
     for (let attempt = 1; ; attempt++) {
-      const compiler = this.#compiler;
       try {
         const spec = await this.#compile(work);
         signal?.throwIfAborted();
         return await postRun(this.#client, spec, requestKey, true);
       } catch (error) {
         if (attempt === ATTEMPTS_MAX || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
-        // The compiler remembers what it has uploaded.
-        if (this.#compiler === compiler) this.#compiler = new TaskCompiler(this.#place);
+        if (work.kind !== 'file') this.#compiler.forgetUploads(work.task);
       }
     }
   }

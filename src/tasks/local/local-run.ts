@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { format } from 'node:util';
+import { isWorthRetry } from '../../core/cell/rules/executions/retry.ts';
 import { errorMessage } from '../../errors.ts';
 import { decodeError, encodeError } from '../../executor/shared/error-value.ts';
 import { valuesOfReturn } from '../../executor/shared/values.ts';
@@ -20,6 +21,7 @@ import type { AnyTask, LocalOptions } from '../types.ts';
 import { encode } from '../values/encode.ts';
 import { findArtifacts, LocalFiles, placeOutput, type Artifacts } from './local-files.ts';
 import { withProcessState } from './process-state.ts';
+import { TimeLimit } from './time-limit.ts';
 
 interface Ended extends NeededModule {
   /** Whether the task or one upstream of it has failed the run. */
@@ -164,6 +166,7 @@ class LocalRun {
       const returned = await this.#attempt(call, attempt, checkpointDir);
       if (!(returned instanceof TaskError) || attempt >= call.module.retry.attempts)
         return returned;
+      if (!isWorthRetry(call.module.retry, { error: returned, exitCode: null })) return returned;
     }
   }
 
@@ -178,6 +181,8 @@ class LocalRun {
     const directory = await this.#files.newDirectory();
     const hasSource = await this.#files.placeSource(module, directory);
     const hasFiles = hasSource || module.files.inputs.length + module.files.outputs.length > 0;
+    // The default timeout would only disturb debuggers and fake timers.
+    const limit = new TimeLimit(task.module.timeout === undefined ? 0 : module.timeoutMs);
     const context: ModuleContext = {
       params: { [INPUT_PARAM]: this.#input },
       needs: this.#ended,
@@ -192,12 +197,15 @@ class LocalRun {
       module: name,
       idempotencyKey: `${this.#id}/${name}`,
       item,
-      signal: this.#signal,
+      signal: AbortSignal.any([this.#signal, limit.signal]),
       log: (...parts) => stdout.write(`${format(...parts)}\n`),
       progress: () => undefined,
     };
     const called = withProcessState(context.workDir, { ...context.env, ...context.inputs }, () =>
-      callTask(task, context, { directory, write: (text) => stdout.write(text) }),
+      limit.apply(
+        () => callTask(task, context, { directory, write: (text) => stdout.write(text) }),
+        hasFiles,
+      ),
     );
     try {
       const outputs = await called;
@@ -205,16 +213,12 @@ class LocalRun {
       if (!checked.ok) throw new OutputProblem(checked.message);
       return { outputs, artifacts: isCondition ? new Map() : await findArtifacts(task, directory) };
     } catch (error) {
-      const reason =
-        error instanceof OutputProblem
-          ? { code: 'MODULE_OUTPUT' }
-          : { code: 'MODULE_THREW', cause: decodeError(encodeError(error)) };
       return new TaskError(`${name} failed: ${errorMessage(error)}`, {
         runId: this.#id,
         task: task.name,
         module: name,
         index,
-        ...reason,
+        ...failureReason(error, limit),
       });
     }
   }
@@ -251,4 +255,10 @@ class LocalRun {
     }
     return paths;
   }
+}
+
+function failureReason(error: unknown, limit: TimeLimit): { code: string; cause?: unknown } {
+  if (limit.signal.aborted) return { code: 'MODULE_TIMEOUT' };
+  if (error instanceof OutputProblem) return { code: 'MODULE_OUTPUT' };
+  return { code: 'MODULE_THREW', cause: decodeError(encodeError(error)) };
 }

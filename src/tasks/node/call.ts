@@ -55,7 +55,7 @@ export function encodeElements(list: unknown, name: string): string[] {
 
 /** The getters spare a call the work for what it does not read. */
 function contextOf(task: TaskDefinition, module: ModuleContext, place: CommandPlace): ItemContext {
-  const { log, progress, attempt, runId, idempotencyKey, fence, workDir, checkpointDir } = module;
+  const { log, attempt, runId, idempotencyKey, fence, workDir, checkpointDir } = module;
   const {
     [TASK_VARIABLE]: _task,
     [MODE_VARIABLE]: _mode,
@@ -66,7 +66,7 @@ function contextOf(task: TaskDefinition, module: ModuleContext, place: CommandPl
   let input: unknown;
   return {
     log,
-    progress,
+    progress: checkedProgress(module),
     attempt,
     runId,
     idempotencyKey,
@@ -93,6 +93,19 @@ function contextOf(task: TaskDefinition, module: ModuleContext, place: CommandPl
     get input() {
       return (input ??= readInput(module));
     },
+  };
+}
+
+/** Other queues take a percentage or an object. That mistake is not worth failing a task for. */
+function checkedProgress({ progress, log }: ModuleContext): ModuleContext['progress'] {
+  let hasWarned = false;
+  return (fraction, message) => {
+    // Rounding hides the error of a sum of fractions.
+    if (!hasWarned && (typeof fraction !== 'number' || Math.round(fraction) > 1)) {
+      hasWarned = true;
+      log('warning: progress() takes a number from 0 to 1, but got', fraction);
+    }
+    progress(fraction, message);
   };
 }
 

@@ -74,7 +74,10 @@ scenario('files of tasks', NODE_WITH_TOOLS, async (cluster, step) => {
       join(root, 'old/lib/days.js'),
     ]);
     assert.match(stderr, /does not say which task to run.* years/);
-    await skein('run', join(root, 'old/tasks.js'), '-p', 'input=2030-01-31T12:00:00Z');
+    assert.match(
+      await skein('run', join(root, 'old/tasks.js'), '-p', 'input=2030-01-31T12:00:00Z'),
+      /^result: \[Map \{"onward" => 2030\}\]$/m,
+    );
     assert.match(await results('days'), /value[^]* \[2030-01-31T12:00:00\.000Z\] /);
     assert.match(
       await results('years'),

@@ -89,7 +89,10 @@ export const program = task('program', {
 
 const step = defineTasks(import.meta.filename, { source: 'source' });
 
-export const greeting = step('greeting', { fn: () => readFile('source/greeting.txt', 'utf8') });
+export const greeting = step('greeting', {
+  source: ['source/*.txt'],
+  fn: () => readFile('source/greeting.txt', 'utf8'),
+});
 export const build = step('build', {
   outputs: { site: 'dist' },
   fn: async (_, { exec }) => void (await exec('mkdir dist; cp source/greeting.txt dist')),

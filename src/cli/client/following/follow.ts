@@ -14,6 +14,7 @@ import { isHumanReadable, printData, type Format } from '../../output/output.ts'
 import { followPrinter, type FollowPrinter } from '../../output/printers.ts';
 import { failureBlocks } from '../../output/failures.ts';
 import { summaryBlock } from '../../output/render.ts';
+import { taskResultLine } from '../../output/task-result.ts';
 import { LogFollower, jsonLines, LogReader, namedLines, serviceNotes } from './run-logs.ts';
 import { OutageWatch } from './outage-watch.ts';
 import {
@@ -434,7 +435,7 @@ class Follower {
   async #tellPeople(final: RunJson): Promise<void> {
     const io = this.#io;
     const paint = painter(hasColour(io, io.stdout));
-    const { file, triggerUpdate, isLocal = false } = this.#options;
+    const { spec, file, triggerUpdate, isLocal = false } = this.#options;
     for (const block of failureBlocks(final, paint, {
       groups: io.env['GITHUB_ACTIONS'] === 'true',
       tails: this.#logs === undefined,
@@ -443,6 +444,8 @@ class Follower {
     }))
       line(io.stdout, block);
     line(io.stdout, `\n${summaryBlock(final, io.now(), paint, { file, triggerUpdate, isLocal })}`);
+    const result = spec && taskResultLine(spec, final);
+    if (result !== undefined) line(io.stdout, result);
     if (isLocal) return;
     const { httpUrl } = await this.#client
       .call('GET /api/v1/status')

@@ -57,6 +57,12 @@ export const notes = {
   conditionPending: { stored: 'its `if` is evaluated', shown: 'evaluating its `if` condition' },
   conditionFalse: { stored: 'its `if` is false' },
   conditionFalseWithText: { stored: 'its `if` is false: {condition}' },
+  /** This is `conditionFalseWithText` with the condition that `skein/tasks` generates. */
+  taskConditionFalse: {
+    stored:
+      "its `if` is false: !failure() && !cancelled() && needs['{task}:if'].outputs['value'] == true",
+    shown: '{task}:if did not return true',
+  },
   conditionFalseForAll: { stored: 'its `if` is false for each item' },
   unplaceable: { stored: 'no node can run it: it needs {lacks}' },
   dependencyFailed: { stored: 'needs {module}, which failed' },

@@ -23,8 +23,10 @@ export function retryWaitMs(module: ModuleRecord, entryJitter: number): number {
   return Math.round(wait);
 }
 
+type Failure = Pick<Outcome, 'error' | 'exitCode'>;
+
 /** Whether `retry.only` and `retry.never` allow a retry after this failure. */
-export function isWorthRetry(retry: RetrySpec, outcome: Outcome): boolean {
+export function isWorthRetry(retry: RetrySpec, outcome: Failure): boolean {
   const { only } = retry;
   const isNamed = only === undefined || isAmong(only, outcome) || hasThrown(retry, outcome);
   return isNamed && !isNeverRetried(retry, outcome);
@@ -34,7 +36,7 @@ export function isWorthRetry(retry: RetrySpec, outcome: Outcome): boolean {
  * Whether a function threw an out-of-memory error and `retry.only` lists MODULE_THREW. With
  * `retry.memory`, such an error is reported as MODULE_MEMORY, but it must still match MODULE_THREW.
  */
-function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Outcome): boolean {
+function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Failure): boolean {
   return (
     memoryFactor !== undefined &&
     error?.code === 'MODULE_MEMORY' &&
@@ -47,11 +49,11 @@ function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Outco
  * Whether `retry.never` lists this failure, meaning that another execution would fail in the same
  * way.
  */
-export function isNeverRetried({ never }: RetrySpec, outcome: Outcome): boolean {
+export function isNeverRetried({ never }: RetrySpec, outcome: Failure): boolean {
   return never !== undefined && isAmong(never, outcome);
 }
 
-function isAmong(ends: readonly string[], { error, exitCode }: Outcome): boolean {
+function isAmong(ends: readonly string[], { error, exitCode }: Failure): boolean {
   const code = error?.code ?? '';
   // Before level 5, a service that failed ended its command with exit code 1.
   if (code === 'MODULE_SERVICE') return ends.includes('MODULE_EXIT') || ends.includes('1');
