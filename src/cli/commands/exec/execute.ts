@@ -18,6 +18,7 @@ import { Batch, type Command, type OutputFile } from './batches/batch.ts';
 import { Journal, type StoredBatch } from './batches/journal.ts';
 import {
   checkItems,
+  checkPartialEdits,
   checkPresent,
   checkShared,
   checkStdout,
@@ -31,6 +32,7 @@ import {
   shown,
   takeOver,
   warnOfChangedShared,
+  warnOfOutdatedItems,
   withoutResults,
 } from './batches/resume.ts';
 import { withEarlierVersions } from './batches/packages.ts';
@@ -225,20 +227,12 @@ function resume(
     const session = new Session(io, client, batch, numbers);
     const localFiles = async (own: readonly number[]): Promise<LocalFiles> => {
       const texts = own.map((number) => batch.lines[number - 1]!);
-      const local = await findLocalFiles(
-        io.cwd,
-        words,
-        flags,
-        texts,
-        await shares.pathsAmong(texts),
-        own,
-      );
-      return withoutResults(io, batch, local);
+      return findLocalFiles(io.cwd, words, flags, texts, await shares.pathsAmong(texts), own);
     };
     return session.perform(async () => {
       const wanted = new Set(numbers);
       const note = continueStdout(io, batch, outputFile);
-      await checkShared(io, batch, await localFiles([]));
+      await checkShared(io, batch, withoutResults(io, batch, await localFiles([])));
       await uploading(io, client, (place) => checkStamps(place, batch));
       await checkItems(io, batch, wanted);
       await collectEarlier(io, client, batch, session.delivery, wanted);
@@ -250,6 +244,8 @@ function resume(
       session.hold(held);
       const rest = numbers.filter((number) => !batch.isDone(number) && !held.has(number));
       checkPresent(batch, rest);
+      await checkPartialEdits(io, batch, rest);
+      await warnOfOutdatedItems(io, batch, wanted, localFiles);
       const finished = `${numbers.length - rest.length - held.size} of ${formatCount(numbers.length, 'item')}`;
       say(
         io,
@@ -259,11 +255,11 @@ function resume(
         if (text !== undefined) say(io, text);
       if (rest.length === 0) return (await session.finish()) ? exitCodes.ok : EXEC_FAILED;
       const foundMs = Date.now();
-      const local = await localFiles(rest);
+      const ahead = await lookAhead(io, command, await localFiles(rest));
+      const local = withoutResults(io, batch, ahead.local);
       warnOfChangedShared(io, batch, local);
-      const ahead = await lookAhead(io, command, local);
       for (const text of ahead.warnings) say(io, `warning: ${text}`);
-      const job = await withNamedNode(session, await jobOf(io, command, ahead.local, foundMs));
+      const job = await withNamedNode(session, await jobOf(io, command, local, foundMs));
       return run(session, { ...job, plan: withEarlierVersions(batch, job.plan) });
     });
   });

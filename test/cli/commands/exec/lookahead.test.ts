@@ -10,6 +10,7 @@ import {
   findLocalFiles,
 } from '../../../../src/cli/commands/exec/inputs/local-files.ts';
 import { PathSearch } from '../../../../src/cli/commands/exec/inputs/path-search.ts';
+import { formatCommandLine } from '../../../../src/cli/commands/exec/lookahead/command-line.ts';
 import { lookAhead } from '../../../../src/cli/commands/exec/lookahead/lookahead.ts';
 
 const FILES = [
@@ -19,6 +20,7 @@ const FILES = [
   'bb.srt',
   'sort',
   'out/old',
+  'kept [1]/c.mp4',
   'd/c.mp4',
   'd/c.srt',
   'd/thumbs/x',
@@ -78,6 +80,8 @@ test('warns once about unsent files, and not after its advice is followed', asyn
     ['grep -r {} out/', 'out'],
     ['ls {//}', '{//}'],
     ['make {}', '.'],
+    ['cp -n {} "kept [1]/"', 'kept [1]/{/}'],
+    ['rsync -au {.}.mp4 "kept [1]"', 'kept [1]/{/.}.mp4'],
   ] as const) {
     const { warnings, remedy } = await look(script);
     assert.deepEqual(
@@ -101,6 +105,34 @@ test('advises the relative form of an absolute result', async (t) => {
     assert.deepEqual((await look(script)).remedy, { options: [], words: [advised] });
     assert.deepEqual((await look(advised)).warnings, [], advised);
     assert.deepEqual((await look(script, { local: true })).warnings, [], script);
+  }
+});
+
+test('an advised path keeps its wildcards and its literal characters', async (t) => {
+  const { look } = workspace(t);
+  for (const [script, advised] of [
+    ['cat {} "$HOME"/dest/*', 'cat {} "../dest/"*'],
+    [`cp {} ~/dest/'$5 "a"'`, String.raw`cp {} "../dest/\$5 \"a\""`],
+  ] as const)
+    assert.deepEqual((await look(script)).remedy?.words, [advised]);
+});
+
+test('an advised line does not print control characters in the names of items', () => {
+  const line = formatCommandLine({ options: [], words: ['wc', '{}'], listed: ['a\u001b[2J'] });
+  assert.equal(line, 'skein exec -- wc {} ::: …');
+});
+
+test('warns about effects that no option brings home', async (t) => {
+  const { look } = workspace(t);
+  for (const [script, warning] of [
+    ['realpath {}', /temporary directory/],
+    ['echo "$PWD"/{}', /temporary directory/],
+    ['touch -d 2001-01-01 {}', /modification time/],
+    ['wc {} | tee -a bb.srt', /not combined/],
+  ] as const) {
+    const { warnings, remedy } = await look(script);
+    assert.match(warnings.join('\n'), warning);
+    assert.equal(remedy, undefined, script);
   }
 });
 

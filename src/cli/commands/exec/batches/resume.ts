@@ -17,6 +17,7 @@ import type { ExecFlags } from '../flags.ts';
 import { digestOf, reopenJournal, storedBatches, type StoredBatch } from './journal.ts';
 import { filesOfTask, nameOf, type RunTask, type SentFile } from '../delivery/layout.ts';
 import type { LocalFiles } from '../inputs/local-files.ts';
+import { hasPlaceholder } from '../inputs/placeholders.ts';
 import { recordPins } from './packages.ts';
 import type { Delivery } from '../delivery/results.ts';
 import { isSpooled, outputFileOf } from '../delivery/stdout.ts';
@@ -214,20 +215,28 @@ function hasReplacedInput(batch: Batch, task: RunTask, files = filesOfTask(task)
   });
 }
 
-/** Whether the user has edited a file of the item's directory, or of its own `--in`. */
-async function hasEditedInputs(
+/** Returns the first of these files that has neither the content that was sent, nor a result. */
+async function firstEdited(
   batch: Batch,
-  { inputs = [] }: RunTask,
+  files: readonly SentFile[],
   foundMs: number,
-): Promise<boolean> {
-  for (const file of inputs)
-    if (
-      !batch.results.has(file.path) &&
-      pathExists(file.path) &&
-      !(await isUnchanged(file, foundMs))
-    )
-      return true;
-  return false;
+): Promise<string | undefined> {
+  for (const file of files) {
+    if (!pathExists(file.path) || isOutputFile(batch, file.path)) continue;
+    if (!(await isUnchanged(file, foundMs)) && !(await isResult(batch, file.path)))
+      return file.path;
+  }
+  return undefined;
+}
+
+/** Returns the files that no item has written. */
+function untouched(batch: Batch, files: readonly SentFile[] = []): SentFile[] {
+  return files.filter((file) => !batch.results.has(file.path));
+}
+
+function isOutputFile({ outputFile }: Batch, file: string): boolean {
+  const there = outputFile && tryOr(() => fs.statSync(file, { bigint: true }), undefined);
+  return there !== undefined && `${there.dev} ${there.ino}` === outputFile?.id;
 }
 
 /** Yields each item that has been part of a run, as that run knows it. */
@@ -258,7 +267,7 @@ export async function checkItems(
     else if (file && (hasReplacedInput(batch, task, [file]) || !(await isUnchanged(file, foundMs))))
       changed.push(task);
     else if (hasReplacedInput(batch, task)) unrepeatable.set(number, task);
-    else if (await hasEditedInputs(batch, task, foundMs)) changed.push(task);
+    else if (await firstEdited(batch, untouched(batch, task.inputs), foundMs)) changed.push(task);
   });
   const repeated = changed.filter(({ number }) => batch.isDone(number));
   if (repeated.length > 0)
@@ -305,9 +314,8 @@ export async function warnOfEditedInputs(io: CliIo, batch: Batch, runId: string)
   const { layout, foundMs } = batch.runs.get(runId)!;
   const edited = new Set<RunTask>();
   await inParallel(layout.tasks, async (task) => {
-    const { number, file } = task;
-    if (file === undefined || !batch.isDone(number) || batch.results.has(file.path)) return;
-    if (!(await isUnchanged(file, foundMs)) && pathExists(file.path)) edited.add(task);
+    const files = batch.isDone(task.number) ? untouched(batch, filesOfTask(task)) : [];
+    if (await firstEdited(batch, files, foundMs)) edited.add(task);
   });
   const first = layout.tasks.find((task) => edited.has(task));
   if (first === undefined) return;
@@ -318,13 +326,59 @@ export async function warnOfEditedInputs(io: CliIo, batch: Batch, runId: string)
   );
 }
 
-/** Returns the local files without those that the batch has added to the directories of `--in`. */
+/**
+ * Warns of finished items whose own files have changed, but which do not run again: a new file may
+ * be a renamed result, and an item that has edited its files would edit them twice.
+ * @param find Returns the files that these items would get now.
+ */
+export async function warnOfOutdatedItems(
+  io: CliIo,
+  batch: Batch,
+  wanted: ReadonlySet<number>,
+  find: (numbers: readonly number[]) => Promise<LocalFiles>,
+): Promise<void> {
+  const hasOwnInputs = batch.command?.flags.in?.some(hasPlaceholder) === true;
+  const tasks = [...tasksOf(batch)].filter(
+    ({ number, inputs }) =>
+      wanted.has(number) && batch.isDone(number) && (hasOwnInputs || inputs !== undefined),
+  );
+  if (tasks.length === 0) return;
+  const { items = [] } = withoutResults(io, batch, await find(tasks.map(({ number }) => number)));
+  const examples: string[] = [];
+  for (const [at, task] of tasks.entries()) {
+    const sent = new Set(filesOfTask(task).map((file) => file.path));
+    const added = items[at]!.inputs?.files.find(
+      (file) => !sent.has(file.path) && !isOutputFile(batch, file.path),
+    );
+    const file = added?.path ?? (await firstEdited(batch, task.inputs ?? [], task.foundMs));
+    if (file !== undefined) examples.push(`${path.relative(io.cwd, file)} of ${nameOf(task)}`);
+  }
+  if (examples.length > 0)
+    say(
+      io,
+      `warning: ${formatCount(examples.length, 'finished item has', 'finished items have')} new or changed files, such as ${examples[0]}; to repeat an item, run the command for it without --resume`,
+    );
+}
+
+/** Returns the local files without those that the batch has added to `--in` or to its items. */
 export function withoutResults(io: CliIo, batch: Batch, local: LocalFiles): LocalFiles {
-  const { shared = [], links = [] } = [...batch.runs.values()].at(-1)?.layout ?? {};
-  const sent = new Set([...shared, ...links].map((entry) => entry.path));
+  const layouts = Array.from(batch.runs.values(), ({ layout }) => layout);
+  const { shared = [], links = [] } = layouts.at(-1) ?? {};
+  const own = layouts
+    .flatMap(({ tasks }) => tasks)
+    .flatMap((task) => [...filesOfTask(task), ...(task.links ?? [])]);
+  const sent = new Set([...shared, ...links, ...own].map((entry) => entry.path));
   const isKept = ({ path: file }: { readonly path: string }): boolean =>
     sent.has(file) || !isMadeBy(batch, io.cwd, file);
-  return { ...local, files: local.files.filter(isKept), folders: local.folders.filter(isKept) };
+  const keptOf = ({ files, folders }: Pick<LocalFiles, 'files' | 'folders'>) => ({
+    files: files.filter(isKept),
+    folders: folders.filter(isKept),
+  });
+  const items = local.items?.map(({ inputs, ...item }) => {
+    const kept = inputs && keptOf(inputs);
+    return kept && kept.files.length + kept.folders.length > 0 ? { ...item, inputs: kept } : item;
+  });
+  return { ...local, ...keptOf(local), items };
 }
 
 /** @throws SkeinError OPTION_INVALID if the remaining items would get other files of `--in` */
@@ -378,6 +432,25 @@ export function checkPresent(batch: Batch, numbers: readonly number[]): void {
         `The file of ${nameOf(task)} no longer exists`,
         'Restore it, or repeat the command with --resume and a list without it.',
       );
+}
+
+/** @throws SkeinError OPTION_INVALID if a killed process delivered only some of an item's edits */
+export async function checkPartialEdits(
+  io: CliIo,
+  batch: Batch,
+  numbers: readonly number[],
+): Promise<void> {
+  const remaining = new Set(numbers);
+  for (const { number, argument, inputs = [], foundMs } of tasksOf(batch))
+    for (const file of remaining.has(number) ? inputs : []) {
+      const { placement, writers = [] } = batch.results.get(file.path) ?? {};
+      if (placement?.replaced !== 'input' || writers.length > 0) continue;
+      if (pathExists(file.path) && !(await isUnchanged(file, foundMs)))
+        throw usageError(
+          `The unfinished ${nameOf({ argument })} has already changed ${path.relative(io.cwd, file.path)}, and would change it twice`,
+          'Restore the file, or repeat the command with --resume and a list without that item.',
+        );
+    }
 }
 
 /** Stops the runs that a killed process left, and delivers the items that succeeded in them. */

@@ -183,7 +183,7 @@ async function withOwnInputs(
   for (const item of listed) {
     const paths = new Set(item.directory === undefined ? [] : [item.directory]);
     for (const template of templates)
-      for (const match of await search.find(template, item, hasWildcard(template))) {
+      for (const match of await matchesOfItem(search, template, item)) {
         unmatched.delete(template);
         if (match !== item.file?.path && !isWithinAny(named, match)) paths.add(match);
       }
@@ -198,6 +198,16 @@ async function withOwnInputs(
   }
   const skipped = items.flatMap(({ inputs }) => inputs?.skipped ?? []);
   return { items, unmatched: [...unmatched], skipped };
+}
+
+/** A path that exists, as in `Films [HD]/{.}.srt`, is never taken for a pattern. */
+async function matchesOfItem(
+  search: PathSearch,
+  template: string,
+  item: Item,
+): Promise<readonly string[]> {
+  const exact = await search.find(template, item, false);
+  return exact.length > 0 || !hasWildcard(template) ? exact : search.find(template, item, true);
 }
 
 async function ownInputs(

@@ -4,9 +4,11 @@ import { isWithin } from '../../../../pipeline/files/links.ts';
 import { withSlashes, type Item } from '../inputs/local-files.ts';
 import { statOf } from '../inputs/path-search.ts';
 import { expandPlaceholders, hasPlaceholder } from '../inputs/placeholders.ts';
-import { fixedPartOf, type Mention } from './mentions.ts';
+import { isWithinAny, upwardsFrom } from '../inputs/sent-tree.ts';
+import { expandsWildcards, fixedPartOf, type Mention } from './mentions.ts';
 
 const DEVICES = /^\/(?:dev|proc|sys)(?:\/|$)/;
+const WILDCARD = /([*?]+|\[[^\]]+\]|\{[^{},]*,[^{}]*\})/;
 
 interface Site {
   readonly cwd: string;
@@ -26,22 +28,33 @@ export function absolutePaths(mentions: readonly Mention[], site: Site): Absolut
   const absolute = mentions.filter(
     (each) => path.isAbsolute(each.path) && !DEVICES.test(each.path),
   );
-  const isMadeFirst = (place: string): boolean =>
-    !['read', 'remove'].includes(absolute.find((each) => isWithin(place, each.path))!.use);
-  const scratch = absolute.filter((each) => each.use === 'remove' && isMadeFirst(each.path));
-  const kept = absolute.filter(
-    (mention) => !scratch.some((each) => isWithin(each.path, mention.path)),
+  const scratch = scratchPlaces(absolute);
+  const { written = [], others = [] } = Object.groupBy(
+    absolute.filter((mention) => !isWithinAny(scratch, placeOf(mention))),
+    (mention) => (seemsWritten(mention, site) ? 'written' : 'others'),
   );
-  const written = kept.filter((mention) => seemsWritten(mention, site));
-  const read = kept.filter((mention) => !written.includes(mention) && isPersonal(mention, site));
-  const places = [...written, ...read].map((mention) => mention.path);
-  const all = absolute.filter((mention) =>
-    places.some(
-      (place) =>
-        isWithin(place, mention.path) || (mention.use === 'enter' && isWithin(mention.path, place)),
-    ),
+  const read = others.filter((mention) => isPersonal(mention, site));
+  const places = new Set([...written, ...read].map(placeOf));
+  const parents = new Set([...places].flatMap(upwardsFrom));
+  const all = absolute.filter(
+    (mention) =>
+      isWithinAny(places, placeOf(mention)) ||
+      (mention.use === 'enter' && parents.has(placeOf(mention))),
   );
   return { written, read, all };
+}
+
+function placeOf(mention: Mention): string {
+  return path.resolve(mention.path);
+}
+
+/** Returns the paths that the command first creates, and then removes. */
+function scratchPlaces(mentions: readonly Mention[]): Set<string> {
+  const firstUses = new Map<string, Mention['use']>();
+  for (const mention of mentions.toReversed())
+    for (const above of upwardsFrom(placeOf(mention))) firstUses.set(above, mention.use);
+  const removed = mentions.filter(({ use }) => use === 'remove').map(placeOf);
+  return new Set(removed.filter((place) => !['read', 'remove'].includes(firstUses.get(place)!)));
 }
 
 function seemsWritten(mention: Mention, { items }: Site): boolean {
@@ -74,6 +87,17 @@ export function relativeForm(mention: Mention, cwd: string): string {
   return `${needsDot ? './' : ''}${relative}${fixed.endsWith('/') ? '/' : ''}${mention.path.slice(fixed.length)}`;
 }
 
+/** Quotes a text so that the shell expands its wildcards and variables only if it did in `original`. */
+function quotedLike(original: string, text: string): string {
+  const expanded = original.replaceAll(/\\.|'[^']*'|("(?:\\.|[^"\\])*")/gs, '$1');
+  const special = /(?<!\\)[$`]/.test(expanded) ? /["\\]/g : /["\\$`]/g;
+  return (expandsWildcards(original) ? text.split(WILDCARD) : [text])
+    .map((piece, at) =>
+      at % 2 === 1 || piece === '' ? piece : `"${piece.replaceAll(special, '\\$&')}"`,
+    )
+    .join('');
+}
+
 /** @param words The arguments, with a shell script as one of them. */
 export function withRelativePaths(
   words: readonly string[],
@@ -101,9 +125,10 @@ export function withRelativePaths(
     }
     const keepsQuotes = [...forms].every(
       ([typed, form]) =>
-        inScript.text.includes(typed) && (typed.includes(' ') || !form.includes(' ')),
+        inScript.text.includes(typed) &&
+        (form.match(/[^\w./-]/g) ?? []).every((special) => typed.includes(special)),
     );
-    const word = keepsQuotes ? replace(inScript.text) : `"${replace(text)}"`;
+    const word = keepsQuotes ? replace(inScript.text) : quotedLike(inScript.text, replace(text));
     const script = changed[position]!;
     changed[position] =
       script.slice(0, inScript.start) + word + script.slice(inScript.start + inScript.text.length);

@@ -21,7 +21,9 @@ export function formatCommandLine({ options, words, listed }: CommandLine): stri
   );
   const line = ['skein', 'exec', ...kept, '--', ...words].map(quoteWord).join(' ');
   if (listed === undefined) return line;
-  return `${line} ::: ${listed.length > LISTED_SHOWN_MAX ? '…' : listed.map(shellQuote).join(' ')}`;
+  // A file's name must not send escape sequences to the terminal.
+  const isShown = listed.length <= LISTED_SHOWN_MAX && !/\p{Cc}/u.test(listed.join(''));
+  return `${line} ::: ${isShown ? listed.map(shellQuote).join(' ') : '…'}`;
 }
 
 export function quoteWord(word: string): string {

@@ -15,7 +15,8 @@ import {
   type AbsolutePaths,
 } from './absolute-paths.ts';
 import { quoteWord } from './command-line.ts';
-import { mentionsIn, withScript, type Mention } from './mentions.ts';
+import { localEffectWarnings } from './local-effects.ts';
+import { readCommand, withScript, type Mention } from './mentions.ts';
 import { resultDirectories, unsentPaths, type UnsentPath } from './unsent-paths.ts';
 import { unsentVariables } from './unsent-variables.ts';
 
@@ -40,7 +41,7 @@ export async function lookAhead(
   const isShell = flags.shell === true;
   const { words, scriptAt } = withScript(typed, isShell);
   const variables = knownVariables(env['HOME'], flags.env ?? []);
-  const mentions = mentionsIn(typed, isShell, variables);
+  const { mentions, calls } = readCommand(typed, isShell, variables);
 
   // A repeated request must stay the same, even after its results have made new directories here.
   const withResultDirectories = (all: readonly Mention[]): LocalFiles =>
@@ -61,7 +62,7 @@ export async function lookAhead(
   const separate = mentions.filter((mention) => !isSharedLog(mention));
   const absolute = absolutePaths(meansNodePaths ? [] : separate, { cwd, home: env['HOME'], items });
   const advised = withRelativePaths(words, absolute.all, cwd);
-  const relative = mentionsIn(advised, isShell, variables).filter(
+  const relative = readCommand(advised, isShell, variables).mentions.filter(
     (each) => isRelative(each) && !isSharedLog(each),
   );
   const unsent = await unsentPaths(relative, withResultDirectories(relative), cwd);
@@ -78,6 +79,7 @@ export async function lookAhead(
     variablesWarning(names),
     log &&
       `the items do not share ${log.typed}, so what they append is not combined; let them print it, and put >> ${quoteWord(log.path)} after the quoted command`,
+    ...(items.some((item) => item.file ?? item.directory) ? localEffectWarnings(calls) : []),
     ...inputWarnings(given, cwd),
   ];
   return {

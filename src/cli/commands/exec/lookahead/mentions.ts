@@ -6,7 +6,8 @@ import { splitWords } from '../../../../pipeline/shell/words.ts';
 import { hasWildcard } from '../inputs/path-search.ts';
 import { hasPlaceholder, PLACEHOLDER } from '../inputs/placeholders.ts';
 import { scriptPosition } from '../invocation.ts';
-import { readsWorkingDirectory, useOfArgument, type PathUse } from './path-uses.ts';
+import type { Call } from './local-effects.ts';
+import { comparedCopies, readsWorkingDirectory, useOfArgument, type PathUse } from './path-uses.ts';
 
 /** One word of a command. */
 export interface Word {
@@ -49,11 +50,11 @@ export function withScript(typed: readonly string[], isShell: boolean) {
 }
 
 /** @param variables The environment variables whose values a script can be expected to see. */
-export function mentionsIn(
+export function readCommand(
   typed: readonly string[],
   isShell: boolean,
   variables: ReadonlyMap<string, string>,
-): Mention[] {
+): { readonly mentions: Mention[]; readonly calls: Call[] } {
   const { words, scriptAt } = withScript(typed, isShell);
   const reader = new MentionReader(variables);
   reader.command(
@@ -62,7 +63,7 @@ export function mentionsIn(
       .filter(({ position }) => position !== scriptAt),
   );
   reader.script(words[scriptAt] ?? '', scriptAt);
-  return reader.mentions;
+  return reader;
 }
 
 /** Returns the start of a path that is the same for all items: `out/` for `out/small-{}`. */
@@ -72,8 +73,14 @@ export function fixedPartOf({ path: template, isPattern }: Mention): string {
   return fixed === template ? template : fixed.slice(0, fixed.lastIndexOf('/') + 1);
 }
 
+/** Whether a word of a script has wildcards outside its quotes. */
+export function expandsWildcards(word: string): boolean {
+  return hasWildcard(word.replaceAll(/'[^']*'|"[^"]*"|\\.|\$\{[^}]*\}/gs, ''));
+}
+
 class MentionReader {
   readonly mentions: Mention[] = [];
+  readonly calls: Call[] = [];
   readonly #variables: Map<string, string>;
   /** Where `cd` has led. */
   #directory = '';
@@ -122,6 +129,9 @@ class MentionReader {
       const use = useOfArgument(program, texts, at, option ?? texts[at - 1] ?? '');
       this.#argument(word, use, value ?? word.text);
     }
+    this.calls.push({ program, args: texts });
+    for (const copy of comparedCopies(program, texts))
+      if (!REMOTE_PATH.test(copy)) this.#add(args.at(-1)!, 'write', copy);
     if (readsWorkingDirectory(program, texts)) this.#add(head, 'read', '.');
   }
 
@@ -138,8 +148,7 @@ class MentionReader {
   }
 
   #add(word: Word, use: PathUse, typed = word.text): void {
-    const unquoted = word.inScript?.text.replaceAll(/'[^']*'|"[^"]*"|\\.|\$\{[^}]*\}/gs, '') ?? '';
-    const isExpanded = hasWildcard(unquoted);
+    const isExpanded = expandsWildcards(word.inScript?.text ?? '');
     if (typed === '' || (use === 'text' && !isExpanded)) return;
     const isPattern =
       isExpanded || (use !== 'read' && /\*\.\w+$/.test(typed) && !hasPlaceholder(typed));

@@ -58,6 +58,7 @@ export function useOfArgument(
 ): PathUse {
   if (program === 'sed' && position === args.length - 1 && args.some((arg) => arg.startsWith('-i')))
     return 'write';
+  if (program === 'tee' && /^(?:-a|--append)$/.test(args[0]!)) return 'append';
   const common = PROGRAMS.find(([, names]) => names.test(program));
   if (common !== undefined) return common[0];
   const resultOption = OWN_RESULT_OPTIONS.get(program) ?? RESULT_OPTION;
@@ -79,6 +80,21 @@ function useInTar(args: readonly string[], option: string): PathUse {
     args.some((arg, at) => mode.test(at === 0 ? arg.replace(/^\b/, '-') : arg));
   if (/^(?:-C|--directory)$/.test(option)) return hasMode(/^-(?:\w*x|-extract)/) ? 'write' : 'read';
   return /^(?:-?\w*f|--file)$/.test(option) && hasMode(/^-(?:\w*c|-create)/) ? 'write' : 'read';
+}
+
+/** Returns the copies that a command such as `cp -n {} out` looks for in its destination. */
+export function comparedCopies(program: string, args: readonly string[]): string[] {
+  const compares = /^-(?:[a-zA-Z]*[nu]|-no-clobber|-update|-(?:ignore-)?existing)/;
+  if (!/^(?:cp|mv|rsync)$/.test(program) || !args.some((arg) => compares.test(arg))) return [];
+  const paths = args.filter((arg) => !arg.startsWith('-'));
+  const destination = args.includes('-t') ? paths.shift() : paths.pop();
+  return paths.map((source) => {
+    const name = source
+      .split(/\/(?![./]?\})/)
+      .at(-1)!
+      .replace(/\{(\.?)\}/, '{/$1}');
+    return `${destination!.replace(/\/$/, '')}/${name}`;
+  });
 }
 
 /** `.` means other things too, as in `jq .`, so only known programs count. */

@@ -14,7 +14,14 @@ import {
   withEarlierVersions,
 } from '../../../../../src/cli/commands/exec/batches/packages.ts';
 import { Delivery } from '../../../../../src/cli/commands/exec/delivery/results.ts';
-import { checkItems } from '../../../../../src/cli/commands/exec/batches/resume.ts';
+import { findLocalFiles } from '../../../../../src/cli/commands/exec/inputs/local-files.ts';
+import {
+  checkItems,
+  checkPartialEdits,
+  warnOfEditedInputs,
+  warnOfOutdatedItems,
+  withoutResults,
+} from '../../../../../src/cli/commands/exec/batches/resume.ts';
 import { orderWarning } from '../../../../../src/cli/commands/exec/delivery/stdout.ts';
 import { processIo, type CliIo } from '../../../../../src/cli/io.ts';
 import { hashFile } from '../../../../../src/io/blobs/import-file.ts';
@@ -77,6 +84,65 @@ test('an item that was delivered as failed is a problem if a merge overrules the
   await delivery.complete([{ name: 'values[0]', phase: 'succeeded', files: {} }]);
   assert.deepEqual([delivery.report(), batch.isDone(1)], [false, false]);
   assert.match(stderr(), /item "a" succeeded after it had been reported as failed/);
+});
+
+/** Returns a batch whose only item is the directory `a`, which was sent with the file `x`. */
+async function directoryBatch(io: CliIo) {
+  const write = async (name: string, text: string) => {
+    const path = join(io.cwd, 'a', name);
+    fs.writeFileSync(path, text);
+    return { path, cid: (await hashFile(path)).cid, size: text.length, executable: false };
+  };
+  fs.mkdirSync(join(io.cwd, 'a'));
+  const batch = new Batch();
+  const tasks = [{ ...layout.tasks[0]!, inputs: [await write('x', 'sent')] }];
+  batch.add({ type: 'run', layout: { ...layout, tasks }, foundMs: 0 });
+  const deliver = async (name: string): Promise<void> => {
+    const { path, cid, size } = await write(name, 'result');
+    const isChange = name === 'x';
+    const writer = { number: 1, content: cid, isChange, aside: name };
+    const placement = { size, modifiedMs: 0, ...(isChange && { replaced: 'input' as const }) };
+    batch.add({ type: 'result', path, writer, placement });
+  };
+  const find = () => findLocalFiles(io.cwd, ['{}'], {}, ['a'], new Set());
+  return { batch, write, deliver, find };
+}
+
+test('a changed directory runs again without its earlier results', async (t) => {
+  const { io, stderr } = setUp(t);
+  const { batch, write, deliver, find } = await directoryBatch(io);
+  await deliver('all');
+  batch.add({ type: 'ended', number: 1, runId: 'run', hasSucceeded: true });
+  const edited = await write('x', 'edited');
+  await warnOfEditedInputs(io, batch, 'run');
+  assert.match(stderr(), /a changed while the batch ran/);
+  await checkItems(io, batch, new Set([1]));
+  const { files } = withoutResults(io, batch, await find()).items![0]!.inputs!;
+  assert.deepEqual([batch.isDone(1), files.map(({ path }) => path)], [false, [edited.path]]);
+});
+
+test('--resume names a changed directory that it does not repeat', async (t) => {
+  const { io, stderr } = setUp(t);
+  const { batch, write, deliver, find } = await directoryBatch(io);
+  const warning = () => warnOfOutdatedItems(io, batch, new Set([1]), find).then(stderr);
+  await deliver('x');
+  await deliver('all');
+  batch.add({ type: 'ended', number: 1, runId: 'run', hasSucceeded: true });
+  assert.equal(await warning(), '');
+  await write('x', 'edited');
+  assert.match(await warning(), /such as a.x of item "a"/);
+  await write('new', '');
+  assert.match(await warning(), /such as a.new of item "a"/);
+});
+
+test('--resume refuses a directory whose edits were delivered in part', async (t) => {
+  const { io } = setUp(t);
+  const { batch, write, deliver } = await directoryBatch(io);
+  await deliver('x');
+  batch.add({ type: 'start', pid: process.pid, staging: '' });
+  await assert.rejects(checkPartialEdits(io, batch, [1]), /would change it twice/);
+  await write('x', 'sent');
+  await checkPartialEdits(io, batch, [1]);
 });
 
 test('--resume warns if an item will print twice or out of order', (t) => {
