@@ -143,6 +143,11 @@ export const LINES: Readonly<Record<string, Line>> = {
     command: 'cp -n {} out/{}',
     ...unsent,
   },
+  'unsent: a copy in a directory': {
+    setup: 'echo done > out/a.txt',
+    command: 'cp -n {} out/',
+    ...unsent,
+  },
   'unsent: a log for each item': {
     setup: 'echo first > a.log',
     command: `'wc -l {} >> {.}.log'`,
@@ -216,6 +221,7 @@ export const LINES: Readonly<Record<string, Line>> = {
     ...absolute,
   },
   'absolute: an input': { command: 'grep -f "$PWD/words" {}', ...absolute },
+  'absolute: a wildcard': { command: `'cat {} "$HOME"/case/work/out/*'`, ...absolute },
   'absolute: a common mount': { command: 'cp {} $NAS/', says: absolute.says },
   'absolute: a scratch file': {
     command: `'sort {} > /tmp/{#}.tmp 2> /dev/null && mv /tmp/{#}.tmp {.}.sorted'`,

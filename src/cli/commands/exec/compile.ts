@@ -33,7 +33,7 @@ import { loadPipeline } from '../../../pipeline/load.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import type { Problem } from '../../../pipeline/text/problems.ts';
 import type { ExecFlags } from './flags.ts';
-import { putItemTrees } from './inputs/item-trees.ts';
+import { putItemTrees } from '../../../io/blobs/item-trees.ts';
 import { filesOfItem, remotePath, type Item, type LocalFiles } from './inputs/local-files.ts';
 import { itemVariables, legacyScriptOf } from './legacy-script.ts';
 import {

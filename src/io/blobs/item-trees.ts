@@ -1,12 +1,12 @@
-/** Uploads the file lists of the items that have several files (`core/cell/spec/lists/exec-rows.ts`). */
-import { sourceParam } from '../../../../core/cell/spec/files/source.ts';
-import { FILES_COUNT_MAX } from '../../../../core/cell/spec/limits.ts';
-import type { FilesRef, FileTree, Json } from '../../../../core/cell/spec/types.ts';
-import type { Uploads } from '../../../../io/blobs/uploads.ts';
-import { inSlices } from '../../../../io/in-slices.ts';
-import { putTree, treeRef } from '../../../../pipeline/files/params/submit-files.ts';
-import { encodeDetailsInSlices } from '../../../../protocol/blobs/details-codec.ts';
-import { encodeTree } from '../../../../protocol/blobs/tree-codec.ts';
+/** Uploads the file lists of the `exec` items that have several files (`core/cell/spec/lists/exec-rows.ts`). */
+import { sourceParam } from '../../core/cell/spec/files/source.ts';
+import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
+import type { FilesRef, FileTree, Json } from '../../core/cell/spec/types.ts';
+import type { Uploads } from './uploads.ts';
+import { inSlices } from '../in-slices.ts';
+import { putTree, treeRef } from '../../pipeline/files/params/submit-files.ts';
+import { encodeDetailsInSlices } from '../../protocol/blobs/details-codec.ts';
+import { encodeTree } from '../../protocol/blobs/tree-codec.ts';
 
 interface ItemTrees {
   readonly refs: readonly FilesRef[];
