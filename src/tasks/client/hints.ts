@@ -7,6 +7,8 @@ const CLIENT_HINTS: Partial<Record<ErrorCode, string>> = {
   API_UNREACHABLE:
     'Start a node with `npx skein` in another terminal, or name one with connect({ api }) or SKEIN_API. `runLocally` needs no node.',
   REQUEST_KEY_USED: 'Use a new `key` if the input or the code has changed.',
+  RUN_NOT_FOUND:
+    'Use the `id` of the run, not its `key`. `skein runs history` lists the runs that have expired.',
   OPTION_INVALID: '',
   REQUEST_INVALID: '',
   PIPELINE_INVALID: '',
