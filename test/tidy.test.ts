@@ -146,11 +146,12 @@ test('only src/terminal writes to the standard streams', () => {
   const exempt = new Set([
     // This file must run on old versions of Node.js, and prints only fixed text and its own paths.
     'src/cli/reexecute.ts',
-    // These run in child processes, whose streams are pipes to the node.
+    // These run in child processes, whose streams are pipes to their parent.
     'src/executor/drivers/function/host.ts',
     'src/executor/supervisor/supervisor.ts',
     'src/executor/workdir/isolation/helper-main.ts',
     'src/features/shares/io/publisher/main.ts',
+    'src/pipeline/files/bundles/npm/probe-main.ts',
   ]);
   const files = sources.filter(
     ({ file }) => /^(?:src|sim)\/(?!terminal\/|web\/)/.test(file) && !exempt.has(file),
