@@ -39,6 +39,7 @@ class Fixture {
       knownNode: () => undefined,
       checkSuspended: () => undefined,
       hasJustWoken: () => false,
+      readSizes: () => undefined,
       requests: { ask: () => () => undefined },
       packs: noPacks,
       stateBlobs: noStateBlobs,

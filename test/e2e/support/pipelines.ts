@@ -13,7 +13,7 @@ interface ModuleText {
   readonly effectful?: boolean;
   readonly timeout?: string;
   readonly grace?: string;
-  readonly requires?: { readonly labels: readonly string[] };
+  readonly requires?: { readonly labels?: readonly string[]; readonly node?: string };
   readonly mutex?: string | readonly string[];
   readonly duration?: string;
   readonly hedge?: boolean;

@@ -85,7 +85,7 @@ test('an attached exec gets the copies of its inputs when it has ended [full]', 
 });
 
 test('a run without an attached client gets the copies of its inputs at once [full]', () => {
-  const batch = new Batch(EQUAL, { readerNode: undefined });
+  const batch = new Batch(EQUAL, { readerNode: undefined as never });
   batch.copyEverything();
   assert.ok(batch.recorded.length < ITEMS.length / 2);
 });
