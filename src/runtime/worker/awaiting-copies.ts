@@ -30,6 +30,8 @@ const NOT_SYNCED = {
   code: 'NODE_EXHAUSTED',
   message: "its artifacts could not be synced to this node's disk",
 };
+/** The most copies to readers that no result waits for. A reader fetches further files itself. */
+const EARLY_COPIES_MAX = 64;
 
 interface Waiting {
   readonly item: ResultItem;
@@ -71,6 +73,7 @@ export class AwaitingCopies {
   readonly #hooks: AwaitingCopiesHooks;
   readonly #waiting = new Map<Fence, Waiting>();
   #telling = false;
+  #earlyCopies = 0;
   /** The latest confirmation of a copy of the empty file list. */
   #emptyCopy: { readonly node: NodeId; readonly until: number } | undefined;
   /** The time until which this node's own confirmation of that list holds. */
@@ -136,8 +139,27 @@ export class AwaitingCopies {
     this.#waiting.set(item.fence, waiting);
     const isSynced = waiting.since < this.#emptySyncedUntil && hasNoFiles(item);
     if (!isSynced && !mutant(this.#context.init, 'result-before-sync')) this.#syncOwn(waiting);
+    if (copies === 1) this.#copyToReader(waiting);
     this.#step(waiting);
     if (!waiting.sent) this.#tellSoon();
+  }
+
+  /** Starts the transfer that the reader's download needs anyway. The result does not wait for it. */
+  #copyToReader({ item, readerNode }: Waiting): void {
+    if (readerNode === undefined || hasNoFiles(item) || this.#earlyCopies >= EARLY_COPIES_MAX)
+      return;
+    const node = this.#hooks.others().find((other) => other === readerNode);
+    if (node === undefined) return;
+    this.#earlyCopies++;
+    this.#hooks.requests.ask({
+      node,
+      refs: blobsOfOutcome(item.outcome),
+      holders: [this.#context.self],
+      check: false,
+      urgent: true,
+      push: true,
+      done: () => void this.#earlyCopies--,
+    });
   }
 
   /** Syncs the local files, which the executor leaves to this step so that it overlaps the copy. */

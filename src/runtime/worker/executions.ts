@@ -3,7 +3,7 @@
  * with the leader; this class decides what to accept, start, stop and requeue.
  */
 import { secretDenial } from '../../core/cell/secrets/builds.ts';
-import { copiesWanted } from '../../core/cell/state/files/copies.ts';
+import { copiesWanted, makesFinalArtifacts } from '../../core/cell/state/files/copies.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
 import { graceMsOf, isExclusive } from '../../core/cell/spec/policy.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
@@ -474,6 +474,7 @@ export class Executions {
     if (gpus === undefined) return this.#decline([claimOf(item)], false);
     this.#reportGpus(gpus);
     const copies = copiesWanted(spec, templateOf(item));
+    const isIntermediate = copies === 1 && !makesFinalArtifacts(spec, templateOf(item));
     const running: Running = {
       item,
       cpu,
@@ -485,7 +486,7 @@ export class Executions {
       stoppedAt: Infinity,
       copies,
       origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
-      readerNode: spec.readerNode,
+      readerNode: isIntermediate ? undefined : spec.readerNode,
     };
     this.#cpuUsed += cpu;
     this.#running.set(item.fence, running);

@@ -137,6 +137,14 @@ for (const oneCopy of [false, true])
     batch.copyEverything();
   });
 
+test('results with oneCopy go to the reader before it requests them [full]', () => {
+  const batch = new Batch(EQUAL, { oneCopy: true });
+  batch.finish();
+  batch.scene.run(200);
+  assert.ok(batch.recorded.some(({ nodeId }) => nodeId !== batch.witness.id));
+  assert.equal(batch.results.filter((cid) => !batch.witness.blobs.whole.has(cid)).length, 0);
+});
+
 test('a batch with oneCopy gets all its copies after a partition [full]', () => {
   const batch = new Batch(FAR_NODE, { oneCopy: true });
   batch.until('some results', () => batch.recorded.length >= ITEMS.length / 4);
