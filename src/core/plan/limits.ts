@@ -118,8 +118,15 @@ export const CACHE_RUNS_COMPARED_MAX = 10;
 /** Changes that `module explain` lists for a cache miss, and files that it lists for each change. */
 export const CACHE_CHANGES_MAX = 20;
 
-/** A module that takes longer than this is not claimed ahead. @limit results */
+/**
+ * A module that takes longer than this is not claimed ahead, unless its file is large.
+ * @limit results
+ */
 export const SHORT_MODULE_MS_MAX = 5_000;
+/** The same for the items of a list of large files, whose slots would idle during each fetch. */
+export const LARGE_ITEM_MS_MAX = 15_000;
+/** The average size from which the files of a list count as large. */
+export const LARGE_ITEM_BYTES_MIN = 16 * 1024 * 1024;
 /**
  * A node's queue holds about this much work for each slot, and at least one module. That covers
  * grouping and copying results, committing them and assigning the next claim, also on slow disks.

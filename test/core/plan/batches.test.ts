@@ -112,6 +112,16 @@ test('a distant node is passed over until the work proves to be worth the transf
   assert.deepEqual(bed.fill(), ['b1']);
 });
 
+test('a distant node gets no item that a slower transfer would make late', () => {
+  const firstClaims = (count: number): string[] => {
+    const bed = new Bed(MB / 4);
+    bed.begin(repeated(2)).itemsOnB(1000);
+    return bed.begin(repeated(count)).fill();
+  };
+  assert.deepEqual(firstClaims(7), ['a0']);
+  assert.deepEqual(firstClaims(9), ['a0', 'b1']);
+});
+
 test('an outlier starts first, except under max-parallel', () => {
   const sizes = [...repeated(9), 10 * MB];
   assert.deepEqual(new Bed().begin(sizes).fill(), ['a9', 'b0']);

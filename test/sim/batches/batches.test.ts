@@ -39,6 +39,11 @@ test('with one copy, other nodes help despite a slow link at the user [full]', (
   assert.ok(ms <= 15_000);
 });
 
+test('large files are fetched while earlier items run [full]', () => {
+  const { ms } = new ModelCluster([host(300), host(300), host(300)]).run(files(36, 50, 10_000));
+  assert.ok(ms <= 70_000, `${ms} ms`);
+});
+
 test('whole nodes keep a second batch away from a slow node [full]', () => {
   const hosts = [host(), host(), host(1000, 10)];
   const items = files(28, 0.01, 3000);

@@ -12,7 +12,12 @@ import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import { Heap } from '../../lib/collections/heap.ts';
 import type { NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { AHEAD_QUEUES_MAX, QUEUE_REST_MS, RECALL_CHECKS_PER_MS } from '../limits.ts';
+import {
+  AHEAD_QUEUES_MAX,
+  HOLDER_RECHECK_MS,
+  QUEUE_REST_MS,
+  RECALL_CHECKS_PER_MS,
+} from '../limits.ts';
 import { hasCapacity, type NodeCapacity } from '../placement.ts';
 import type { Placer } from '../placer.ts';
 import type { PlanContext } from '../plan-context.ts';
@@ -20,7 +25,7 @@ import { queueBefore, type Bucket, type Queue } from '../queues.ts';
 import type { ReadyModules } from '../ready.ts';
 import { advanceFront, frontOf, userOrder, type Front } from '../users/fronts.ts';
 import { NodeQueues, type Waiter } from './node-queues.ts';
-import { ShortModules } from './short-modules.ts';
+import { isLargeItem, ShortModules } from './short-modules.ts';
 
 export interface ClaimsAheadInit {
   readonly ready: ReadyModules;
@@ -62,6 +67,8 @@ export class ClaimsAhead {
   private readonly restsUntil = new Map<NodeId, number>();
   private checkAt = 0;
   private isCheckOwed = false;
+  /** When to offer large items again. No event says that a link or a slot is nearly free. */
+  private offerAt = Infinity;
 
   constructor(init: ClaimsAheadInit) {
     this.init = init;
@@ -73,6 +80,7 @@ export class ClaimsAhead {
     this.restsUntil.clear();
     this.checkAt = 0;
     this.isCheckOwed = false;
+    this.offerAt = Infinity;
   }
 
   rebuild(state: CellState): void {
@@ -80,9 +88,9 @@ export class ClaimsAhead {
       for (const module of claims.values()) if (isQueued(module)) this.queued.add(module);
   }
 
-  /** The time at which a check for recalls that had to be postponed is due. */
+  /** The time at which a postponed check for recalls or offer of large items is due. */
   get nextAt(): number {
-    return this.isCheckOwed ? this.checkAt : Infinity;
+    return Math.min(this.offerAt, this.isCheckOwed ? this.checkAt : Infinity);
   }
 
   onModule(state: CellState, module: ModuleRecord): void {
@@ -102,6 +110,8 @@ export class ClaimsAhead {
     const { ready, isEnding } = this.init;
     const heads = buckets.flatMap((bucket) => ready.head(state, bucket, now) ?? []);
     const adds = call.mayAdd && heads.some((queue) => this.isQueueable(state, queue));
+    const offersAgain = adds && heads.some(({ modules }) => isLargeItem(modules.peek()!));
+    this.offerAt = offersAgain ? now + HOLDER_RECHECK_MS : Infinity;
     const checks = this.queued.size > 0 && now >= this.checkAt;
     this.isCheckOwed = this.queued.size > 0 && !checks;
     if (!adds && !checks) return [];

@@ -11,7 +11,7 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { AHEAD_MS, QUEUED_PER_NODE_MAX, SHORT_MODULE_MS_MAX } from '../limits.ts';
 import { hasFreeGpus, type NodeCapacity } from '../placement.ts';
-import { hasDependents, type ShortModules } from './short-modules.ts';
+import { hasDependents, isLargeItem, shortMsMax, type ShortModules } from './short-modules.ts';
 
 /** Ready modules that wait for capacity, and that other modules must not be queued in front of. */
 export interface Waiter {
@@ -32,6 +32,8 @@ export interface Waiter {
 interface Held {
   milliCpu: number;
   memory: number;
+  /** The CPU of the short modules that will not end soon. Nothing is queued behind them yet. */
+  busyMilliCpu: number;
   /** Whether the node has recently started a module with dependents. */
   awaitsDependents: boolean;
 }
@@ -63,7 +65,8 @@ export class NodeQueues {
       return false;
     const held = this.heldOn(room);
     const wanted = room.totalMilliCpu - held.milliCpu + excess;
-    return !held.awaitsDependents && wanted <= this.servingCpu(room, requirement) * (1 + depth);
+    const serving = this.servingCpu(room, requirement);
+    return !held.awaitsDependents && wanted <= serving + (serving - held.busyMilliCpu) * depth;
   }
 
   /** Whether long modules leave the node no capacity for queued modules of this size. */
@@ -97,14 +100,18 @@ export class NodeQueues {
   private heldOn(room: NodeCapacity): Held {
     return getOrCreate(this.held, room, () => {
       const { state, now, short, isEnding } = this.init;
-      const held: Held = { milliCpu: 0, memory: 0, awaitsDependents: false };
+      const held: Held = { milliCpu: 0, memory: 0, busyMilliCpu: 0, awaitsDependents: false };
       for (const [fence, module] of room.record.claims) {
         if (isQueued(module) || isEnding(module) || state.awaitingCopies.has(fence)) continue;
-        const isRecent = now - module.startedAt <= SHORT_MODULE_MS_MAX;
+        const ageMs = now - module.startedAt;
+        const isRecent = ageMs <= shortMsMax(module);
         held.awaitsDependents ||= isRecent && hasDependents(module);
-        if (isRecent && short.durationMs(state, module) !== undefined) continue;
-        held.milliCpu += module.requirement.milliCpu;
-        held.memory += module.requirement.memory;
+        const durationMs = isRecent ? short.durationMs(state, module) : undefined;
+        if (durationMs === undefined) {
+          held.milliCpu += module.requirement.milliCpu;
+          held.memory += module.requirement.memory;
+        } else if (durationMs - ageMs > SHORT_MODULE_MS_MAX && isLargeItem(module))
+          held.busyMilliCpu += module.requirement.milliCpu;
       }
       return held;
     });

@@ -1,11 +1,18 @@
 /** Decides from measured durations which modules are short enough to be claimed ahead. */
 import { LEARNED_WEIGHT } from '../../cell/spec/limits.ts';
 import { specOf } from '../../cell/state/accessors.ts';
+import { listedFile } from '../../cell/state/foreach.ts';
 import { mayQueue } from '../../cell/state/scheduling/queued-ahead.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { MEASURED_KINDS_MAX, MEASUREMENT_VALID_MS, SHORT_MODULE_MS_MAX } from '../limits.ts';
+import {
+  LARGE_ITEM_BYTES_MIN,
+  LARGE_ITEM_MS_MAX,
+  MEASURED_KINDS_MAX,
+  MEASUREMENT_VALID_MS,
+  SHORT_MODULE_MS_MAX,
+} from '../limits.ts';
 import { kindOfModule } from '../module-kinds.ts';
 
 /** The average time for which modules of one kind have held their slots, as of the time `at`. */
@@ -28,16 +35,16 @@ export class ShortModules {
     if (outcome === null || reusedFrom !== 0 || run.summary) return;
     const kind = kindOfModule(module);
     const ms = outcome.durationMs + (outcome.beginning?.beganMs ?? 0);
-    const before = this.measured(state, kind) ?? ms;
+    const before = this.measured(state, module) ?? ms;
     this.measurements.set(kind, { ms: before + (ms - before) * LEARNED_WEIGHT, at: state.now });
     trimOldest(this.measurements, MEASURED_KINDS_MAX);
   }
 
   /** Returns a module's measured duration, or undefined if it is long or was not measured lately. */
   durationMs(state: CellState, module: ModuleRecord): number | undefined {
-    const ms = this.measured(state, kindOfModule(module));
+    const ms = this.measured(state, module);
     if (ms === undefined || mutant(state.hooks, 'long-module-queued')) return ms;
-    return Math.max(ms, specOf(module).durationMs) <= SHORT_MODULE_MS_MAX ? ms : undefined;
+    return Math.max(ms, specOf(module).durationMs) <= shortMsMax(module) ? ms : undefined;
   }
 
   /** Whether the planner may claim this module ahead. */
@@ -51,10 +58,24 @@ export class ShortModules {
     );
   }
 
-  private measured({ now }: CellState, kind: string): number | undefined {
-    const known = this.measurements.get(kind);
-    return known !== undefined && now - known.at <= MEASUREMENT_VALID_MS ? known.ms : undefined;
+  private measured({ now }: CellState, module: ModuleRecord): number | undefined {
+    const known = this.measurements.get(kindOfModule(module));
+    const validMs = MEASUREMENT_VALID_MS * (shortMsMax(module) / SHORT_MODULE_MS_MAX);
+    return known !== undefined && now - known.at <= validMs ? known.ms : undefined;
   }
+}
+
+/** Whether a module is an item of a list of large files that were submitted with its run. */
+export function isLargeItem(module: ModuleRecord): boolean {
+  if (module.item === -1 || specOf(module).foreach?.source.type !== 'param') return false;
+  const files = listedFile(module)?.files;
+  if (files === undefined || files.share !== undefined) return false;
+  return files.size >= files.count * LARGE_ITEM_BYTES_MIN;
+}
+
+/** Returns the longest duration with which a module counts as short. */
+export function shortMsMax(module: ModuleRecord): number {
+  return isLargeItem(module) ? LARGE_ITEM_MS_MAX : SHORT_MODULE_MS_MAX;
 }
 
 /**

@@ -7,11 +7,12 @@ import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import type { NodeId } from '../../lib/ids.ts';
+import { shortMsMax } from '../ahead/short-modules.ts';
 import { Backlog, gpusReleasedMs, remainingMs, type Release } from '../backlog.ts';
 import { UNKNOWN_DURATION_MS } from '../durations.ts';
 import type { Demand } from '../demand.ts';
 import { knownSpeed } from '../estimates.ts';
-import { MOVE_MS_MIN, PLACEMENTS_MAX, SHORT_MODULE_MS_MAX } from '../limits.ts';
+import { MOVE_MS_MIN, PLACEMENTS_MAX } from '../limits.ts';
 import {
   inputLocations,
   missingBytes,
@@ -170,7 +171,7 @@ export class Estimator {
       const node = new NodeForecast(
         room,
         lanesMs,
-        room.hasQueue && typical.workMs <= SHORT_MODULE_MS_MAX,
+        room.hasQueue && typical.workMs <= shortMsMax(item),
       );
       for (const { module, slot } of claims.filter(isOwn)) {
         const bytes = batches.bytesOf(module);

@@ -14,6 +14,8 @@ import type { NodeForecast } from './node-forecast.ts';
 const TOLERANCE = 0.05;
 /** The same as a time, while nothing is known about the work, which may take far longer. */
 const UNKNOWN_WORK_TOLERANCE_MS = 2000;
+/** A transfer may take this fraction longer than estimated, because copies share its link. */
+const TRANSFER_MARGIN = 0.5;
 
 /**
  * Why a node is passed over. With `late`, the batch would have to wait for its result. With `link`,
@@ -75,9 +77,12 @@ export class Forecast {
     const deadlineMs = Math.max(goodMs, this.endMs);
     const home = estimates[this.nodes.findIndex(({ room }) => isHome(demand, room))];
     const staysHome = this.isLinkFull(demand) && home !== undefined && home.sumMs <= deadlineMs;
+    // While the work is unknown, the batch probably ends later than forecast.
+    const margin = this.isWorkKnown ? TRANSFER_MARGIN : 0;
     const objectionTo = (estimate: Estimate): Objection | undefined => {
       if (stalledMs >= Math.min(estimate.sumMs, HOLDER_WAIT_MS_MAX)) return undefined;
-      if (estimate.sumMs > deadlineMs) return 'late';
+      const marginMs = margin * (estimate.moveMs + estimate.returnMs);
+      if (estimate.sumMs > Math.max(goodMs, this.endMs - marginMs)) return 'late';
       return staysHome && estimate !== home ? 'link' : undefined;
     };
     return new Map(
