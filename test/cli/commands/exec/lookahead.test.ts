@@ -80,6 +80,8 @@ test('warns once about unsent files, and not after its advice is followed', asyn
     ['grep -r {} out/', 'out'],
     ['ls {//}', '{//}'],
     ['make {}', '.'],
+    ['grep -cfbb.srt {}', 'bb.srt'],
+    ['to={//}; cd "${to:?}" && cat c.srt', '{//}/c.srt'],
     ['cp -n {} "kept [1]/"', 'kept [1]/{/}'],
     ['rsync -au {.}.mp4 "kept [1]"', 'kept [1]/{/.}.mp4'],
   ] as const) {

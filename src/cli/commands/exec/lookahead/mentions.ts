@@ -33,8 +33,10 @@ export interface Mention {
 /** Words that may precede the program. */
 const BEFORE_PROGRAM =
   /^(?:[!{]|do|elif|else|if|then|until|while|command|env|exec|ionice|nice|nohup|sudo|time|timeout|-.*|[\d.]+[smh]?|\w+=.*)$/s;
-const VARIABLE = /\$(?:(\w+)|\{(\w+)\})/g;
+const VARIABLE = /\$(?:(\w+)|\{(\w+)(?::?[?-][^{}]*)?\})/g;
 const SEPARATORS = /[\s"'`=<>|;&(),:@]+/;
+/** Matches the file in `grep -cfwords`. */
+const ATTACHED_FILE = /^-[a-zA-Z]*?f(.{3,})$/s;
 const REMOTE_PATH = /^(?:\w+:\/\/|share:|[\w.@-]{2,}:[/~])/;
 const REDIRECTIONS: Readonly<Record<string, PathUse>> = {
   '<': 'read',
@@ -128,6 +130,8 @@ class MentionReader {
       const [, option, value] = /^([\w-]+(?==)|-[a-zA-Z](?=[./~]))=?(.+)$/s.exec(word.text) ?? [];
       const use = useOfArgument(program, texts, at, option ?? texts[at - 1] ?? '');
       this.#argument(word, use, value ?? word.text);
+      const attached = use === 'read' ? ATTACHED_FILE.exec(word.text)?.[1] : undefined;
+      if (attached !== undefined && value === undefined) this.#add(word, use, attached);
     }
     this.calls.push({ program, args: texts });
     for (const copy of comparedCopies(program, texts))
