@@ -13,7 +13,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json ./
 COPY src src
 COPY clients clients
-COPY examples/first-tasks examples/first-tasks
+COPY examples examples
 # The web UI includes the simulator.
 COPY sim sim
 # The context has no .git, so this argument gives the commit that `skein version` shows.

@@ -12,7 +12,7 @@ import { TestBed } from './harness.ts';
 const root = join(import.meta.dirname, '../../src/cli');
 
 function filesWith(pattern: RegExp): string[] {
-  return globSync(['**/*.ts', '../features/*/cli/**/*.ts'], { cwd: root })
+  return globSync(['**/*.ts', '../client/**/*.ts', '../features/*/cli/**/*.ts'], { cwd: root })
     .filter((file) => pattern.test(readFileSync(join(root, file), 'utf8')))
     .map((file) => file.replaceAll('\\', '/'));
 }
@@ -20,7 +20,7 @@ function filesWith(pattern: RegExp): string[] {
 test('command registration, option creation and raw API requests are each confined to one source file', () => {
   assert.deepEqual(filesWith(/\.(?:command|action|option|addOption)\(/), ['command.ts']);
   assert.deepEqual(filesWith(/new Option\(/), ['flags.ts']);
-  assert.deepEqual(filesWith(/[cC]lient\s*\.request\(|'idempotency-key'/), ['client/client.ts']);
+  assert.deepEqual(filesWith(/[cC]lient\s*\.request\(|'idempotency-key'/), ['../client/client.ts']);
 });
 
 test('a command receives arguments and flags of the inferred types', async () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
+import { storableResult } from '../../src/protocol/read-back.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { capabilities, cellName as cell, succeeded } from '../core/cell/support/cells.ts';
 import { FakeContext } from './fake-context.ts';
@@ -36,7 +37,9 @@ test("the messages of the leader's own worker arrive in their decoded form", () 
   for (const message of [opening, { type: 'results', cell, id: 1, items } as const]) {
     const decoded = decodeWork(encodeWork(message, LEVEL));
     assert.notDeepEqual(decoded, message);
-    assert.deepEqual(sentToSelf(message), [decoded]);
+    // A worker reads each result back before it sends it.
+    const sent = 'items' in message ? { ...message, items: items.map(storableResult) } : message;
+    assert.deepEqual(sentToSelf(sent), [decoded]);
   }
 });
 

@@ -11,7 +11,7 @@ import { fileParam } from '../fields/module/items/foreach.ts';
 import { withAwaitedStop } from '../fields/module/condition.ts';
 import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
-import type { Bundle } from '../files/bundles/bundle.ts';
+import type { Bundle } from '../files/bundles/bundler-output.ts';
 import { bundleFiles } from './function-files.ts';
 import type { FoundSource } from '../files/source/find-source.ts';
 import { checkMissingSources } from '../files/source/missing-sources.ts';

@@ -12,7 +12,8 @@ import { suggestFile } from '../reusable/suggest-file.ts';
 import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 import { currentBoundary } from '../disk.ts';
-import { bundleWithin, type Bundle } from '../files/bundles/bundle.ts';
+import { bundleWithin } from '../files/bundles/bundle.ts';
+import type { Bundle } from '../files/bundles/bundler-output.ts';
 import { taskBundleOptions } from '../files/bundles/task-entry.ts';
 import { TASK_EXPORT } from '../files/bundles/task-export.ts';
 

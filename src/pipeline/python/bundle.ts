@@ -7,7 +7,7 @@ import path from 'node:path';
 import { grouped } from '../../core/text/count.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
-import type { Bundle } from '../files/bundles/bundle.ts';
+import type { Bundle } from '../files/bundles/bundler-output.ts';
 import { toSlashes } from '../files/source/source-filter.ts';
 import { BUNDLE_BYTES_MAX, PYTHON_FILES_MAX } from '../limits.ts';
 import { decodeText } from '../text/decode-text.ts';

@@ -13,10 +13,16 @@ const emptyShare: ShareAccess = {
   list: async (queries) => queries.map(() => ({ problem: 'does not exist', isMissing: true })),
 };
 
-async function register(module: object, top: object = {}, hasText = true) {
+async function register(module: object, top: object = {}, isData = true) {
   const text = JSON.stringify({ modules: { m: { run: 'x', ...module } }, ...top });
   const loaded = await loadPipeline({ text, directory: null });
-  const pipeline = hasText ? loaded : { ...loaded, origin: { ...loaded.origin, text: '' } };
+  const pipeline = isData
+    ? loaded
+    : {
+        ...loaded,
+        origin: { ...loaded.origin, text: '' },
+        generate: () => Promise.resolve(loaded),
+      };
   const place = Object.assign(new DryRunUploads(), { shares: emptyShare });
   const doubts: string[] = [];
   const onDoubt = (doubt: string): void => void doubts.push(doubt);

@@ -12,7 +12,7 @@ import { FOREACH_ITEMS_MAX, PATTERN_LENGTH_MAX } from '../../../records/limits.t
 import type { CacheHints } from '../../../records/module.ts';
 import { fileActionOf, isPythonPath } from '../../fields/module/action/action.ts';
 import { fileParam } from '../../fields/module/items/foreach.ts';
-import type { Bundle } from '../../files/bundles/bundle.ts';
+import type { Bundle } from '../../files/bundles/bundler-output.ts';
 import type { FoundSource } from '../../files/source/find-source.ts';
 import type { BlobPlace } from '../../files/params/param-files.ts';
 import type { ParamFiles } from '../../files/params/submit-files.ts';

@@ -3,7 +3,7 @@ import { cacheScope, withheldFrom } from '../../../core/cell/cache/scope.ts';
 import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { scriptOf } from '../../../records/actions.ts';
-import type { Bundle } from '../../files/bundles/bundle.ts';
+import type { Bundle } from '../../files/bundles/bundler-output.ts';
 import { quote } from '../../text/problems.ts';
 
 /** Returns one line of advice if a cached module would be repeated by edits that it may not read. */

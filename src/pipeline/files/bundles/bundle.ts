@@ -7,26 +7,11 @@ import { NPM_DIRECTORY } from '../../../records/npm-packages.ts';
 import { BUNDLE_BYTES_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
 import { buildFile, reexporting, withPlugin, type Built } from './build.ts';
+import type { Bundle } from './bundler-output.ts';
 import { withOriginalNames } from './original-names.ts';
-import { choosePackages, type ChosenPackages } from './npm/choose.ts';
+import { choosePackages } from './npm/choose.ts';
 import { externalPlugin } from './npm/external-plugin.ts';
 import { surveyImports } from './npm/survey.ts';
-
-export interface Bundle {
-  /** The SHA-256 of `source`, in hex. */
-  readonly hash: string;
-  readonly source: string;
-  readonly bytes: number;
-  /** The sorted names that the file exports. */
-  readonly exports: readonly string[];
-  readonly packages?: BundlePackages;
-}
-
-/** The npm packages that are sent as their installed files (see npm/DESIGN.md). */
-export interface BundlePackages extends ChosenPackages {
-  /** The same functions, with these packages left out. */
-  readonly linked: Bundle;
-}
 
 export interface BundleOptions {
   /**

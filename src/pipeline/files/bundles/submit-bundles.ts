@@ -7,7 +7,7 @@ import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { BUNDLE_IN_LOG_BYTES_MAX, BUNDLES_MAX } from '../../limits.ts';
 import { isFileName } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
-import type { Bundle, BundlePackages } from './bundle.ts';
+import type { Bundle, BundlePackages } from './bundler-output.ts';
 import type { BlobPlace } from '../params/param-files.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { NpmPackages } from '../../../records/npm-packages.ts';

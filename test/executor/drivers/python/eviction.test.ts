@@ -49,7 +49,7 @@ test('memory pressure evicts the oldest process that has no pending call', { ski
     hosts.push(this);
   });
   const killer = { kill: () => new Promise(() => {}) };
-  const tools = { folder: '', init: { pooledMax: 1 }, root: {}, killer };
+  const tools = { folder: '', init: { pooledMax: 1, workDir: '' }, root: {}, killer };
   const pool = new HostPool(tools as unknown as JobTools, { warmCount: 8 } as Language);
   t.mock.method(pool.bundles, 'has', () => true);
   const job = (poolKey: string) => ({ poolKey, head: { bundle: '' } }) as CallJob;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import { withheldWarnings } from '../../../../src/pipeline/compile/cache/strict-cache.ts';
-import type { Bundle } from '../../../../src/pipeline/files/bundles/bundle.ts';
+import type { Bundle } from '../../../../src/pipeline/files/bundles/bundler-output.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 
 function warningsOf(source: string, more: Partial<ModuleSpec> = {}): string {

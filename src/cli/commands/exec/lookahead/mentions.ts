@@ -59,7 +59,7 @@ export function readCommand(
 ): { readonly mentions: Mention[]; readonly calls: Call[] } {
   const { words, scriptAt } = withScript(typed, isShell);
   const reader = new MentionReader(variables);
-  reader.command(
+  reader.readCommand(
     words
       .map((text, position) => ({ text, position }))
       .filter(({ position }) => position !== scriptAt),
@@ -108,12 +108,12 @@ class MentionReader {
       if (script.slice(end, step.start).includes(')')) this.#directory = '';
       const last = 'words' in step ? step.words.at(-1)! : step;
       end = Math.max(end, last.start + last.text.length);
-      if ('words' in step) this.command(step.words.map(wordOf));
+      if ('words' in step) this.readCommand(step.words.map(wordOf));
       else this.#add(wordOf(step), REDIRECTIONS[step.operator]!);
     }
   }
 
-  command(words: readonly Word[]): void {
+  readCommand(words: readonly Word[]): void {
     const start = words.findIndex(({ text }) => !BEFORE_PROGRAM.test(text));
     for (const word of start === -1 ? words : words.slice(0, start)) {
       const [, name, value = ''] = /^(\w+)=(.*)$/s.exec(word.text) ?? [];

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
 import { readFileSync } from '../../../disk.ts';
 import { isDownloaded } from './installed.ts';
-import type { PackageLayout } from './layout.ts';
+import type { PackageLayout } from './package-layout.ts';
 
 /** The size of the contents in one part. Its list of entries may take as much again. */
 const PART_BYTES_MAX = 32 * 2 ** 20;

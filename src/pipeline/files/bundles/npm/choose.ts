@@ -1,10 +1,10 @@
 /** Decides which packages are sent as files, and which functions cannot run without them. */
 import type { Plugin } from 'esbuild';
-import type { NativePlatform } from '../../../../records/npm-packages.ts';
+import type { ChosenPackages } from '../bundler-output.ts';
 import { buildFile, INSPECTED, reexporting, withPlugin } from '../build.ts';
 import { USES_OWN_FILES, withoutGuarded } from './bundled-code.ts';
 import { onPackageImport } from './external-plugin.ts';
-import { layOut, type PackageLayout } from './layout.ts';
+import { layOut } from './layout.ts';
 import { isAddon, nativeFiles, platformOf } from './native.ts';
 import { probeBundled, probeInstalled } from './probe.ts';
 import type { Survey, Suspect } from './survey.ts';
@@ -15,15 +15,6 @@ type Need = 'always' | 'on-import' | 'on-call' | 'suspected';
 interface Verdict extends Suspect {
   readonly need: Need;
   readonly isNative: boolean;
-}
-
-export interface ChosenPackages {
-  readonly layout: PackageLayout;
-  readonly names: readonly string[];
-  /** The functions that cannot run without the files. */
-  readonly requiredBy: readonly string[];
-  /** The platform that those functions need. */
-  readonly native: NativePlatform | undefined;
 }
 
 const ALL_KINDS = ['required', 'peer', 'optional'] as const;

@@ -16,18 +16,8 @@ import {
   isDownloaded,
   type PackageFile,
 } from './installed.ts';
+import type { PackageLayout } from './package-layout.ts';
 import type { PackageImport } from './survey.ts';
-
-/** Paths in a layout are relative to its top, with `/` as the separator. */
-export interface PackageLayout {
-  /** The path of each package, by its directory on this machine. */
-  readonly places: ReadonlyMap<string, string>;
-  readonly files: readonly PackageFile[];
-  /** The target of each symlink. */
-  readonly links: ReadonlyMap<string, string>;
-  /** The SHA-256 of all paths and contents, in hex. */
-  readonly digest: string;
-}
 
 type Package = Pick<PackageImport, 'name' | 'directory'>;
 

@@ -1,0 +1,13 @@
+/** The files and symlinks of the npm packages that are sent with a function. */
+import type { PackageFile } from './installed.ts';
+
+/** Paths in a layout are relative to its top, with `/` as the separator. */
+export interface PackageLayout {
+  /** The path of each package, by its directory on this machine. */
+  readonly places: ReadonlyMap<string, string>;
+  readonly files: readonly PackageFile[];
+  /** The target of each symlink. */
+  readonly links: ReadonlyMap<string, string>;
+  /** The SHA-256 of all paths and contents, in hex. */
+  readonly digest: string;
+}
