@@ -142,7 +142,9 @@ export class Fields {
       const bare = node.kind === 'scalar' && typeof node.value === 'number';
       return this.wrong(node, key, 'must be a duration', {
         allowed: DURATION_FORM,
-        hint: bare ? `did you mean ${quote(`${node.source}s`)}?` : undefined,
+        hint: bare
+          ? `did you mean ${quote(`${node.source}s`)} or ${quote(`${node.source}ms`)}?`
+          : undefined,
       });
     }
     if (value >= min && value <= max) return value;
