@@ -67,6 +67,8 @@ export interface Execution {
   readonly keepFailed?: boolean;
   /** Whether the run replaces cached results, so that no process of an earlier run may serve it. */
   readonly replacesResults?: boolean;
+  /** For an item of `skein exec` on a share: whether it is certain that no node has run it yet. */
+  readonly isStillFirst?: () => boolean;
   /** For `cache: strict`: the parameters that `params` omits, and whether to hide `item.index`. */
   readonly withheld?: { readonly params: readonly string[]; readonly index: boolean };
   /** The parameters of a cached function whose reads its runner reports. */

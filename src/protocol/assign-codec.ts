@@ -87,6 +87,8 @@ export interface AssignItem {
   readonly inputItems?: ReadonlyArray<readonly string[]>;
   /** For a row of a written table, the columns that are tested as booleans, from level 7 on. */
   readonly booleanColumns?: readonly string[];
+  /** Set if an item of `skein exec` on a share cannot have run before, from level 8 on. */
+  readonly isFirstExecution?: true;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -126,11 +128,12 @@ function lastFields(
     submittedAt,
     inputItems,
     booleanColumns,
+    isFirstExecution,
     item,
   }: AssignItem,
 ): unknown[] {
   const types = item?.source.type === 'value' ? item.source.types : undefined;
-  const newest = needsKey ?? submittedAt ?? booleanColumns;
+  const newest = needsKey ?? submittedAt ?? booleanColumns ?? isFirstExecution;
   if ((secrets ?? reusablePackages ?? submitter ?? types ?? newest) !== undefined) {
     const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
     const fields = [
@@ -150,6 +153,7 @@ function lastFields(
         needsKey ?? '',
       ];
       // A row is never a publisher, so the two fields of publishers are only placeholders.
+      if (isFirstExecution) return [...all, 0, [], booleanColumns ?? [], true];
       if (booleanColumns !== undefined) return [...all, 0, [], booleanColumns];
       if (submittedAt === undefined) return all;
       return inputItems === undefined ? [...all, submittedAt] : [...all, submittedAt, inputItems];
@@ -208,6 +212,11 @@ export function readAssign(r: Reader): AssignItem {
   const submittedAt = r.remaining === 0 ? undefined : r.int();
   const inputItems = r.remaining === 0 ? undefined : r.list(readNames);
   const booleanColumns = r.remaining === 0 ? undefined : readNames(r.sub());
+  const isFirstExecution = r.remaining > 0 && r.boolean();
+  const ofRow = {
+    ...(booleanColumns !== undefined && booleanColumns.length > 0 && { booleanColumns }),
+    ...(isFirstExecution && { isFirstExecution }),
+  };
   const ofPublisher = {
     ...(submittedAt !== undefined && { submittedAt }),
     ...(inputItems !== undefined && { inputItems }),
@@ -221,7 +230,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(reusablePackages.length > 0 && { reusablePackages }),
     ...(submitter !== '' && { submitter }),
     ...(needsKey !== '' && { needsKey }),
-    ...(booleanColumns === undefined ? ofPublisher : { booleanColumns }),
+    ...(booleanColumns === undefined ? ofPublisher : ofRow),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

@@ -263,6 +263,8 @@ export const workMessage = union({
     /** The oldest problems of triggers, if any. Only nodes without a log receive it. */
     triggerProblems: added(6, list(listedProblem, TRIGGER_PROBLEMS_LISTED_MAX)),
     fenceMs,
+    /** Renews `isFirstExecution` for the claims of runs that were submitted after this index. */
+    disturbedAt: added(8, count),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for

@@ -773,6 +773,7 @@ export const workMessages: WorkMessage[] = [
     ],
     triggerProblems: [{ trigger: 'scans', code: 'overdue', message: 'late', since: 9 }],
     fenceMs: 30_000,
+    disturbedAt: 12,
   },
   { type: 'runSpec', cell, run: 5, runId, offset: 0, total: 3, bytes: new Uint8Array([1, 2, 3]) },
   {

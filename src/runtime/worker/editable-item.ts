@@ -23,16 +23,13 @@ export function containsItem({ share }: ShareUse, item: ShareUse | undefined): b
   );
 }
 
-/**
- * Refuses an item that differs from the run's list. This also holds for a first claim, because the
- * other side of a partition may have run the command without this side's knowledge.
- */
+/** Refuses an item that differs from the run's list, if the command may already have edited it. */
 export function changedItemError(
-  { spec }: Execution,
+  { spec, isStillFirst }: Execution,
   item: ShareUse,
   [now]: readonly StampedFile[],
 ): ModuleError | undefined {
-  if (now?.cid === item.files[0]!.cid) return undefined;
+  if (now?.cid === item.files[0]!.cid || isStillFirst?.() === true) return undefined;
   const { words, isShell } = spec.invocation!;
   if (isReadOnlyCommand(words[0]?.pieces.join('') ?? '', isShell)) return undefined;
   const message = `${sharePathText(item.share)} has changed since the batch began, perhaps through this command on a node that was lost; check the file before you run the command on it again`;

@@ -72,7 +72,11 @@ const STOPS_LONG_MS = 1_000;
 const CPU_ROUNDING = 0.0001;
 
 /** A claim, and whether it was granted ahead of a free slot. */
-type Assigned = AssignItem & { readonly isAhead?: true };
+export type Assigned = AssignItem & {
+  readonly isAhead?: true;
+  /** See `Execution.isStillFirst`. */
+  readonly isStillFirst?: () => boolean;
+};
 
 export interface ExecutionsHooks {
   readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel'>;
@@ -373,7 +377,7 @@ export class Executions {
   }
 
   /** @param ahead The fences of the claims that may wait for a slot. */
-  assigned(items: readonly AssignItem[], ahead: readonly Fence[] = []): void {
+  assigned(items: readonly Assigned[], ahead: readonly Fence[] = []): void {
     const queued = new Set(ahead);
     for (const item of items)
       this.#accept(queued.has(item.fence) ? { ...item, isAhead: true } : item);
@@ -451,7 +455,7 @@ export class Executions {
   }
 
   /** @param ended Called when the execution has ended. */
-  #start(item: AssignItem, runId: RunId, spec: RunSpec, ended?: () => void): void {
+  #start(item: Assigned, runId: RunId, spec: RunSpec, ended?: () => void): void {
     const module = spec.modules[templateOf(item)];
     const cpu = module === undefined ? 1 : requiresOfClaim(module, item).cpu;
     const hasRoom =
@@ -497,7 +501,9 @@ export class Executions {
       this.#init.sessionId(),
       item.fence,
     );
-    const plain = executionOf(item, runId, spec);
+    const { isStillFirst } = item;
+    const described = executionOf(item, runId, spec);
+    const plain = isStillFirst === undefined ? described : { ...described, isStillFirst };
     const execution = gpus.devices === undefined ? plain : { ...plain, gpus: gpus.devices };
     const logEnd = this.#log.started(execution);
     if (opened?.type === 'failed') {
@@ -585,6 +591,8 @@ export class Executions {
       outcome.tail === '' &&
       outcome.log === undefined
     ) {
+      // The leader must know that a queued item has started, because it may have edited its file.
+      if (item.isFirstExecution) this.queue.report([]);
       // The module itself did not fail, so decline the claim to have it requeued. If the module had
       // printed output, this branch is skipped and a result is sent, to preserve the log.
       this.#decline([claimOf(item)], false);

@@ -89,7 +89,7 @@ export class ShareGuard {
     const hasher = new Hasher().word(this.#disturbed);
     let differing = '';
     for (const [at, use] of uses.entries()) {
-      if (!containsItem(use, item))
+      if (use === item || !containsItem(use, item))
         differing ||= firstChange(use, use.files, stamps[at]!, ({ cid }) => cid);
       if (!use.isItem) for (const { path, cid } of stamps[at]!) hasher.text(path).text(cid);
     }

@@ -13,7 +13,8 @@ import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/sessions/clock-poll.ts'
 import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
-import { Executions, type ExecutionsHooks } from './executions.ts';
+import { Executions, type Assigned, type ExecutionsHooks } from './executions.ts';
+import { FirstClaims } from './first-claims.ts';
 import { ReceivedNeeds } from './received-needs.ts';
 import { WorkerLease, type LeaseHooks } from '../fencing/worker-lease.ts';
 import { VoterPoll, type VoterPollHooks } from '../fencing/voter-poll.ts';
@@ -84,6 +85,7 @@ export class Worker {
   readonly results: Deliveries;
   readonly #needs = new ReceivedNeeds();
   readonly #executions: Executions;
+  readonly #firstClaims: FirstClaims;
   #cell: CellId | '' = '';
   #leader: NodeId | '' = '';
   #leaderAnswered = false;
@@ -115,6 +117,7 @@ export class Worker {
       runsExclusive: () => this.#executions.runsExclusive,
       checkSuspended: () => hooks.checkSuspended(),
     });
+    this.#firstClaims = new FirstClaims(context);
     this.#requestId = context.firstId();
     this.#tools = new ToolWatch(context, () => this.capabilitiesChanged());
     const send: DeliveriesHooks['send'] = (message) => {
@@ -276,6 +279,7 @@ export class Worker {
    */
   peerUp(peer: NodeId): void {
     if (peer !== this.#leader) return;
+    this.#firstClaims.interrupted();
     // A request for a session may have been lost too, so do not wait for its reply.
     if (this.#session.state === 'opening') this.#session = { state: 'none' };
     this.#keepalive();
@@ -304,6 +308,7 @@ export class Worker {
   /** Handles a suspend of the host. It kills the exclusive modules if their lease has ended. */
   suspended(sleptMs: number): void {
     this.lease.slept(sleptMs);
+    this.#firstClaims.interrupted();
     if (!this.lease.isValid) this.#executions.fence();
     // Ignore replies to requests sent before the suspend, because the claims may have been
     // reassigned since. Start nothing until a new session is open.
@@ -335,7 +340,10 @@ export class Worker {
           message.session !== this.#session.id
         )
           return;
-        this.#executions.assigned(this.#needs.complete(message.items), message.ahead);
+        this.#executions.assigned(
+          this.#needs.complete(message.items).map((item) => this.#watched(item)),
+          message.ahead,
+        );
         return;
       case 'recall':
         if (message.cell === this.#cell) this.#executions.recall(message.claims);
@@ -358,6 +366,19 @@ export class Worker {
           { from },
         );
     }
+  }
+
+  /** Lets the execution of a first claim check later that it is still the first. */
+  #watched(item: Assigned): Assigned {
+    if (item.isFirstExecution !== true) return item;
+    const [cell, leader] = [this.#cell, this.#leader];
+    const isConfirmed = this.#firstClaims.watch(item.run);
+    const isStillFirst = (): boolean => {
+      this.#hooks.checkSuspended();
+      if (leader === '' || leader !== this.#leader || cell !== this.#cell) return false;
+      return this.#context.isConnected(leader) && isConfirmed();
+    };
+    return { ...item, isStillFirst };
   }
 
   // ── Session ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -507,6 +528,7 @@ export class Worker {
       { session: message.session },
     );
     this.#session = { state: 'open', id: message.session };
+    this.#firstClaims.sessionOpened(since);
     this.#acked(since, message.fenceMs);
     this.#keepalive();
     this.results.resend();
@@ -545,6 +567,7 @@ export class Worker {
       this.#open();
       return;
     }
+    this.#firstClaims.renew(sent.at, message.disturbedAt);
     this.#acked(sent.at, message.fenceMs);
     this.#executions.stopAll(message.stop, false);
     this.#compareClocks(message);

@@ -77,20 +77,17 @@ scenario(
       assert.deepEqual([code, ...onShare('stop/a', 'stop/b')], [125, 'a+', 'new+'], stderr);
     });
 
-    await step(
-      'a program that only reads gets an item that changed after the submission',
-      async () => {
-        const user = newUser();
-        write(nas, { 'read/a': 'a', 'read/b': 'b' });
-        // This stands for a service that appends to the second file while the first one is read.
-        write(bin, { zcat: `#!/bin/sh\ncat "$1"; printf + >> ${nas}/read/b\n` });
-        chmodSync(join(bin, 'zcat'), 0o755);
-        const { code, stdout, stderr } = await user.run(
-          "echo 'share:nas/read/*' | skein exec -j 1 --node tower zcat {}",
-        );
-        assert.deepEqual([code, stdout], [0, 'ab+'], stderr);
-      },
-    );
+    await step('an item that changed before its first execution runs', async () => {
+      const user = newUser();
+      write(nas, { 'read/a': 'a', 'read/b': 'b' });
+      // This stands for a service that appends to the second file while the first one is read.
+      write(bin, { scan: `#!/bin/sh\ncat "$1"; printf + >> ${nas}/read/b\n` });
+      chmodSync(join(bin, 'scan'), 0o755);
+      const { code, stdout, stderr } = await user.run(
+        "echo 'share:nas/read/*' | skein exec -j 1 --node tower scan {}",
+      );
+      assert.deepEqual([code, stdout], [0, 'ab+'], stderr);
+    });
 
     await step('items avoid the node that lacks their program', async () => {
       const user = newUser();

@@ -13,6 +13,7 @@ import type { Scene } from '../../scene.ts';
 import { mount } from './shares-apart.ts';
 
 const ITEMS = ['edited', 'removed', 'untouched'];
+const WARNED = /changed after the run was submitted/;
 const INVOCATION: InvocationSpec = {
   words: [{ pieces: ['edit'] }],
   isShell: false,
@@ -25,8 +26,13 @@ const INVOCATION: InvocationSpec = {
   omitsUnchanged: true,
 };
 
-/** Starts all items on `worker`, makes their changes, and then lets `other` reach the share too. */
-function startEditing(scene: Scene, worker: SimNode, other: SimNode): string {
+/** Submits the items of a share that only `worker` can reach. */
+function submitItems(
+  scene: Scene,
+  worker: SimNode,
+  other: SimNode,
+  parallelMax: number,
+): { key: string; share: Map<string, SimBlob> } {
   const share = new Map<string, SimBlob>(
     ITEMS.map((path, at) => [path, simBlobOf(Uint8Array.of(at))]),
   );
@@ -50,12 +56,34 @@ function startEditing(scene: Scene, worker: SimNode, other: SimNode): string {
     {
       invocation: INVOCATION,
       rows: { param: '' },
-      foreach: { source: { type: 'list', values }, failFast: false, parallelMax: 0 },
+      foreach: { source: { type: 'list', values }, failFast: false, parallelMax },
       requires: { ...anyRequires, cpu: 0.25, tools: { [shareTool('lab')]: '*' } },
     },
   );
   const spec = { name: 'exec', params: {}, env: {}, bundles: {}, modules };
   const key = scene.submitRun(spec, { node: other, key: scene.submitRun(spec, { node: other }) });
+  return { key, share };
+}
+
+/** Changes the last item while the first one runs. */
+function changeWaitingItem(scene: Scene, worker: SimNode, other: SimNode): string {
+  const { key, share } = submitItems(scene, worker, other, 1);
+  scene.until('the first item', () => scene.executionsOf(key).length === 1, 20_000, 1);
+  share.set(ITEMS.at(-1)!, simBlobOf(Uint8Array.of(9)));
+  return key;
+}
+
+/** Asserts how the last item ends on the side of `node`. */
+function demandLastItem(scene: Scene, key: string, node: SimNode, expected: RegExp): void {
+  scene.until('the end of the run', () => isRunFinal(scene.runOf(key, node)!.phase), 90_000, 10);
+  const { outcome, note } = scene.runOf(key, node)!.modules.at(-1)!;
+  const text = outcome?.error?.message ?? note;
+  scene.demand('S19', expected.test(text), `the last item ended with "${text}"`);
+}
+
+/** Starts all items on `worker`, makes their changes, and then lets `other` reach the share too. */
+function startEditing(scene: Scene, worker: SimNode, other: SimNode): string {
+  const { key, share } = submitItems(scene, worker, other, 0);
   scene.until('all items', () => scene.executionsOf(key).length === ITEMS.length, 20_000, 1);
   share.set('edited', simBlobOf(Uint8Array.of(9))).delete('removed');
   mount(other, share);
@@ -82,7 +110,8 @@ function demandStopped(scene: Scene, key: string, node: SimNode): void {
 
 export const editOnShare: Scenario = {
   name: 'edit-on-share',
-  description: 'a command may edit its item on a share, and never starts on an edited one',
+  description:
+    'a command may edit its item on a share, and never starts on one that it may have edited',
   proof: {
     argument: 'Without `editableItemOf`, an edit fails its item, and the retry repeats it.',
   },
@@ -90,6 +119,9 @@ export const editOnShare: Scenario = {
   play(scene) {
     const [first, second] = pairOf(scene);
     scene.demandSuccess(startEditing(scene, second, first), 20_000);
+
+    // In a healthy cluster, something else must have changed an item that has not started.
+    demandLastItem(scene, changeWaitingItem(scene, second, first), first, WARNED);
 
     // The successes of one side overrule the refusals of the other.
     const apart = startEditing(scene, first, second);
@@ -99,9 +131,20 @@ export const editOnShare: Scenario = {
     scene.demandSuccess(apart, 60_000);
 
     const [leader, worker] = pairOf(scene);
+    // A merge before the submission does not count.
+    demandLastItem(scene, changeWaitingItem(scene, leader, worker), leader, WARNED);
+
     const lost = startEditing(scene, worker, leader);
     scene.crash(worker);
     demandStopped(scene, lost, leader);
     scene.boot(worker);
+    scene.run(10_000);
+
+    // The other side of a partition may have run an item that this side has never claimed.
+    const [near, far] = pairOf(scene);
+    const unclaimed = changeWaitingItem(scene, near, far);
+    partition(scene, far);
+    demandLastItem(scene, unclaimed, near, /has changed since the batch began/);
+    merge(scene);
   },
 };

@@ -139,6 +139,7 @@
  *    - The messages `hurry` and `receipt`, `urgency` in blob requests, and `link` in keepalives and
  *      beacons. Runs have `oneCopy` and `watched`.
  *    - Modules have `requires.programs`, and nodes advertise the tools `skein:without:NAME`.
+ *    - Assignments have `isFirstExecution`, and keepalive replies have `disturbedAt`.
  */
 export const LEVEL = 8;
 
@@ -360,6 +361,8 @@ export const featureLevels = {
   links: 8,
   /** Modules have `requires.programs`, and avoid the nodes that lack one. */
   requiredPrograms: 8,
+  /** Assignments have `isFirstExecution`. */
+  firstExecutions: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

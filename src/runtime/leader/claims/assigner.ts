@@ -76,6 +76,7 @@ export interface AssignerInit {
   readonly cell: CellId;
   /** Returns the node that received an item's submitted file, which the log does not record. */
   readonly originOf?: (item: ModuleRecord) => NodeId | undefined;
+  readonly isFirstExecution?: (item: ModuleRecord) => boolean;
   /**
    * Called for a claim that is too large for any message. No node can receive it, so the module
    * must fail.
@@ -130,9 +131,12 @@ export class Assigner {
     const isResent = session.assigned.has(fence);
     session.assigned.set(fence, this.#context.now());
     const origin = this.#init.originOf?.(module);
-    const whole = withItemText(assignItemOf(state, module, fence, origin));
-    this.#pacer.count(whole.item?.text?.length ?? 0);
     const level = Math.min(this.#context.level, this.#levelOf(session.node));
+    const claim = assignItemOf(state, module, fence, origin);
+    const isFirst =
+      supports(level, 'firstExecutions') && this.#init.isFirstExecution?.(module) === true;
+    const whole = withItemText(isFirst ? { ...claim, isFirstExecution: true } : claim);
+    this.#pacer.count(whole.item?.text?.length ?? 0);
     if (!supports(level, 'booleanColumns') && testsBooleanCell(module, whole))
       return this.#init.refused(whole, MISREADS_BOOLEANS);
     const bytes = claimBytes(whole, level);
