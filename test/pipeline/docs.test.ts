@@ -82,7 +82,10 @@ test('the TypeScript examples in the manual pass type checking [full]', async (t
   const config = {
     extends: path.join(repository, 'tsconfig.json'),
     compilerOptions: {
-      paths: { skein: [path.join(folder, 'skein.ts')] },
+      paths: {
+        skein: [path.join(folder, 'skein.ts')],
+        'skein/tasks': [path.join(repository, 'src/tasks/index.ts')],
+      },
       typeRoots: [path.join(repository, 'node_modules/@types')],
     },
     include: ['*.ts'],

@@ -189,7 +189,7 @@ test('masks secrets in function output, and reuses a process only for calls with
     export function look() { return { kept: globalThis.kept ?? 'nothing' }; }`;
   const { run } = bench(t, { registered: { say: ({ env, log }) => log(env['S']) } });
   const { tail, error } = await run(bundled(source, 'leak', given));
-  assert.equal(tail, '***\n');
+  assert.match(tail, /^\*\*\*\nError: \*\*\*\n {4}at leak \(\w+\.mjs:\d+:\d+\)\n$/);
   assert.match(error!.message, /^Error: \*\*\*\n/);
   assert.deepEqual((await run(bundled(source, 'look'))).values, { kept: 'nothing' });
   assert.equal((await run(registered('say', given))).tail, '***\n');
