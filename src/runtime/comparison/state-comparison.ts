@@ -28,6 +28,8 @@ import { verdictOn, type MemberDigest, type Verdict } from './verdict.ts';
 const QUORUM_TIMEOUTS_PER_CHECK = 2;
 /** A changing log is compared once in this many checks: every 10 minutes in the default profile. */
 const CHECKS_PER_COMPARISON = 20;
+/** A comparison waits while live runs have this many modules, because it pauses their progress. */
+const BUSY_MODULES_MIN = 1000;
 
 /** One request for digests, and its answers. */
 interface Round {
@@ -59,6 +61,8 @@ export class StateComparison implements Duty {
   #checks = 0;
   /** The number of rounds that were begun since all members last answered. */
   #attempts = 0;
+  /** The number of checks for which the due comparison has waited. */
+  #postponements = 0;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
@@ -74,7 +78,11 @@ export class StateComparison implements Duty {
     if (this.#round !== undefined && !isComplete(this.#round)) this.#judge(this.#round);
     for (const [member, difference] of this.#differences)
       if (!this.#isCurrent(member, difference)) this.#differences.delete(member);
-    return this.#isDue() ? this.#requestDigests() : this.#checkMs;
+    if (!this.#isDue()) return this.#checkMs;
+    const isBusy = this.#replica.state.liveModules >= BUSY_MODULES_MIN;
+    if (!isBusy || this.#postponements >= CHECKS_PER_COMPARISON) return this.#requestDigests();
+    this.#postponements += 1;
+    return this.#checkMs;
   }
 
   receive(from: NodeId, answer: Extract<WorkMessage, { type: 'stateDigest' }>): void {
@@ -138,6 +146,7 @@ export class StateComparison implements Duty {
   *#requestDigests(): Flow<number> {
     const { raft, cell } = this.#replica;
     this.#checks = 0;
+    this.#postponements = 0;
     this.#attempts += 1;
     let index = Infinity;
     while (raft.lastIndex < index) {

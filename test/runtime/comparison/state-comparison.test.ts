@@ -120,6 +120,17 @@ test('members are compared while their log keeps growing [full]', () => {
   assert.equal(scene.runOf(key)?.phase, 'running');
 });
 
+test('a comparison waits for a large run, but not forever [full]', () => {
+  const { scene, states, work, awaitComparison } = stage({ nodes: 3 });
+  work();
+  awaitComparison();
+  const before = states.comparisons;
+  scene.submit(chain(...Array.from({ length: 1000 }, () => 1000)));
+  scene.run(35 * CHECK_MS);
+  assert.equal(states.comparisons, before);
+  awaitComparison();
+});
+
 test('a member that loaded a snapshot agrees with one that applied every entry [full]', () => {
   const storage = { snapshotEntries: 5, snapshotLogBytesMax: 0, tailEntriesMax: 0 };
   const { scene, work, awaitComparison } = stage({ nodes: 2, absent: 1, storage });
