@@ -121,7 +121,8 @@ class MentionReader {
       else if (name !== undefined) this.#add(word, 'unknown', value);
     }
     const head = words[start];
-    if (head === undefined) return;
+    // The patterns of `case` match text, not files.
+    if (head === undefined || head.text === 'case') return;
     if (head.text.includes('/')) this.#add(head, 'program');
     const program = programName(head.text);
     const args = words.slice(start + (program === 'for' ? 3 : 1));

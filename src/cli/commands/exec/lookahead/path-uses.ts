@@ -58,6 +58,7 @@ export function useOfArgument(
 ): PathUse {
   if (program === 'sed' && position === args.length - 1 && args.some((arg) => arg.startsWith('-i')))
     return 'write';
+  if (isComparedAsText(program, args, position)) return 'text';
   if (program === 'tee' && /^(?:-a|--append)$/.test(args[0]!)) return 'append';
   const common = PROGRAMS.find(([, names]) => names.test(program));
   if (common !== undefined) return common[0];
@@ -109,4 +110,10 @@ export function readsWorkingDirectory(program: string, args: readonly string[]):
     (LISTERS.test(program) || WALKERS.test(program)) &&
     sources.some((arg) => /^\.\/?$/.test(arg))
   );
+}
+
+/** Whether an argument is one side of a comparison such as `[ {} != a.txt ]`. */
+function isComparedAsText(program: string, args: readonly string[], position: number): boolean {
+  const neighbours = [args[position - 1], args[position + 1]];
+  return /^(?:test|\[\[?)$/.test(program) && neighbours.some((arg) => /^[!=]?=$/.test(arg ?? ''));
 }
