@@ -64,7 +64,9 @@ export function checkGuidePrograms(
   node('node_modules/skein/dist/node.js', 'trigger', 'add', runnable('jobs.ts'));
 
   if (setup === 'vitest') {
-    const tests = programs.map(({ name }) => `test('${name}', () => import(${JSON.stringify(`./${name}`)}), 0);`);
+    const tests = programs.map(
+      ({ name }) => `test('${name}', () => import(${JSON.stringify(`./${name}`)}), 0);`,
+    );
     write('guides.test.ts', ["import { test } from 'vitest';", ...tests].join('\n'));
     const output = node(
       'node_modules/vitest/vitest.mjs',

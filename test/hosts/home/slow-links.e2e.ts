@@ -55,9 +55,10 @@ homeTest('batches on slow links', async (home, t) => {
   });
 
   await t.test('run --out names and takes --one-copy too', async () => {
+    const { node } = await desk.api.call('GET /api/v1/status');
     desk.write(
       'p.yaml',
-      'modules: { m: { requires: { node: desk }, run: head -c 8M /dev/urandom > o, outputs: { o: o } } }\n',
+      `modules: { m: { requires: { node: ${node.name} }, run: head -c 8M /dev/urandom > o, outputs: { o: o } } }\n`,
     );
     lan.setSpeed(desk.link, 10);
     assert.match(await desk.run('skein run p.yaml --out a 2>&1'), /^Second copies .*--one-copy/m);
