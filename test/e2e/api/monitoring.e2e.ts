@@ -144,7 +144,10 @@ scenario('Prometheus', { size: 3, skip }, async (cluster, step, t) => {
   await step('every series that a rule selects exists', async () => {
     for (const { expr } of rules.groups[0]!.rules)
       for (const [selector] of expr.matchAll(/\b(?:skein_\w+|up)(?:\{[^}]*\})?/g))
-        await holds(selector);
+        if (selector !== 'skein_state_differs') await holds(selector);
+    // This one has samples only after a divergence, which state-differs.e2e.ts plants.
+    const metrics = String((await cluster.alive[0]!.ask('GET', '/metrics')).body);
+    assert.match(metrics, /^# TYPE skein_state_differs gauge$/m);
   });
 
   await step('promtool accepts the metrics', async () => {
