@@ -92,7 +92,7 @@ export interface AssignItem {
 }
 
 export function assignFields(item: AssignItem): unknown[] {
-  const needs = item.needs.map(valuesFields);
+  const needs = item.needs.map((values) => valuesFields(values));
   const source = item.item?.source;
   const written = source?.type === 'value' ? source.written : undefined;
   const fields: unknown[] = [

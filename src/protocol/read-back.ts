@@ -6,7 +6,6 @@ import { ownFailure } from '../core/cell/rules/executions/outcome.ts';
 import type { Command, Outcome, ResultItem } from '../core/cell/spec/types.ts';
 import { ERROR_MESSAGE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../core/cell/spec/limits.ts';
 import { isOpaque } from '../core/lib/values/opaque-json.ts';
-import { hasOpaque } from '../core/lib/values/output-values.ts';
 import { excerpt } from '../core/text/phrase.ts';
 import { errorMessage } from '../errors.ts';
 import { readEntireList } from '../records/positional.ts';
@@ -91,14 +90,20 @@ function withShortTexts(outcome: Outcome): Outcome {
   };
 }
 
-/** A large value is kept as it is, because it has passed the same scanner as in the decoder. */
+/**
+ * The outputs keep their order, which the encoder would sort. A large value is kept as it is,
+ * because it has passed the same scanner as in the decoder.
+ */
 function readBackOutcome(outcome: Outcome): Outcome {
-  if (!hasOpaque(outcome.values)) return readBack(outcomeCodec, outcome);
-  const large = Object.entries(outcome.values).filter(([, value]) => isOpaque(value));
-  const blanks = Object.fromEntries(large.map(([name]) => [name, null]));
-  const read = readBack(outcomeCodec, { ...outcome, values: { ...outcome.values, ...blanks } });
-  const restored = Object.fromEntries(large.map(([name, value]) => [name.toWellFormed(), value]));
-  return { ...read, values: { ...read.values, ...restored } };
+  const outputs = Object.entries(outcome.values);
+  if (outputs.length === 0) return readBack(outcomeCodec, outcome);
+  const small = outputs.map(([name, value]) => [name, isOpaque(value) ? null : value] as const);
+  const read = readBack(outcomeCodec, { ...outcome, values: Object.fromEntries(small) });
+  const ordered = outputs.map(([given, value]) => {
+    const name = given.toWellFormed();
+    return [name, isOpaque(value) ? value : read.values[name]!] as const;
+  });
+  return { ...read, values: Object.fromEntries(ordered) };
 }
 
 function outcomeProblem(outcome: Outcome): string {

@@ -245,7 +245,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     durationMs,
     tail,
     exitCode,
-    hasValues ? valuesFields(values) : null,
+    hasValues ? valuesFields(values, outcome.keepsOrder) : null,
     error === null ? null : errorFields(error),
   ];
   const { secretsVersion, images, packages, memoryExact, cpuMs } = outcome;

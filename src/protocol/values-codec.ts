@@ -8,8 +8,11 @@ import { plainValue, valueOfText, type OutputValues } from '../core/lib/values/o
 import { utf8 } from './encoding/bytes.ts';
 import { flat, invalid, type Reader } from './encoding/reader.ts';
 
-export function valuesFields(values: OutputValues): unknown[] {
-  return flat(values, (value) => (isOpaque(value) ? utf8(value.text) : value));
+export function valuesFields(values: OutputValues, keepsOrder = false): unknown[] {
+  const field = (value: OutputValues[string]): unknown =>
+    isOpaque(value) ? utf8(value.text) : value;
+  if (!keepsOrder) return flat(values, field);
+  return Object.entries(values).flatMap(([name, value]) => [name, field(value)]);
 }
 
 /** Reads values. The decoder of the whole message or command checks the opaque ones. */

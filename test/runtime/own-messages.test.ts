@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { decodeCommand, encodeCommand } from '../../src/protocol/command-codec.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
 import { storableResult } from '../../src/protocol/read-back.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
+import { withKeyOrder } from '../../src/runtime/leader/results/result-intake.ts';
 import { capabilities, cellName as cell, succeeded } from '../core/cell/support/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
@@ -47,4 +49,13 @@ test('an unreadable one still arrives, so that the leader can refuse it by name'
   const message = { ...opening, name: 'x'.repeat(100_000) };
   assert.throws(() => decodeWork(encodeWork(message, LEVEL)));
   assert.deepEqual(sentToSelf(message), [message]);
+});
+
+test("the log keeps the order of the outputs of the leader's own worker", () => {
+  const outcome = succeeded({ started: 1, finished: 2 });
+  const item = { run: 1, module: 0, generation: 1, fence: 1, inputsHash: '', outcome };
+  const items = [withKeyOrder(storableResult(item))];
+  const logged = decodeCommand(encodeCommand({ type: 'results', now: 1, jitter: 0, items }));
+  assert.ok(logged.type === 'results');
+  assert.deepEqual(Object.keys(logged.items[0]!.outcome.values), ['started', 'finished']);
 });

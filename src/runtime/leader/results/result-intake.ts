@@ -113,7 +113,9 @@ export class ResultIntake {
 
   #propose(batch: readonly Queued[]): void {
     const given = batch.length === 1 ? batch[0]!.items : batch.flatMap((queued) => queued.items);
-    const items = supports(this.#replica.state.level, 'keyOrder') ? given.map(withKeyOrder) : given;
+    const { level } = this.#replica.state;
+    const ordered = supports(level, 'oneForm') ? given : given.map(withSortedOutputs);
+    const items = supports(level, 'keyOrder') ? ordered.map(withKeyOrder) : ordered;
     const jitter = this.#context.ports.random.float();
     this.#replica.propose(
       { type: 'results', now: this.#replica.stamp(), jitter, items },
@@ -131,9 +133,17 @@ export class ResultIntake {
   }
 }
 
-/** Marks a result whose values hold maps, so that every replica keeps the order of their keys. */
+/** An older member sorts the outputs in its snapshots, and would then differ from the others. */
+function withSortedOutputs(item: ResultItem): ResultItem {
+  const outputs = Object.entries(item.outcome.values).sort(([a], [b]) => (a < b ? -1 : 1));
+  return { ...item, outcome: { ...item.outcome, values: Object.fromEntries(outputs) } };
+}
+
+/** Marks a result with maps or unsorted outputs, so that every replica keeps their order. */
 export function withKeyOrder(item: ResultItem): ResultItem {
-  return Object.values(item.outcome.values).some(mayHoldMap)
+  const { values } = item.outcome;
+  const isUnsorted = Object.keys(values).some((name, at, names) => name < (names[at - 1] ?? ''));
+  return isUnsorted || Object.values(values).some(mayHoldMap)
     ? { ...item, outcome: { ...item.outcome, keepsOrder: true } }
     : item;
 }

@@ -53,11 +53,11 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
   ];
 }
 
-/** Sorts the names of the outputs, but not the keys inside their values. */
+/** Keeps the order of the outputs, and of the keys inside their values. */
 function orderedText(values: Outcome['values']): string {
-  const members = Object.keys(values)
-    .sort()
-    .map((name) => `${JSON.stringify(name)}:${stringify(values[name])}`);
+  const members = Object.keys(values).map(
+    (name) => `${JSON.stringify(name)}:${stringify(values[name])}`,
+  );
   return `{${members.join()}}`;
 }
 
