@@ -31,6 +31,7 @@ jobs:
           - hosts
           - engines
           - vm
+          - platforms
           - packaging
           - old-releases
           - bench

@@ -60,6 +60,7 @@ export const PREFIXES = {
   hosts: ['hosts/'],
   engines: ['hosts/container', 'hosts/image', 'e2e/releases/compose.'],
   vm: ['hosts/vm/'],
+  platforms: ['hosts/platforms/'],
   packaging: [
     'build/',
     'docker/',
