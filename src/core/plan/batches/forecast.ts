@@ -74,15 +74,15 @@ export class Forecast {
     const bestMs = estimates.reduce((best, { sumMs }) => Math.min(best, sumMs), Infinity);
     const slackMs = this.isWorkKnown ? MOVE_MS_MIN : UNKNOWN_WORK_TOLERANCE_MS;
     const goodMs = bestMs * (1 + TOLERANCE) + slackMs;
-    const deadlineMs = Math.max(goodMs, this.endMs);
-    const home = estimates[this.nodes.findIndex(({ room }) => isHome(demand, room))];
-    const staysHome = this.isLinkFull(demand) && home !== undefined && home.sumMs <= deadlineMs;
     // While the work is unknown, the batch probably ends later than forecast.
     const margin = this.isWorkKnown ? TRANSFER_MARGIN : 0;
+    const isLate = ({ sumMs, moveMs, returnMs }: Estimate): boolean =>
+      sumMs > Math.max(goodMs, this.endMs - margin * (moveMs + returnMs));
+    const home = estimates[this.nodes.findIndex(({ room }) => isHome(demand, room))];
+    const staysHome = this.isLinkFull(demand) && home !== undefined && !isLate(home);
     const objectionTo = (estimate: Estimate): Objection | undefined => {
       if (stalledMs >= Math.min(estimate.sumMs, HOLDER_WAIT_MS_MAX)) return undefined;
-      const marginMs = margin * (estimate.moveMs + estimate.returnMs);
-      if (estimate.sumMs > Math.max(goodMs, this.endMs - marginMs)) return 'late';
+      if (isLate(estimate)) return 'late';
       return staysHome && estimate !== home ? 'link' : undefined;
     };
     return new Map(
