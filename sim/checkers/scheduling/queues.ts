@@ -10,6 +10,7 @@ import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import type { CellEvent } from '../../../src/core/cell/spec/types.ts';
 import type { Fence, SessionId } from '../../../src/core/lib/ids.ts';
+import { isLargeItem } from '../../../src/core/plan/ahead/short-modules.ts';
 import { behaviourOf, behaviourText } from '../../workload/behaviour.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 
@@ -17,6 +18,8 @@ type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 
 /** Longer than the product's bound by more than any clock drift. */
 const LONG_MS = 6000;
+/** The same for the items of a list of large files, which are claimed ahead to fetch them early. */
+const LONG_WITH_LARGE_FILE_MS = 18_000;
 
 interface Claim {
   readonly name: string;
@@ -97,7 +100,7 @@ export class QueueChecker implements Checker {
       return this.#report('S121', `${name} was claimed ahead, although ${problem}`);
     const spec = specOf(module);
     const { durationMs } = behaviourOf(behaviourText(spec));
-    if (durationMs > LONG_MS)
+    if (durationMs > (isLargeItem(module) ? LONG_WITH_LARGE_FILE_MS : LONG_MS))
       this.#report(
         'S121',
         `${name} was claimed ahead, although it takes ${durationMs} ms`,

@@ -123,7 +123,10 @@ export const CACHE_CHANGES_MAX = 20;
  * @limit results
  */
 export const SHORT_MODULE_MS_MAX = 5_000;
-/** The same for the items of a list of large files, whose slots would idle during each fetch. */
+/**
+ * The longest item that is claimed ahead if the submitted files of its list average 16 MiB or more.
+ * @limit results
+ */
 export const LARGE_ITEM_MS_MAX = 15_000;
 /** The average size from which the files of a list count as large. */
 export const LARGE_ITEM_BYTES_MIN = 16 * 1024 * 1024;
