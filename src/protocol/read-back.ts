@@ -12,8 +12,7 @@ import { readEntireList } from '../records/positional.ts';
 import { struct, type StructShape } from '../records/shape.ts';
 import { clientRequest, type ClientRequest } from './client-request.ts';
 import { commandVariants } from './command-codec.ts';
-import { encodeMessage, inKeyOrder } from './encoding/message-bytes.ts';
-import { decodeWire } from './encoding/reader.ts';
+import { roundTrip } from './encoding/round-trip.ts';
 import { codecOf, messageCodecOf, type RecordCodec } from './record-codec.ts';
 import { outcomeFields, readOutcome } from './spec-codec.ts';
 
@@ -23,7 +22,7 @@ const outcomeCodec: RecordCodec<Outcome> = { fields: outcomeFields, read: readOu
 const requestCodec = messageCodecOf(clientRequest);
 
 function readBack<T>(codec: RecordCodec<T>, value: T): T {
-  return readEntireList(codec, decodeWire(encodeMessage(codec.fields(value), inKeyOrder)));
+  return readEntireList(codec, roundTrip(codec.fields(value)));
 }
 
 /** Returns why `read` throws, or ''. */

@@ -26,7 +26,11 @@ export function changeMarkedTexts<T>(data: T, change: (text: string) => string):
 export function hasLeadingMark(data: unknown): boolean {
   if (typeof data === 'string') return data.charCodeAt(0) === MARK;
   if (typeof data !== 'object' || data === null) return false;
-  if (Array.isArray(data)) return data.some(hasLeadingMark);
+  if (Array.isArray(data)) {
+    // Every message is scanned, and most of its fields are numbers.
+    for (const item of data) if (typeof item !== 'number' && hasLeadingMark(item)) return true;
+    return false;
+  }
   if (ArrayBuffer.isView(data)) return false;
   for (const key in data)
     if (hasLeadingMark(key) || hasLeadingMark((data as Record<string, unknown>)[key])) return true;
