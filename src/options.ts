@@ -17,6 +17,7 @@ import {
   type OptionFlag,
 } from './options/definitions.ts';
 import { OPTION_VALUES_MAX, SLOTS_MAX } from './options/limits.ts';
+import { slurmAllocation } from './options/allocation.ts';
 import { usableCores } from './options/cgroup.ts';
 import { checkGpu } from './options/gpus.ts';
 import { parseReserve, type Reserve } from './options/reserve.ts';
@@ -38,6 +39,7 @@ import {
   parseInteger,
   parseIp,
   parseLabel,
+  parseMemory,
   parseName,
   parsePort,
   parseQuota,
@@ -80,12 +82,17 @@ export interface NodeOptions extends ElasticOptions, IsolationOptions {
   /**
    * The number of CPU slots. More slots than cores suit I/O-bound modules; with 0 the node runs no
    * modules.
-   * @default number of cores
+   * @default the number of cores, within the cgroup and the Slurm allocation
    */
   readonly slots: number;
   /**
+   * The bytes of memory to offer to modules.
+   * @default the memory of the host, cgroup or Slurm allocation, whichever is least
+   */
+  readonly memory?: number;
+  /**
    * The CPU slots and the bytes of memory that are kept for the node itself. They are deducted from
-   * `slots` and from the host's memory.
+   * `slots` and `memory`.
    * @default {}
    */
   readonly reserve?: Reserve;
@@ -302,7 +309,7 @@ export function defaultOptions(): NodeOptions {
     bootstrap: [],
     name: '',
     labels: {},
-    slots: usableCores(),
+    slots: Math.min(usableCores(), slurmAllocation().cores),
     reserve: {},
     gpus: [],
     dataDir: '',
@@ -387,6 +394,7 @@ export function resolveOptions(
   if (hookHost !== undefined && hookPort === undefined)
     throw optionError('hook-host', '--hook-host needs --hook-port');
   const exitWhenIdleMs = one<number | undefined>('exit-when-idle', parseTimeout, undefined);
+  const memory = one<number | undefined>('memory', parseMemory, undefined);
   const scratchDir = one<string | undefined>('scratch-dir', parsePath, undefined);
   const discover = one('discover', (text) => text, '');
   const shares = many('share', parseShare);
@@ -396,6 +404,7 @@ export function resolveOptions(
     name: one('name', parseName, fallback.name),
     labels: Object.fromEntries(many('label', parseLabel)),
     slots: one('slots', (text, origin) => parseInteger(text, origin, 0, SLOTS_MAX), fallback.slots),
+    ...(memory === undefined ? {} : { memory }),
     reserve: Object.assign({}, ...many('reserve', parseReserve)) as Reserve,
     gpus: many('gpu', checkGpu),
     dataDir: one('data-dir', parsePath, fallback.dataDir),

@@ -2,6 +2,7 @@
 import { freemem, totalmem } from 'node:os';
 import { sizeText } from '../core/text/size.ts';
 import { SkeinError } from '../errors.ts';
+import { slurmAllocation } from '../options/allocation.ts';
 import { cgroupMemory } from '../options/cgroup.ts';
 import type { Reserve } from '../options/reserve.ts';
 
@@ -29,12 +30,13 @@ export function isMemoryScarce(limit = cgroupMemory()): boolean {
 
 /**
  * Deducts the reserve from the node's resources.
+ * @param usable The value of `--memory`.
  * @throws SkeinError OPTION_INVALID if nothing would be left for modules
  */
 export function offeredResources(
   slots: number,
   { cpu = 0, memory = 0 }: Reserve = {},
-  usable = usableMemory(),
+  usable = Math.min(usableMemory(), slurmAllocation().memory),
 ): { readonly slots: number; readonly memory: number } {
   if (slots > 0 && cpu >= slots) throw nothingLeft(`cpu=${cpu}`, `${slots} CPU slots`);
   if (memory >= usable) throw nothingLeft(`memory=${sizeText(memory)}`, sizeText(usable));

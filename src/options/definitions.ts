@@ -77,6 +77,16 @@ const optionDefinitions = [
     reference: 'src/options/reference/slots.md',
   },
   {
+    flag: 'memory',
+    // Modules receive SKEIN_MEMORY, and may start nodes of their own.
+    env: 'SKEIN_NODE_MEMORY',
+    value: 'SIZE',
+    group: 'Node',
+    fallback: 'the memory of the host, cgroup or Slurm allocation, whichever is least',
+    meaning: 'Offer this much memory to modules, such as 16GiB.',
+    reference: 'src/options/reference/memory.md',
+  },
+  {
     flag: 'reserve',
     env: 'SKEIN_RESERVE',
     value: 'K=V',

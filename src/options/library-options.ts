@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { optionError } from '../errors.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
 import { MODULE_NICE_MAX } from './module-nice.ts';
+import { isMemorySize } from './values.ts';
 
 type Kind = readonly [form: string, fits: (value: unknown) => boolean];
 
@@ -44,6 +45,10 @@ const kinds = {
   labels: textsByName,
   shares: textsByName,
   slots: amount,
+  memory: [
+    'a whole number of bytes, from 1 MiB to 1024 TiB',
+    (value) => typeof value === 'number' && isMemorySize(value),
+  ],
   reserve: [
     '{ cpu: SLOTS, memory: BYTES }',
     (value) =>

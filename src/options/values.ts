@@ -63,6 +63,18 @@ export function parseBytes(text: string, origin: string): number {
   return bytes;
 }
 
+export function parseMemory(text: string, origin: string): number {
+  const bytes = parseBytes(text, origin);
+  if (!isMemorySize(bytes))
+    throw invalid(origin, text, 'a size from 1MiB to 1024TiB, such as 16GiB');
+  return bytes;
+}
+
+/** Whether a node can offer this many bytes. A smaller number is a mistake in the unit. */
+export function isMemorySize(bytes: number): boolean {
+  return Number.isInteger(bytes) && bytes >= 1024 ** 2 && bytes <= 1024 ** 5;
+}
+
 export function parseBandwidth(text: string, origin: string): number {
   const bytes = parseSize(text);
   if (bytes === undefined || (bytes > 0 && bytes < BLOB_BANDWIDTH_MIN))

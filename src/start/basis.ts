@@ -165,7 +165,7 @@ export async function settle(
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);
   if (isRehearsal) troubles.report('rehearsal', REHEARSAL_TEXT);
-  const offered = offeredResources(options.slots, options.reserve);
+  const offered = offeredResources(options.slots, options.reserve, options.memory);
   const { slots, why } = slotsAllowed(offered.slots);
   if (why !== '') troubles.report('slots-limited', why);
   const probed =

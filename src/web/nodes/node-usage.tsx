@@ -39,6 +39,8 @@ export function NodeUsage({ node }: { node: NodeJson }) {
 
 /** Formats a share such as `19 of 32 GB`. A common unit appears only once. */
 function usedOf(used: number, total: number): string {
+  // A node may offer only a part of its host's memory, but reports the use of the whole host.
+  if (used > total) return `${shortSize(used)} on the host`;
   return `${shortSize(used)} of ${shortSize(total)}`.replace(/ (\w+)( of .+ \1)$/, '$2');
 }
 
