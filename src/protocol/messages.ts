@@ -324,7 +324,14 @@ export const workMessage = union({
    */
   leave: struct({ id: count, cell, node, session: count, handOver: flag }),
   /** `lastCopies` counts the modules whose artifacts exist only on the leaving node. */
-  leaveReply: struct({ id: count, done: flag, lastCopies: count, hint: leaderHint }),
+  leaveReply: struct({
+    id: count,
+    done: flag,
+    lastCopies: count,
+    hint: leaderHint,
+    /** Set if the leader has verified that other nodes have all files of this temporary node. */
+    isHandedOver: added(8, flag),
+  }),
   forward: struct({
     id: count,
     cell,

@@ -568,6 +568,11 @@ export class NodeRuntime {
     exitWhenIdle(this.context, parts, idleMs, done);
   }
 
+  /** See `Leaver.isHandedOver`. */
+  get isHandedOver(): boolean {
+    return this.#leaver.isHandedOver;
+  }
+
   #leave(now: boolean, isPatient: boolean, done: (departure: Departure) => void): void {
     this.#finder.stop();
     this.blobs.stopYielding();

@@ -878,6 +878,7 @@ export const workMessages: WorkMessage[] = [
   },
   { type: 'leave', id: 9, cell, node, session: 3, handOver: true },
   { type: 'leaveReply', id: 9, done: false, lastCopies: 2, hint },
+  { type: 'leaveReply', id: 9, done: false, lastCopies: 0, hint, isHandedOver: true },
   {
     type: 'forward',
     id: 10,

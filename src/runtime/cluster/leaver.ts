@@ -60,11 +60,19 @@ export class Leaver {
   #hasRequeued = false;
   /** The number of modules whose artifacts exist only on this node. */
   #lastCopies = 0;
+  #isConfirmed = false;
+  /** Whether a request was sent before all results were recorded, so the leader may miss files. */
+  #hasRequestedEarly = false;
 
   constructor(context: NodeContext, parts: LeaverParts) {
     this.#context = context;
     this.#parts = parts;
     this.#firstId = this.#lastId = context.firstId();
+  }
+
+  /** Whether this temporary node has left, and its cluster is known to need none of its files. */
+  get isHandedOver(): boolean {
+    return this.#isReleased && this.#isConfirmed && !this.#hasRequestedEarly;
   }
 
   /**
@@ -141,6 +149,7 @@ export class Leaver {
     if (cell === '' || node === '') return;
     this.#lastId += 1;
     this.#requestedNode = node;
+    this.#hasRequestedEarly ||= !this.#parts.worker.idle;
     this.#context.sendWork(node, {
       type: 'leave',
       id: this.#lastId,
@@ -156,6 +165,10 @@ export class Leaver {
       const own = message.id > this.#firstId && message.id <= this.#lastId;
       if (own) this.#lastCopies = message.lastCopies;
       if (own && message.hint.node === from) this.#repliedAt = this.#context.now();
+      if (own && message.lastCopies > 0) this.#isConfirmed = false;
+      // The other side of a partition may need files about which this cell knows nothing.
+      if (own && message.isHandedOver === true)
+        this.#isConfirmed = this.#parts.worker.hasWorkedOnlyFor(message.hint.cell);
       if (message.done && own && from === this.#requestedNode) this.#isReleased = true;
       return;
     }
@@ -163,6 +176,7 @@ export class Leaver {
     const { leader, autopilot, cell } = this.#parts.host;
     const isLeader = leader !== undefined && autopilot !== undefined && message.cell === cell;
     const lastCopies = isLeader ? leader.handOver(from) : 0;
+    const isHandedOver = isLeader && lastCopies === 0 && leader.canConfirmHandOver(from);
     const done = isLeader && (lastCopies === 0 || !message.handOver) && autopilot.release(from);
     const { node } = this.#parts.target();
     this.#context.sendWork(from, {
@@ -171,6 +185,7 @@ export class Leaver {
       done,
       lastCopies,
       hint: { cell: message.cell, node, addresses: [] },
+      ...(isHandedOver && { isHandedOver }),
     });
   }
 }

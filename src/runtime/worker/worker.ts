@@ -89,6 +89,8 @@ export class Worker {
   #cell: CellId | '' = '';
   #leader: NodeId | '' = '';
   #leaderAnswered = false;
+  /** The cell of all sessions so far. It is undefined before the first, and '' if they differ. */
+  #onlyCell: CellId | '' | undefined;
   #session: Session = { state: 'none' };
   /** The member ID that the session was opened with; '' if the node stores no log. */
   #member: MemberId | '' = '';
@@ -164,6 +166,11 @@ export class Worker {
 
   get sessionId(): SessionId {
     return this.#session.state === 'open' ? this.#session.id : 0;
+  }
+
+  /** Whether no other cell can have recorded results of this process. */
+  hasWorkedOnlyFor(cell: CellId | ''): boolean {
+    return cell !== '' && cell === this.#onlyCell;
   }
 
   get slotsUsed(): number {
@@ -528,6 +535,8 @@ export class Worker {
       { session: message.session },
     );
     this.#session = { state: 'open', id: message.session };
+    this.#onlyCell ??= this.#cell;
+    if (this.#onlyCell !== this.#cell) this.#onlyCell = '';
     this.#firstClaims.sessionOpened(since);
     this.#acked(since, message.fenceMs);
     this.#keepalive();

@@ -355,6 +355,8 @@ export const featureLevels = {
   oneForm: 8,
   /** The answers to `blobNeeds` and `blobOwners` have the times of deletions and divergence. */
   sweepTimes: 8,
+  /** Replies to `leave` have `isHandedOver`. */
+  handOverConfirmation: 8,
   /** The leader compares the states of the members. */
   stateComparison: 8,
   /** Requests for blobs have an urgency, and receivers send receipts. */

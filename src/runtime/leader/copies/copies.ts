@@ -32,6 +32,8 @@ import type { HolderItem, LostItem, ResultItem } from '../../../core/cell/spec/t
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { Routine } from '../../routine.ts';
 import { CheckpointIntake } from '../results/checkpoint-intake.ts';
+import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
+import { CheckpointHandOver } from './checkpoint-hand-over.ts';
 import { Confirmations } from './confirmations.ts';
 import type { CopiesInit } from './copies-init.ts';
 import type { CopyOutcome } from '../../blobs/copy-requests.ts';
@@ -84,6 +86,8 @@ interface Short {
 
 /** A node that is leaving. Its copies can still serve as sources, but do not count as replicas. */
 interface Leaving {
+  /** It is set for a temporary node. */
+  checkpoints?: CheckpointHandOver;
   /** Modules whose files exist only on this node. */
   readonly last: Set<ModuleRecord>;
   /**
@@ -286,7 +290,12 @@ export class Copies {
         last.delete(module);
       else this.#shortOf(module);
     }
-    return last.size;
+    return Math.max(last.size, leaving.checkpoints?.isCopying === true ? 1 : 0);
+  }
+
+  /** Whether the node is temporary and leaving, and nodes that stay have all checkpoints. */
+  hasHandedOverCheckpoints(node: NodeId): boolean {
+    return this.#leaving.get(node)?.checkpoints?.isComplete === true;
   }
 
   #begins(node: NodeId): Leaving {
@@ -295,6 +304,13 @@ export class Copies {
       for (const module of run.modules) if (module.holders.includes(node)) leaving.last.add(module);
     this.#leaving.set(node, leaving);
     this.#stay = undefined;
+    if (isTemporary(this.#init.state(), node)) {
+      leaving.checkpoints = new CheckpointHandOver(
+        { ...this.#init, couldKeep: (from, order) => this.couldKeep(from, order) },
+        node,
+      );
+      leaving.checkpoints.start(() => !this.#stopped && this.#leaving.get(node) === leaving);
+    }
     this.#ticks.wake();
     return leaving;
   }

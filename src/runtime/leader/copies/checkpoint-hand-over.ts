@@ -1,0 +1,72 @@
+/**
+ * Makes sure that a node that stays has each checkpoint of an unfinished module, before a temporary
+ * node leaves. Audits omit these checkpoints, and the log does not record who has them. The node
+ * that is asked first has normally copied the checkpoint already, and answers at once.
+ */
+import { blobsOf } from '../../../core/cell/spec/files/files.ts';
+import { isFinal, type ModuleRecord } from '../../../core/cell/state/state.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { CopyOutcome } from '../../blobs/copy-requests.ts';
+import { slowLast } from '../../blobs/links/slow-nodes.ts';
+import { rankedNodes } from '../../blobs/ranked-nodes.ts';
+import { run, wait, type Flow } from '../../flow.ts';
+import type { CheckpointIntakeInit } from '../results/checkpoint-intake.ts';
+
+export class CheckpointHandOver {
+  readonly #init: CheckpointIntakeInit;
+  readonly #leaver: NodeId;
+  #phase: 'copying' | 'complete' | 'incomplete' = 'copying';
+
+  /** @param leaver The temporary node. */
+  constructor(init: CheckpointIntakeInit, leaver: NodeId) {
+    this.#init = init;
+    this.#leaver = leaver;
+  }
+
+  get isCopying(): boolean {
+    return this.#phase === 'copying';
+  }
+
+  get isComplete(): boolean {
+    return this.#phase === 'complete';
+  }
+
+  /** @param wanted Whether the node is still waiting to leave. */
+  start(wanted: () => boolean): void {
+    run(this.#copyAll(), { wanted });
+  }
+
+  *#copyAll(): Flow {
+    const modules = [...this.#init.state().runs.values()].flatMap((record) =>
+      record.modules.filter(({ checkpoint, phase }) => checkpoint !== null && !isFinal(phase)),
+    );
+    let hasFailed = false;
+    for (const module of modules) {
+      const isSafe = yield* this.#copy(module);
+      if (!isSafe) hasFailed = true;
+    }
+    this.#phase = hasFailed ? 'incomplete' : 'complete';
+  }
+
+  /** Returns whether the module can do without the leaving node. */
+  *#copy({ checkpoint, run: { number }, index }: ModuleRecord): Flow<boolean> {
+    if (checkpoint === null) return true;
+    const { couldKeep, rateTo, requests } = this.#init;
+    const { files } = checkpoint;
+    const order = (nodes: NodeId[]): NodeId[] =>
+      slowLast(rankedNodes(nodes, number, index), files.size, rateTo);
+    const request = {
+      refs: [...blobsOf(files)],
+      holders: [this.#leaver],
+      check: false,
+      urgent: true,
+    };
+    for (const node of couldKeep(this.#leaver, order)) {
+      const outcome = yield* wait<CopyOutcome>(
+        (done) => void requests.ask({ ...request, node, done }),
+      );
+      if (outcome === 'whole') return true;
+    }
+    return false;
+  }
+}

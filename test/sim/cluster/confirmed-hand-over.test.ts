@@ -1,0 +1,93 @@
+/** A temporary node may delete its files after a confirmed hand-over, so that must never be wrong. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { modulesOf } from '../../../sim/runner/stage.ts';
+import { Scene } from '../../../sim/scenarios/scene.ts';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
+import { blobsOfOutcome } from '../../../src/core/cell/spec/files/files.ts';
+
+/** Two permanent nodes, and a temporary one that runs all modules. */
+class Site extends Scene {
+  readonly temporary = this.cluster.nodes.at(-1)!;
+  readonly permanent = this.cluster.nodes.slice(0, -1);
+
+  constructor(permanentLevel?: number) {
+    super({ seed: 'hand-over', mutants: new Set() }, { nodes: 3, absent: 1, takeover: 'two' });
+    if (permanentLevel !== undefined)
+      for (const node of this.permanent) node.level = permanentLevel;
+    this.form();
+    this.temporary.exitWhenIdleMs = 600_000;
+    this.temporary.capabilities = { labels: { batch: '' } };
+    this.boot(this.temporary);
+    this.run(3000);
+  }
+
+  submitModule(durationMs: number, more: Partial<ModuleSpec>): string {
+    const requires = { cpu: 1, memory: 0, labels: ['batch'], tools: {}, os: [], arch: [] };
+    return this.submit(modulesOf(1, { kind: 'ok', durationMs }, { requires, ...more }));
+  }
+
+  fillDisks(): void {
+    for (const { blobs } of this.permanent) blobs.bytesMax = 0;
+  }
+
+  /** Stops the temporary node, and returns whether its hand-over was confirmed. */
+  handsOver(): boolean {
+    const { runtime } = this.temporary;
+    this.until('the node has left', this.leave(this.temporary), 20 * 60_000, 100);
+    return runtime!.isHandedOver;
+  }
+}
+
+for (const hasSpace of [true, false]) {
+  const verb = hasSpace ? 'confirms' : 'with full disks, does not confirm';
+
+  test(`${verb} the hand-over of an artifact [full]`, () => {
+    const site = new Site();
+    if (!hasSpace) site.fillDisks();
+    const files = { inputs: [], outputs: [{ name: 'o', pattern: 'o' }] };
+    const { modules } = site.demandSuccess(site.submitModule(100, { files }), 60_000);
+    assert.equal(site.handsOver(), hasSpace);
+    const { cid } = blobsOfOutcome(modules[0]!.outcome)[0]!;
+    assert.equal(
+      site.permanent.some(({ blobs }) => blobs.whole.has(cid)),
+      hasSpace,
+    );
+  });
+
+  test(`${verb} the hand-over of a checkpoint [full]`, () => {
+    const site = new Site();
+    if (!hasSpace) site.fillDisks();
+    const key = site.submitModule(500_000, { checkpoint: { folder: 'state', everyMs: 10_000 } });
+    site.run(12_000);
+    assert.equal(site.handsOver(), hasSpace);
+    const { cid } = site.runOf(key)!.modules[0]!.checkpoint!.files;
+    assert.equal(
+      site.permanent.some(({ blobs }) => blobs.whole.has(cid)),
+      hasSpace,
+    );
+  });
+}
+
+test('does not confirm the hand-over of a node that has lost its session [full]', () => {
+  const site = new Site();
+  site.isolate(site.temporary);
+  site.run(8000);
+  site.healAll();
+  assert.equal(site.handsOver(), false);
+});
+
+test('ignores a confirmation after the node has changed sides in a partition [full]', () => {
+  const site = new Site();
+  const runtime = site.temporary.runtime!;
+  const { cell } = runtime;
+  site.isolate(site.leader);
+  const hasMoved = (): boolean => runtime.cell !== cell && runtime.worker.sessionId !== 0;
+  site.until('the node follows a takeover', hasMoved, 60_000, 100);
+  site.run(10_000);
+  assert.equal(site.handsOver(), false);
+});
+
+test('a leader of level 7 confirms nothing [full]', () => {
+  assert.equal(new Site(7).handsOver(), false);
+});
