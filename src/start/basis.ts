@@ -135,13 +135,15 @@ export async function settle(
   const confinement = await confinementOf(options);
   if (confinement.user !== undefined) refuseLocalRepositories();
   const dataDir = await acquireDataDir(
-    options.dataDir === '' ? { isFirstNode: extras.isFirstNode } : { dataDir: options.dataDir },
+    options.dataDir === ''
+      ? { isFirstNode: extras.isFirstNode, isTemporary: options.exitWhenIdleMs !== undefined }
+      : { dataDir: options.dataDir },
   );
   opened.push(() => dataDir.release());
   const isRehearsal = isRehearsalDir(dataDir.path);
   const elastic = isRehearsal ? undefined : configured;
   // A command that is meant for the real cluster must not find a rehearsal beside it.
-  if (dataDir.slot === undefined && extras.isPrivate !== true && !isRehearsal)
+  if (options.dataDir !== '' && extras.isPrivate !== true && !isRehearsal)
     rememberDataDir(dataDir.path);
   for (const message of dataDir.warnings)
     observer.notify({ level: 'warn', event: 'data-dir-open', message });

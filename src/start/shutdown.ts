@@ -4,10 +4,11 @@ import type { HttpListener } from '../http/server/listen.ts';
 import type { NodeRuntime } from '../runtime/node-runtime.ts';
 import type { DirectoryBlobStore } from '../io/blobs/directory-store.ts';
 import type { AddressFile } from '../io/data-dir/address-file.ts';
-import type { DataDir } from '../io/data-dir/data-dir.ts';
 import type { DirectoryDisk } from '../io/disk/disk.ts';
 import type { KeyRotator } from '../io/key/rotation.ts';
 import type { Libp2pTransport } from '../io/libp2p/transport.ts';
+import type { Basis } from './basis.ts';
+import { releaseDataDir } from './release-data-dir.ts';
 import type { NodeExit, StopMode } from './running-node.ts';
 import type { SubmissionThreads } from '../http/submissions/threads.ts';
 import type { Tracer } from '../io/tracing/tracer.ts';
@@ -25,7 +26,7 @@ export interface Parts {
   readonly submissions: SubmissionThreads;
   readonly rotator: KeyRotator | undefined;
   readonly tracer: Tracer | undefined;
-  readonly dataDir: DataDir;
+  readonly basis: Basis;
 }
 
 /**
@@ -74,7 +75,7 @@ export function closeAll(parts: Parts): Promise<void> {
       await parts.disk.idle();
       parts.disk.close();
       await parts.addressStore?.idle();
-      parts.dataDir.release();
+      await releaseDataDir(parts.basis, parts.runtime.isHandedOver);
       await tracesSent;
     })();
     closing.set(parts, under);

@@ -90,7 +90,7 @@ async function assemble(
   const missing = new MissingFiles(blobStore, runtime.blobs, observer);
   runtime.context.poll(MISSING_FILES_EVERY_MS, () => void missing.check());
   watchLoad(runtime, transport, dataDir.path);
-  const parts: Parts = { ...services, ...ports, http, tracer, dataDir };
+  const parts: Parts = { ...services, ...ports, http, tracer, basis };
   if (options.exitWhenIdleMs !== undefined)
     runtime.exitWhenIdle(options.exitWhenIdleMs, (error) => {
       const result = error === undefined ? { code: 0 } : { code: 1, error };

@@ -33,7 +33,9 @@ import {
   recordHost,
   recordLockHolder,
   usableDirs,
+  type DefaultDir,
 } from './host-dirs.ts';
+import { createTemporaryDir, isListed, temporaryDirs, temporaryRoot } from './temporary-dirs.ts';
 
 /**
  * Processes that start simultaneously can block each other from taking the lock. They keep retrying
@@ -53,6 +55,8 @@ export interface DataDirOptions {
   readonly dataDir?: string | undefined;
   /** Whether to fail if this host's first default directory is in use, instead of taking the next. */
   readonly isFirstNode?: boolean | undefined;
+  /** Whether the node has `--exit-when-idle`. In a shared home, it then takes no new number. */
+  readonly isTemporary?: boolean;
   /** @default process.env */
   readonly env?: Environment;
   /**
@@ -67,9 +71,14 @@ export interface DataDir {
   readonly path: string;
   /**
    * The number of a default data directory, such as 0 for `$XDG_DATA_HOME/skein/0`. It is undefined
-   * for an explicit `--data-dir`.
+   * for an explicit `--data-dir`, and for the directories of temporary-dirs.ts.
    */
   readonly slot: number | undefined;
+  /**
+   * Set if this process created the directory for a temporary node, and so may delete it. An older
+   * one may hold files of another cluster, about which the present leader knows nothing.
+   */
+  readonly isDisposable?: true;
   /** The socket on which the CLI reaches this node. */
   readonly socketPath: string;
   /** Warnings about other users or hosts that have access to the directory. */
@@ -86,9 +95,17 @@ export interface DataDir {
 /** @throws SkeinError DATA_DIR_LOCKED, or OPTION_INVALID if the directory is unusable. */
 export async function acquireDataDir(options: DataDirOptions = {}): Promise<DataDir> {
   const env = options.env ?? process.env;
-  return options.dataDir === undefined
-    ? acquireDefault(env, options)
-    : acquireNamed(resolve(options.dataDir), env, options.host);
+  if (options.dataDir !== undefined)
+    return acquireNamed(resolve(options.dataDir), env, options.host);
+  for (const { path, owner } of defaultDirs(env, options.host))
+    if (owner !== undefined) recordLockHolder(path);
+  const host = options.host ?? hostAt(dataRoot(env));
+  // The service of a host always uses its first numbered directory.
+  if (options.isTemporary === true && options.isFirstNode !== true && host.hasLocalDisk !== true)
+    return acquireTemporary(env, host);
+  const dir = await acquireNumbered(usableDirs(env, options.host), env, options);
+  if (dir === undefined) throw noFreeDirError(env);
+  return dir;
 }
 
 async function acquireNamed(path: string, env: Environment, host = hostAt(path)): Promise<DataDir> {
@@ -113,10 +130,12 @@ async function acquireNamed(path: string, env: Environment, host = hostAt(path))
   return { ...dir, warnings: [...dir.warnings, warning] };
 }
 
-async function acquireDefault(env: Environment, options: DataDirOptions): Promise<DataDir> {
-  for (const { path, owner } of defaultDirs(env, options.host))
-    if (owner !== undefined) recordLockHolder(path);
-  for (const { path, slot } of usableDirs(env, options.host)) {
+async function acquireNumbered(
+  candidates: readonly DefaultDir[],
+  env: Environment,
+  options: DataDirOptions,
+): Promise<DataDir | undefined> {
+  for (const { path, slot } of candidates) {
     const host = options.host ?? hostAt(path);
     const isNew = !existsSync(path);
     const dir = await tryAcquire(path, slot, env, host);
@@ -132,7 +151,49 @@ async function acquireDefault(env: Environment, options: DataDirOptions): Promis
       };
     } else dir.release();
   }
-  throw noFreeDirError(env);
+  return undefined;
+}
+
+/** Prefers a directory that an earlier node left on this host, because it may hold last copies. */
+async function acquireTemporary(env: Environment, host: LockHost): Promise<DataDir> {
+  const numbered = usableDirs(env, host).filter(({ path }) => existsSync(path));
+  return (
+    (await acquireLeftover(env, host)) ??
+    (await acquireNumbered(numbered, env, { host })) ??
+    (await acquireDisposable(env, host))
+  );
+}
+
+async function acquireLeftover(env: Environment, host: LockHost): Promise<DataDir | undefined> {
+  const isOwn = (path: string): boolean => otherHostOf(path, host) === undefined && isListed(path);
+  for (const path of temporaryDirs(env)) {
+    if (!isOwn(path)) continue;
+    // The directory's node may begin to delete it at any time until this process has the lock.
+    const dir = await tryAcquire(path, undefined, env, host).catch((error: unknown) => {
+      if (isListed(path)) throw error;
+      return '';
+    });
+    if (typeof dir === 'string') continue;
+    if (isOwn(path)) {
+      recordHost(path, host);
+      return dir;
+    }
+    dir.release();
+  }
+  return undefined;
+}
+
+async function acquireDisposable(env: Environment, host: LockHost): Promise<DataDir> {
+  let path: string;
+  try {
+    path = createTemporaryDir(env, host);
+  } catch (cause) {
+    throw unusableError(temporaryRoot(env), cause);
+  }
+  const dir = await tryAcquire(path, undefined, env, host);
+  if (typeof dir === 'string') throw lockedError(path, dir);
+  recordHost(path, host);
+  return { ...dir, isDisposable: true };
 }
 
 /** A renamed or replaced host cannot be told from an additional one, so it becomes a new node. */
@@ -145,6 +206,11 @@ function renameWarnings(taken: string, env: Environment, host: LockHost): string
   return [
     `this host starts as a new node, because ${former.path} belongs to the host ${former.owner.name}. If that is this host before it was renamed, reinstalled or replaced, stop the node, and delete ${taken} and ${join(former.path, HOST_FILE)}`,
   ];
+}
+
+function unusableError(path: string, cause: unknown): SkeinError {
+  const message = `The data directory ${path} cannot be used: ${errorMessage(cause)}`;
+  return new SkeinError('OPTION_INVALID', message, { path }, { cause });
 }
 
 function lockedError(path: string, holder: string): SkeinError {
@@ -184,13 +250,7 @@ async function tryAcquire(
     locks.close();
     return locks.elsewhere;
   } catch (cause) {
-    const reason = errorMessage(cause);
-    throw new SkeinError(
-      'OPTION_INVALID',
-      `The data directory ${path} cannot be used: ${reason}`,
-      { path },
-      { cause },
-    );
+    throw unusableError(path, cause);
   }
 }
 

@@ -20,7 +20,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 export const HOST_FILE = 'node.host';
 
-interface DefaultDir {
+export interface DefaultDir {
   readonly path: string;
   readonly slot: number;
   readonly owner: LockHost | undefined;

@@ -16,6 +16,7 @@ import {
 import { isAbsolute, join } from 'node:path';
 import { dataRoot, defaultDataDirNames } from '../paths.ts';
 import { isDataRootShared, otherHostOf } from './host-dirs.ts';
+import { temporaryDirs } from './temporary-dirs.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -28,11 +29,15 @@ export function knownDataDirs(env: Environment = process.env): string[] {
   return dataDirsOfAllHosts(env).filter((dir) => otherHostOf(dir) === undefined);
 }
 
-/** Returns the default directories by number, then the explicit ones, most recently used first. */
+/**
+ * Returns the default directories by number, then those of temporary nodes, and then the explicit
+ * ones, most recently used first.
+ */
 export function dataDirsOfAllHosts(env: Environment): string[] {
   const root = dataRoot(env);
   const usual = defaultDataDirNames(root).map((name) => join(root, name));
-  return [...new Set([...usual, ...notesIn(join(root, NOTES_FOLDER)).map(({ dir }) => dir)])];
+  const named = notesIn(join(root, NOTES_FOLDER)).map(({ dir }) => dir);
+  return [...new Set([...usual, ...temporaryDirs(env), ...named])];
 }
 
 /**

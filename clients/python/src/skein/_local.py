@@ -38,6 +38,7 @@ def known_data_dirs() -> list[Path]:
         with contextlib.suppress(OSError, UnicodeError):
             named.append((note.stat().st_mtime, Path(note.read_text("utf-8").rstrip())))
     found = sorted(numbered, key=lambda path: int(path.name))
+    found += sorted(root.glob("temporary/*"))
     found += [path for _, path in sorted(named, reverse=True) if path.is_absolute()]
     return list(dict.fromkeys(found))
 

@@ -1,0 +1,69 @@
+/**
+ * Creates and lists the data directories of temporary nodes in a shared home directory. A batch
+ * system may start such nodes on thousands of hosts, so they stay out of the numbered directories.
+ * A name is never reused, and a directory is listed only while it records its host.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { tryOr } from '../../errors.ts';
+import { dataRoot, SOCKET_NAME } from '../paths.ts';
+import { HOST_FILE } from './host-dirs.ts';
+import type { LockHost } from './lock-host.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/**
+ * The entries that a node creates and that have no value after a complete hand-over. Any other
+ * entry, such as `pending-audit.json` or a user's file, keeps the directory from being deleted.
+ */
+const DISPOSABLE: ReadonlySet<string> = new Set([
+  HOST_FILE,
+  SOCKET_NAME,
+  'blobs',
+  'http.token',
+  'keyring.json',
+  'log',
+  'node.key',
+  'peers.json',
+  'repositories',
+  'tls.crt',
+  'tls.key',
+  'watches',
+  'work',
+]);
+const LOCK_FILE = /^lock-[0-9a-f]{16}(?:\.host)?$/;
+
+export function temporaryRoot(env: Environment): string {
+  return join(dataRoot(env), 'temporary');
+}
+
+/** Returns the directories of all hosts, whether or not their nodes are running. */
+export function temporaryDirs(env: Environment): string[] {
+  const root = temporaryRoot(env);
+  return tryOr(() => readdirSync(root), [])
+    .toSorted()
+    .map((name) => join(root, name))
+    .filter(isListed);
+}
+
+/** Creates an empty directory, which no other node can find until its host is recorded. */
+export function createTemporaryDir(env: Environment, { name }: LockHost): string {
+  const root = temporaryRoot(env);
+  mkdirSync(root, { recursive: true, mode: 0o700 });
+  const [shortName = 'host'] = /^\w[\w-]*/.exec(name) ?? [];
+  return mkdtempSync(join(root, `${shortName}-`));
+}
+
+export function isListed(dir: string): boolean {
+  return existsSync(join(dir, HOST_FILE));
+}
+
+/** Keeps other nodes from taking a directory that is to be deleted. The caller holds its lock. */
+export function unlist(dir: string): void {
+  rmSync(join(dir, HOST_FILE));
+}
+
+/** Returns the names of the entries that a hand-over does not cover. */
+export function entriesToKeep(dir: string): string[] {
+  return readdirSync(dir).filter((name) => !DISPOSABLE.has(name) && !LOCK_FILE.test(name));
+}
