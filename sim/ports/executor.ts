@@ -2,6 +2,7 @@
  * The simulated Executor port. Modules run in their own processes, so they continue while the node
  * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
+import { SIGNAL_SPREAD_MS } from '../../src/records/limits.ts';
 import { ALL_UNREAD } from '../../src/core/cell/cache/released/scope.ts';
 import { LOG_INDEX_INLINE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
 import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
@@ -60,6 +61,8 @@ const TAIL_BYTES = 1024;
 const LOG_BYTES_MIN = 256;
 /** The log of a module that sets this environment variable has timestamps and a step. */
 export const INDEXED_VARIABLE = 'SIM_INDEXED';
+/** The success of a module that sets this environment variable waits for a stop signal. */
+export const WAITING_VARIABLE = 'SIM_WAITING';
 /**
  * Longest time from a node's death until its last module dies. src/runtime/fencing/DESIGN.md allows
  * 1 s.
@@ -75,6 +78,7 @@ interface Running {
   readonly execution: Execution;
   readonly record: ExecutionRecord;
   readonly done: (outcome: Outcome) => void;
+  readonly exited: ((isWaiting: boolean) => void) | undefined;
   timer: Timer | undefined;
   /**
    * Virtual start time. For a module that was already running when the simulation began, it is
@@ -146,6 +150,7 @@ export class SimExecutor implements Executor {
     execution: Execution,
     done: (outcome: Outcome) => void,
     kept?: (checkpoint: FilesRef) => void,
+    exited?: (isWaiting: boolean) => void,
   ): void {
     const { spec, runId, module, fence, generation, attempt } = execution;
     if (this.#running.has(fence))
@@ -170,6 +175,7 @@ export class SimExecutor implements Executor {
       execution,
       record,
       done,
+      exited,
       timer: undefined,
       beganAt: startedAt,
       dueAt: Infinity,
@@ -569,8 +575,10 @@ export class SimExecutor implements Executor {
       durationMs,
     });
     running.record.needsMarks = needsMarks(outcome);
+    const waits = came.ok && WAITING_VARIABLE in running.execution.spec.env;
+    if (waits) this.#kernel.after(0, this.#process, () => running.exited?.(true));
     // Defer the callback, because the Executor interface must never call back synchronously.
-    this.#kernel.after(0, this.#process, () => running.done(outcome));
+    this.#kernel.after(waits ? SIGNAL_SPREAD_MS : 0, this.#process, () => running.done(outcome));
   }
 }
 

@@ -308,13 +308,14 @@ export interface Executor {
    * @param done Receives the outcome. The small artifacts of a success may not be synced yet.
    * @param kept Receives each checkpoint once it is stored on this node, before `done` is called.
    * @param exited Called before `done` if the module's processes have ended, but its files or its log
-   * are still being stored. The execution then uses no more CPU slots, memory or GPUs.
+   * are still being stored. The execution then uses no more CPU slots, memory or GPUs. It is also
+   * called, with `isWaiting`, when a success begins to wait for a stop signal that would undo it.
    */
   start(
     execution: Execution,
     done: (outcome: Outcome) => void,
     kept?: (checkpoint: FilesRef) => void,
-    exited?: () => void,
+    exited?: (isWaiting?: boolean) => void,
   ): void;
   /**
    * Announces an execution whose inputs are being fetched, so that the executor can get ready

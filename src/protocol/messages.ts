@@ -191,6 +191,8 @@ export const workMessage = union({
     /** The claims in `running`, by fence, that were granted ahead and have not started. */
     queued: added(6, fences),
     link: added(8, linkReport),
+    /** The claims in `running`, by fence, that have freed their slots while their results wait. */
+    exited: added(8, fences),
   }),
   keepaliveReply: struct({
     cell,

@@ -714,6 +714,7 @@ export const workMessages: WorkMessage[] = [
     wall: 1_800_000_000_000,
     lostBlobs: 12,
     queued: [9],
+    exited: [7],
     link: { sendBytesPerSecond: 6_000_000, roundTripMs: 2.5 },
   },
   {

@@ -12,7 +12,8 @@ import {
 } from '../../options.ts';
 import { loadConfig } from '../../options/config-file.ts';
 import { definitions, type OptionDefinition } from '../../options/definitions.ts';
-import type { Observer } from '../../ports/observer.ts';
+import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
+import type { Note, Observer } from '../../ports/observer.ts';
 import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
@@ -118,7 +119,7 @@ async function up(
       const node = await start(
         { ...joiner.options, dataDir },
         {
-          observer: tee(observer, joiner),
+          observer: tee(observer, joiner, stopper),
           isFirstNode,
           onStopRequest: (mode) => stopper.request(mode),
           onJoinRequest: (request) => joiner.request(request),
@@ -187,14 +188,16 @@ function nodeObserver(
 /**
  * Stops the node on signals: the first one drains it and the second stops it immediately. During
  * startup, the second signal exits the process. SIGHUP never counts as the second signal, because
- * closing a terminal can send it several times.
+ * closing a terminal can send it several times. Nor does SIGTERM if the modules were signalled too,
+ * because a batch system may repeat it while they save their checkpoints.
  */
-class Stopper {
+class Stopper implements Observer {
   readonly #observer: Observer;
   readonly #ignoresHangup: boolean;
   #node: RunningNode | undefined;
   #signals = 0;
   #restarts = false;
+  #areModulesInterrupted = false;
 
   constructor(observer: Observer, ignoresHangup: boolean) {
     this.#observer = observer;
@@ -222,7 +225,20 @@ class Stopper {
     return restarts ? 'restart' : 'exit';
   }
 
+  notify({ event }: Note): void {
+    if (event === 'modules-interrupted') this.#areModulesInterrupted = true;
+  }
+
   signal(name: StopSignal): void {
+    const node = this.#node;
+    if (name !== 'SIGTERM' || this.#signals === 0 || node === undefined) return this.#count(name);
+    // The supervisor may have yet to receive its own signal, and to report it.
+    setTimeout(() => {
+      if (this.#node === node && !this.#areModulesInterrupted) this.#count(name);
+    }, 2 * SIGNAL_SPREAD_MS);
+  }
+
+  #count(name: StopSignal): void {
     if (name === 'SIGHUP' && (this.#ignoresHangup || this.#signals > 0)) return;
     this.#signals++;
     const mode: StopMode = this.#signals > 1 ? 'now' : 'drain';

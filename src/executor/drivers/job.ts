@@ -68,6 +68,11 @@ export interface Job {
    * `now` overrides `grace`.
    */
   cancel(mode: CancelMode, code: ErrorCode): void;
+  /**
+   * Handles a stop signal that the job's processes have probably received too. A second signal could
+   * break their clean-up, so they get one grace period before they are stopped in the usual way.
+   */
+  interrupt(): void;
   /** Polls the job's progress and passes it to `JobTools.onProgress`. Called every PROGRESS_READ_MS. */
   readProgress?(): Promise<void>;
 }
@@ -110,6 +115,8 @@ export interface JobTools extends HookTools {
   /** Kills all jobs and makes the supervisor exit with this reason. */
   readonly onFatal: (reason: string) => void;
   readonly onEnd: JobEnd;
+  /** Reports that a job needs its slot no longer, while its success waits for a stop signal. */
+  readonly onExited?: (id: number) => void;
   /** Reports that a job's log file was created, or that its oldest segment was deleted. */
   readonly onLive: (id: number, live: LiveLog) => void;
   readonly onService: (id: number, service: ServiceHead) => void;
@@ -184,9 +191,6 @@ export function stopMessage(
       return `stopped with ${code}`;
   }
 }
-
-/** The error message for a module that was killed by the signal that stopped its node. */
-export const stoppedFromOutsideMessage = 'the module was stopped together with its node';
 
 /**
  * Returns the error message for a module hit by the OOM killer.

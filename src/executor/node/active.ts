@@ -29,7 +29,9 @@ export interface ActiveExecution {
   logIndex?: string;
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
   /** See `Executor.start`. */
-  readonly exited: (() => void) | undefined;
+  readonly exited: ((isWaiting?: boolean) => void) | undefined;
+  /** When the result began to wait for a stop signal, if it does. */
+  waitingSince?: number;
   readonly startedWall: number;
   readonly startedAt: number;
   /**
@@ -77,9 +79,13 @@ export function mergeCancels(before: CancelHead | '', word: CancelHead): CancelH
     : { code: before.code, mode: word.mode === 'now' ? 'now' : before.mode };
 }
 
-/** Returns the execution's start time and its duration so far. */
-export function timesOf({ startedWall, startedAt }: ActiveExecution, clock: Clock): Times {
-  return { startedAt: startedWall, durationMs: Math.round(clock.now() - startedAt) };
+/** Returns the execution's start time and its duration so far, without `waitedMs`. */
+export function timesOf(
+  { startedWall, startedAt }: ActiveExecution,
+  clock: Clock,
+  waitedMs = 0,
+): Times {
+  return { startedAt: startedWall, durationMs: Math.round(clock.now() - startedAt - waitedMs) };
 }
 
 /** Returns the outcome of an execution that was refused or stopped without a result of its own. */

@@ -114,7 +114,7 @@ class NodeExecutor implements ProcessExecutor {
     given: Execution,
     done: (outcome: Outcome) => void,
     checkpointed?: (checkpoint: FilesRef) => void,
-    exited?: () => void,
+    exited?: (isWaiting?: boolean) => void,
   ): void {
     const execution = withNodeSecrets(given, this.#init.confinement?.user);
     const mask = maskOf(execution.secrets);

@@ -10,6 +10,7 @@ import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
 import type { KeptDirectory, Progress } from '../../ports/executor.ts';
+import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
 import { programPath } from '../../programs.ts';
 import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
 import type { ExecutorInit } from './executor-init.ts';
@@ -357,7 +358,14 @@ export class SupervisedExecutions {
     else if (line.kind === 'summary' && this.#init.files !== undefined)
       active.summary = (JSON.parse(line.head) as SummaryHead).text;
     else if (line.kind === 'absent') active.request?.onAbsent?.();
+    else if (line.kind === 'exited') this.#onExited(active);
     else if (line.kind === 'end') this.#onEnd(active, line);
+  }
+
+  #onExited(active: ActiveExecution): void {
+    active.waitingSince = this.#init.clock.now();
+    // The next module would miss the caches that this one has yet to pack, and their stable path.
+    if ((active.execution.caches?.length ?? 0) === 0) active.exited?.(true);
   }
 
   #onGpusFreed(id: number): void {
@@ -392,9 +400,10 @@ export class SupervisedExecutions {
 
   #onEnd(active: ActiveExecution, line: Line): void {
     const { clock, observer } = this.#init;
-    const { logIndex } = active;
+    const { logIndex, waitingSince = Infinity } = active;
+    const waitedMs = Math.min(Math.max(0, clock.now() - waitingSince), SIGNAL_SPREAD_MS);
     const reported = withKeyFacts(
-      outcomeOfLine(line, timesOf(active, clock)),
+      outcomeOfLine(line, timesOf(active, clock, waitedMs)),
       line,
       active.execution,
     );
@@ -432,7 +441,7 @@ export class SupervisedExecutions {
     const all = summary === undefined ? logs : storeSummary(logs, summary, this.blobStore);
     void Promise.all([all, caches, checkpoints]).then(([whole]) => {
       if (!this.#told.has(active.id)) return;
-      const { durationMs } = timesOf(active, clock);
+      const { durationMs } = timesOf(active, clock, waitedMs);
       this.#finish(active, hasFiles ? { ...whole, durationMs } : whole);
     });
     active.exited?.();

@@ -1,25 +1,55 @@
 /**
- * Records when the supervisor receives SIGINT, SIGTERM or SIGHUP. The supervisor does not exit on
- * them. A service manager sends the same signal to the modules, so a module that fails afterwards
- * is reported as stopped with the node.
+ * Decides whether work was interrupted from outside. A batch system or a service manager sends its
+ * stop signal to every process, in any order, and a module may answer it with any exit code. The
+ * only evidence is that the supervisor receives the signal too. It does not exit on it.
  */
 import { constants } from 'node:os';
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
 
 const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/**
- * When a module dies of a stop signal, the supervisor waits this long to see whether it receives
- * the signal too. The module may have been signalled first.
- */
-export const SIGNAL_SPREAD_MS = 150;
+/** Waiting for a signal would add too much to the time of work that takes at most this long. */
+const SHORT_WORK_MS = 1_000;
+
+/** Work that has just ended, without Skein having stopped it. */
+export interface EndedWork {
+  /** The start time, from `performance.now`. */
+  readonly startedAt: number;
+  readonly hasCheckpoint: boolean;
+  /** Whether it seems to have died of a stop signal, and so has no result of its own. */
+  readonly wasKilled: boolean;
+}
+
+/** Whether the result of this work waits for a signal that may still be on its way. */
+export function awaitsSignal({ startedAt, hasCheckpoint, wasKilled }: EndedWork): boolean {
+  return hasCheckpoint || wasKilled || performance.now() - startedAt > SHORT_WORK_MS;
+}
 
 export class StopSignals {
   #heardAt = Number.NEGATIVE_INFINITY;
 
-  listen(): void {
+  listen(onSignal: () => void): void {
     for (const name of names)
       process.on(name, () => {
         this.#heardAt = performance.now();
+        onSignal();
       });
+  }
+
+  /** Whether a signal is so recent that it may still reach a process that starts now. */
+  get isSpreading(): boolean {
+    return this.receivedSince(performance.now() - SIGNAL_SPREAD_MS);
+  }
+
+  /**
+   * Resolves to whether work that has just ended was interrupted.
+   * @param waits Whether to allow for the work having been signalled before the supervisor.
+   */
+  async interrupted(startedAt: number, waits: boolean): Promise<boolean> {
+    if (waits && !this.receivedSince(startedAt)) await setTimeout(SIGNAL_SPREAD_MS);
+    // The event loop delivers a pending signal only after its timers and its other input.
+    await setImmediate();
+    return this.receivedSince(startedAt);
   }
 
   /**

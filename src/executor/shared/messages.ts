@@ -5,7 +5,7 @@
  *     node → supervisor   init, files, start, driver, cancel, deadline, prune, free-gpus,
  *                         await-idle, retire, stop
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, summary, absent, end, gpus-freed, idle
+ *                         service, summary, absent, exited, end, gpus-freed, idle
  */
 import type { PackageEnvironment } from '../../ports/packages.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';

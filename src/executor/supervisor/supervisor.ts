@@ -7,8 +7,8 @@
  *   trees and exits.
  * - If the fence deadline passes because the node hangs or has lost contact, it kills the process
  *   trees of exclusive modules.
- * - It has its own session, so terminal signals do not reach it, and it ignores SIGINT, SIGTERM and
- *   SIGHUP.
+ * - It has its own session, so terminal signals do not reach it, and it survives SIGINT, SIGTERM and
+ *   SIGHUP. They mean that the modules were signalled too, so it interrupts all jobs.
  * - It never exits because it is idle. It only reports that, and the node decides.
  */
 import { readdirSync } from 'node:fs';
@@ -124,6 +124,7 @@ class Supervisor {
       onProgress: sender('progress'),
       onCheckpoint: sender('checkpoint'),
       onCached: sender('cached'),
+      onExited: sender('exited'),
       onAbsent: sender('absent'),
       onPoolEmpty: () => this.#reportIdle(),
     };
@@ -214,6 +215,18 @@ class Supervisor {
     }
   }
 
+  /** Handles a stop signal. */
+  interrupt(): void {
+    if (this.#ending || this.#jobs.size === 0) return;
+    this.#note({
+      level: 'info',
+      event: 'modules-interrupted',
+      message:
+        'the stop signal was also sent to the modules: those that it interrupts are requeued',
+    });
+    for (const job of this.#jobs.values()) job.interrupt();
+  }
+
   async #freeGpus(id: number, keys: readonly string[]): Promise<void> {
     await Promise.all(
       Object.values(this.#factories).map(async (factory) => factory?.freeGpus?.(keys)),
@@ -254,6 +267,7 @@ class Supervisor {
     this.#progressTimer ??= setInterval(() => void this.#readProgress(), PROGRESS_READ_MS).unref();
     // An exclusive module must not start after the fence deadline.
     if (job.exclusive && performance.now() >= this.#deadline) job.cancel('now', 'MODULE_FENCED');
+    else if (this.#tools.signals.isSpreading) job.cancel('now', 'NODE_STOPPING');
     else job.start(body);
   }
 
@@ -337,7 +351,7 @@ function main(): void {
   const writer = new LineWriter(channel);
   let supervisor: Supervisor | undefined;
   const signals = new StopSignals();
-  signals.listen();
+  signals.listen(() => supervisor?.interrupt());
   keepSpareDescriptors();
   const end = (): void => {
     if (supervisor === undefined) process.exit(0);

@@ -45,6 +45,8 @@ interface Running {
   /** The slots and the bytes of memory that the execution holds until its processes have ended. */
   cpu: number;
   memory: number;
+  /** Whether its result is waiting, and no queued claim has taken its slot. */
+  hasLeftSlotIdle?: true;
   gpus: GpuGrant;
   readonly exclusive: boolean;
   /** Whether the module is assigned only to nodes that advertise a container engine. */
@@ -68,6 +70,8 @@ interface Running {
  * slots. The leader already counts the execution's slots as free.
  */
 const STOPS_LONG_MS = 1_000;
+/** Slots that become idle within this time are reported in one keepalive. */
+const IDLE_SLOTS_REPORT_MS = 5;
 /** Sums of fractional slots are inexact. The leader counts in thousandths, so less is an error. */
 const CPU_ROUNDING = 0.0001;
 
@@ -129,6 +133,7 @@ export class Executions {
   /** Claims whose run specification has not arrived yet. */
   readonly #waitingForSpec = new Map<Fence, Assigned>();
   #cpuUsed = 0;
+  #isIdleReportDue = false;
   readonly #rest = new Backoff();
   /**
    * How many times the supervisor process has died. Each time changes the `bootId` reported to the
@@ -230,6 +235,11 @@ export class Executions {
   queued(): Fence[] {
     const waiting = [...this.#waitingForSpec.values()].filter(({ isAhead }) => isAhead);
     return [...waiting, ...this.queue.items()].map(({ fence }) => fence);
+  }
+
+  /** Returns the fences of the executions whose slots are idle while their results wait. */
+  exited(): Fence[] {
+    return [...this.#running].flatMap(([fence, one]) => (one.hasLeftSlotIdle ? fence : []));
   }
 
   /** Requests the specifications that are missing and not already being decoded. */
@@ -519,7 +529,7 @@ export class Executions {
         this.#finished(running, namingGpus(outcome, gpus));
         this.queue.advance();
       },
-      exited: () => this.#exited(running),
+      exited: (isWaiting = false) => this.#exited(running, isWaiting),
       kept: (files) =>
         void (
           this.#running.get(item.fence) === running &&
@@ -533,13 +543,24 @@ export class Executions {
     });
   }
 
-  /** Lets a queued claim have the slot of an execution whose files are still being stored. */
-  #exited(running: Running): void {
+  /** Lets another claim have the slot of an execution whose result is not ready yet. */
+  #exited(running: Running, isWaiting: boolean): void {
     if (this.#running.get(running.item.fence) !== running) return;
     this.#cpuUsed -= running.cpu;
     running.cpu = 0;
     running.memory = 0;
+    if (isWaiting && this.queue.isEmpty) this.#reportIdleSlot(running);
     this.queue.advance();
+  }
+
+  #reportIdleSlot(running: Running): void {
+    running.hasLeftSlotIdle = true;
+    if (this.#isIdleReportDue) return;
+    this.#isIdleReportDue = true;
+    this.#init.context.after(IDLE_SLOTS_REPORT_MS, () => {
+      this.#isIdleReportDue = false;
+      this.#init.changed();
+    });
   }
 
   /** Reports a change of the GPUs in use, once the current turn has updated the claims too. */

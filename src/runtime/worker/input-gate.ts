@@ -46,7 +46,7 @@ export interface ExecutionCallbacks {
   readonly done: (outcome: Outcome) => void;
   readonly kept: (checkpoint: FilesRef) => void;
   /** Called if the processes have ended, and the outcome follows once the files are stored. */
-  readonly exited?: (() => void) | undefined;
+  readonly exited?: ((isWaiting?: boolean) => void) | undefined;
 }
 
 /** Start delays shorter than this are not reported. Most modules start immediately. */

@@ -421,6 +421,7 @@ export class Worker {
     this.#executions.queue.report([]);
     const running = this.#executions.claims();
     const queued = this.#executions.queued();
+    const exited = this.#executions.exited();
     const slots = this.#executions.slotsOffered(now);
     const cell = this.#cell;
     const lostBlobs = this.#hooks.lostBlobs();
@@ -444,6 +445,7 @@ export class Worker {
       ...(elastic && { elastic }),
       ...(queued.length > 0 && { queued }),
       ...(link && { link }),
+      ...(exited.length > 0 && { exited }),
     });
   }
 

@@ -172,6 +172,29 @@ test('the first signal drains the node, and the second exits immediately', async
   assert.equal(code, 0);
 });
 
+for (const areInterrupted of [false, true])
+  test(`a second SIGTERM ${areInterrupted ? 'is ignored if the modules were' : 'stops the node if it alone was'} signalled`, async (t) => {
+    const { startNode, stops, exit } = fakeStart(false);
+    let report = (): void => {};
+    const running = new TestBed(t).start([], {
+      startNode: (options, { observer }) => {
+        report = () =>
+          observer.notify({ level: 'info', event: 'modules-interrupted', message: '' });
+        return startNode(options);
+      },
+    });
+    await running.saw(/node-started/);
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    running.signal('SIGTERM');
+    running.signal('SIGTERM');
+    if (areInterrupted) report();
+    t.mock.timers.runAll();
+    t.mock.timers.reset();
+    exit.resolve({ code: 0 });
+    await running.done;
+    assert.deepEqual(stops, areInterrupted ? ['drain'] : ['drain', 'now']);
+  });
+
 test('closing the terminal drains the node unless SIGHUP is ignored', async (t) => {
   const bed = new TestBed(t);
   const { startNode, stops, exit } = fakeStart(false);

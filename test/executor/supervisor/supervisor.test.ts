@@ -5,6 +5,8 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import type { TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { SIGNAL_SPREAD_MS } from '../../../src/records/limits.ts';
 import { SETSID } from '../../support/portable.ts';
 import { bench, bundled, command, lives, temporaryFolder, until } from '../harness.ts';
 import { HELD_TIMEOUT_MS, heldTimeouts } from '../held-timeouts.ts';
@@ -188,7 +190,9 @@ test(
     assert.equal((await tidy).error?.code, 'NODE_STOPPING');
     writeFileSync(go, '');
     assert.equal((await done).tail, 'through\n');
+    assert.equal((await done).error?.code, 'NODE_STOPPING');
     assert.deepEqual((await pooled).values, { through: 1 });
+    await delay(2 * SIGNAL_SPREAD_MS);
     const later = await run(command('kill -TERM $$'));
     assert.equal(later.error?.code, 'MODULE_SIGNAL', 'what begins afterwards got no signal');
   },

@@ -7,6 +7,8 @@ import test, { type TestContext } from 'node:test';
 import { invocationSpecOf } from '../../../src/cli/commands/exec/invocation.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { findEngine, forgetEngine } from '../../../src/executor/capabilities/container-engine.ts';
+import { killQuietly } from '../../../src/executor/process/process-killer.ts';
+import { readProcesses } from '../../../src/executor/process/process-table.ts';
 import { traceparentOf } from '../../../src/io/tracing/ids.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
@@ -306,6 +308,18 @@ test('a containerised service supports health checks, shutdown and failure repor
   });
   assert.equal(tail, '[broken] sorry\n');
   assert.ok(existsSync(join(shared, 'stopped')));
+});
+
+test('a container whose clients get SIGTERM together with the supervisor is requeued', async (t) => {
+  const { run, executor, container, written } = lab(t);
+  const ended = run({ container, run: "trap 'exit 0' TERM; touch $D/up; sleep 600 & wait" });
+  await written('up');
+  const supervisor = executor.supervisorPid!;
+  const clients = readProcesses().filter(({ ppid }) => ppid === supervisor);
+  for (const { pid } of clients) killQuietly(pid, 'SIGTERM');
+  process.kill(supervisor, 'SIGTERM');
+  assert.equal((await ended).error?.code, 'NODE_STOPPING');
+  assert.ok(await until(() => containers().length === 0));
 });
 
 test('a container left behind by a supervisor is removed at the next startup', async (t) => {

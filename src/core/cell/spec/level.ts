@@ -133,6 +133,7 @@
  *    - The lists of an upload have `early`.
  *    - The rows of `skein exec` may have a `tree`, which needs the tool `skein:item-trees`.
  *    - Modules have `npmPackages`.
+ *    - Keepalives have `exited`.
  *    - Text keeps a byte order mark at its start, which is written twice.
  *    - Stored item names have a fixed order for the keys that a list's `fields` omit.
  *    - The messages `askDigest` and `stateDigest`, and the event `state-differs` in `alert`.

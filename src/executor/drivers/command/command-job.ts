@@ -1,14 +1,15 @@
 /**
  * The state machine of one `run:` or `steps:` module in the supervisor.
  *
- *     new ─▶ preparing ─▶ running ─▶ lingering ─▶ settling ─▶ ended       exited by itself
+ *     new ─▶ preparing ─▶ running ─▶ lingering ─▶ exited ─▶ settling ─▶ ended       exited by itself
  *                            │           ▲
  *                            ▼           └──────────┐
  *                        stopping ─▶ killing ─▶ killed ─▶ ended           cancelled, timed out or fenced
  *                        (SIGTERM)  (SIGKILL)
  *
  * Cancelling a command that has no process yet ends it at once. Cancelling one that has already
- * exited does not change its result.
+ * exited does not change its result. A stop signal from outside leads to `stopping`, even from
+ * `exited`, because it may have reached the command first.
  */
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -29,6 +30,7 @@ import { endWithLog, stopMessage } from '../job.ts';
 import type { Job } from '../job.ts';
 import type { Usage } from '../../process/cgroups/cgroup.ts';
 import { memoryOf } from '../../process/memory-watch.ts';
+import { awaitsSignal, endedByStopSignal } from '../../process/stop-signals.ts';
 import { JobFiles } from '../job-files.ts';
 import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
 import type { CancelMode, EndHead, JobHead } from '../../shared/messages.ts';
@@ -77,13 +79,18 @@ type StartProcess = (init: ShellInit & { readonly log: OutputLog }) => CommandPr
  */
 type State =
   | { readonly name: 'new' | 'preparing' | 'ended' }
-  | { readonly name: 'running' | 'settling'; readonly process: CommandProcess }
+  | { readonly name: 'running' | 'exited' | 'settling'; readonly process: CommandProcess }
   | {
       readonly name: 'stopping' | 'killing' | 'killed';
       readonly process: CommandProcess;
       readonly code: ErrorCode;
     }
   | { readonly name: 'lingering'; readonly process: CommandProcess; readonly code: ErrorCode | '' };
+
+interface Interruption {
+  readonly waits: boolean;
+  readonly hasHappened: Promise<boolean>;
+}
 
 export class CommandJob implements Job {
   readonly id: number;
@@ -107,6 +114,8 @@ export class CommandJob implements Job {
   #timeout: NodeJS.Timeout | undefined;
   /** Whether the command has handled SIGTERM, and all its processes have exited in time. */
   #isOrderly = false;
+  /** Whether a stop signal explains the command's exit, and whether that answer takes time. */
+  #interruption: Interruption | undefined;
 
   constructor(id: number, head: RunHead, tools: CommandTools, start: StartProcess = startShell) {
     this.id = id;
@@ -219,14 +228,13 @@ export class CommandJob implements Job {
   }
 
   async #onServiceFailed(message: string): Promise<void> {
-    await this.#services?.stop();
+    await Promise.all([this.#services?.stop(), this.#checkInterruption().hasHappened]);
     if (this.#state.name !== 'preparing') return;
     const verdict = await verdictOnService(
       {
         head: this.#head,
         files: this.#files,
         madeAt: this.#madeAt,
-        startedAt: this.#startedAt,
         tools: this.#tools,
       },
       message,
@@ -269,11 +277,39 @@ export class CommandJob implements Job {
   }
 
   /**
-   * Ends the job with the error that prevented its start, unless the job was cancelled in the
-   * meantime.
+   * Ends the job with the error that prevented its start, unless the job is cancelled or
+   * interrupted in the meantime.
    */
   #onStartFailed(error: unknown): void {
-    if (this.#state.name === 'preparing') this.#end(notStarted(error));
+    void this.#checkInterruption().hasHappened.then(() => {
+      if (this.#state.name === 'preparing') this.#end(notStarted(error));
+    });
+  }
+
+  /** Call this as soon as the command or its preparation has ended. */
+  #checkInterruption(wasKilled = false): Interruption {
+    const startedAt = this.#startedAt;
+    const hasCheckpoint = this.#head.checkpoint !== undefined;
+    const waits = awaitsSignal({ startedAt, hasCheckpoint, wasKilled });
+    return { waits, hasHappened: this.#tools.signals.interrupted(startedAt, waits) };
+  }
+
+  interrupt(): void {
+    const state = this.#state;
+    if (state.name === 'preparing') this.cancel('grace', 'NODE_STOPPING');
+    else if (state.name === 'running') this.#stopInterrupted(state.process);
+  }
+
+  #stopInterrupted(process: CommandProcess): void {
+    const code = 'NODE_STOPPING';
+    this.#become({ name: 'stopping', process, code }, 'running', 'exited');
+    this.#after(this.#graceMs, () => this.#signalAndKill(process, code));
+    if (process.running) process.interrupt?.();
+    else this.#awaitGroup(process, code);
+  }
+
+  get #graceMs(): number {
+    return this.#head.graceMs ?? this.#tools.init.graceMs;
   }
 
   cancel(mode: CancelMode, code: ErrorCode): void {
@@ -296,6 +332,9 @@ export class CommandJob implements Job {
       case 'lingering':
       case 'ended':
         return;
+      case 'exited':
+        if (mode === 'now') state.process.killGroup();
+        return this.#files.hurry();
       case 'settling':
         return this.#files.hurry();
       default:
@@ -306,9 +345,12 @@ export class CommandJob implements Job {
   /** Sends SIGTERM, enters the `stopping` state and starts the grace period. */
   #terminate(process: CommandProcess, code: ErrorCode): void {
     this.#become({ name: 'stopping', process, code }, 'running');
+    this.#signalAndKill(process, code);
+  }
+
+  #signalAndKill(process: CommandProcess, code: ErrorCode): void {
     process.terminate();
-    const { graceMs = this.#tools.init.graceMs } = this.#head;
-    this.#after(graceMs, () => void this.#kill(process, code));
+    this.#after(this.#graceMs, () => void this.#kill(process, code));
   }
 
   /**
@@ -330,8 +372,10 @@ export class CommandJob implements Job {
 
   #onExit(): void {
     const state = this.#state;
-    if (state.name === 'running') this.#linger(state.process, '');
-    else if (state.name === 'killed') this.#linger(state.process, state.code);
+    if (state.name === 'running') {
+      this.#interruption = this.#checkInterruption(seemsKilled(state.process));
+      this.#linger(state.process, '');
+    } else if (state.name === 'killed') this.#linger(state.process, state.code);
     else if (state.name === 'stopping') this.#awaitGroup(state.process, state.code);
   }
 
@@ -341,12 +385,21 @@ export class CommandJob implements Job {
    */
   #awaitGroup(process: CommandProcess, code: ErrorCode, polls = 0): void {
     if (!process.groupLives) {
-      // Any other code may come from a wrapper whose child the signal has killed.
-      this.#isOrderly = process.exit.code === 0;
+      this.#isOrderly = this.#hasHandledSignal(process);
       return void this.#kill(process, code);
     }
     const pollMs = backoffMs(GROUP_POLL_MS, GROUP_POLL_MAX_MS, polls);
     this.#after(pollMs, () => this.#awaitGroup(process, code, polls + 1));
+  }
+
+  #hasHandledSignal(process: CommandProcess): boolean {
+    const { code, signal, error } = process.exit;
+    // Any other code may come from a wrapper whose child the signal has killed.
+    if (!this.#tools.signals.receivedSince(this.#startedAt)) return code === 0;
+    // A sandbox or a container reports the death of its shell as an exit code.
+    const hidesSignal = this.#head.sandbox === true || this.#enclosure !== undefined;
+    if (hidesSignal && seemsKilled(process)) return false;
+    return signal === null && (error ?? process.failedStep?.error) === undefined;
   }
 
   /** Enters the `lingering` state, in which the job reads the output that is still in the pipe. */
@@ -372,12 +425,10 @@ export class CommandJob implements Job {
   #onOutputEnd(): void {
     const state = this.#state;
     if (state.name !== 'lingering') return;
-    const { error } = state.process.exit;
     // A step that failed decides the result, even if a later step then ran into the timeout.
     const failedFirst =
       state.code === 'MODULE_TIMEOUT' && state.process.failedStep?.wasCancelled === false;
-    if (state.code === '' && error !== undefined) this.#end(notStarted(error));
-    else if (state.code === '' || failedFirst) void this.#settle(state.process);
+    if (state.code === '' || failedFirst) void this.#settle(state.process);
     else if (state.code === 'MODULE_TIMEOUT' || this.#files.hasAfterStop(state.code))
       void this.#settleStopped(state.process, state.code);
     else this.#end(this.#stopped(state.code));
@@ -395,13 +446,27 @@ export class CommandJob implements Job {
     this.#end({ ...this.#stopped(code), taken });
   }
 
-  /** Ends a command that exited by itself, after determining its result. */
-  async #settle(process: CommandProcess): Promise<void> {
-    this.#become({ name: 'settling', process }, 'lingering');
-    // A module ends with its command, so kill any background processes that it left.
+  /** A module ends with its command, so this kills any background processes that it left. */
+  async #endLeftovers(process: CommandProcess): Promise<void> {
     process.killGroup();
     const mayHaveDaemons = this.#tools.cgroup !== undefined && !process.exit.isAlone;
     if (this.#hasCompanions || mayHaveDaemons) await this.#stopCompanions();
+  }
+
+  /** Ends a command that exited by itself, after determining its result. */
+  async #settle(process: CommandProcess): Promise<void> {
+    this.#become({ name: 'exited', process }, 'lingering');
+    const { code, error, isAlone } = process.exit;
+    // If the shell was interrupted, its children may still be writing the checkpoint.
+    const mayBeSaving = this.#head.checkpoint !== undefined && !isAlone && process.groupLives;
+    if (!mayBeSaving) {
+      await this.#endLeftovers(process);
+      if (code === 0 && this.#interruption?.waits === true) this.#tools.onExited?.(this.id);
+    }
+    if (await this.#interruption?.hasHappened) return this.#stopInterrupted(process);
+    this.#become({ name: 'settling', process }, 'exited');
+    if (mayBeSaving) await this.#endLeftovers(process);
+    if (error !== undefined) return this.#end(notStarted(error));
     const verdict = await verdictOn({
       exit: process.exit,
       memory: process.memory,
@@ -412,7 +477,6 @@ export class CommandJob implements Job {
       printed: () => this.#tailOf(process),
       error: this.#engineFailure(process) ?? this.#memoryFailure ?? process.failedStep?.error,
       madeAt: this.#madeAt,
-      startedAt: this.#startedAt,
       tools: this.#tools,
     });
     this.#end(verdict);
@@ -516,6 +580,12 @@ export class CommandJob implements Job {
   #after(delayMs: number, callback: () => void): void {
     this.#timers.push(setTimeout(callback, Math.min(delayMs, TIMER_MS_MAX)));
   }
+}
+
+/** Whether a stop signal may have killed the command, or the client of its container. */
+function seemsKilled({ exit, failedStep }: CommandProcess): boolean {
+  const code = exit.error === undefined ? failedStep?.error?.code : codeOfError(exit.error);
+  return code === 'MODULE_SIGNAL' || endedByStopSignal(exit.signal, exit.code);
 }
 
 function notStarted(error: unknown): Verdict {

@@ -297,6 +297,8 @@ export interface CommandProcess extends Omit<ShellProcess, 'pid' | 'memory' | 'e
   readonly pid?: number;
   /** The process groups of the steps that may still have processes. */
   readonly groups?: readonly number[];
+  /** Like `terminate`, for processes that have already received a stop signal. */
+  interrupt?(): void;
   readonly failedStep?: StepFailure | undefined;
   /** The summary files of the steps that have started. */
   readonly summaries?: readonly SummaryFile[];

@@ -4,14 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
-import { setTimeout } from 'node:timers/promises';
 import type { ErrorCode } from '../../../errors.ts';
-import {
-  afterExitFailure,
-  outOfMemoryMessage,
-  stoppedFromOutsideMessage,
-  type JobTools,
-} from '../job.ts';
+import { afterExitFailure, outOfMemoryMessage, type JobTools } from '../job.ts';
 import type { JobFiles } from '../job-files.ts';
 import type { CommandExit } from './launcher.ts';
 import type { Cgroup } from '../../process/cgroups/cgroup.ts';
@@ -20,7 +14,6 @@ import type { JobHead, StagedFile } from '../../shared/messages.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import { hasBomBeforeShebang, isExecFailure, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
-import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
 import { stringify } from '../../../core/lib/values/output-values.ts';
 
 export interface Verdict {
@@ -51,13 +44,11 @@ export interface EndedCommand {
    * later disk problems.
    */
   readonly madeAt: number;
-  /** The start time, from `performance.now`. */
-  readonly startedAt: number;
-  readonly tools: Pick<JobTools, 'root' | 'signals'> & { readonly cgroup?: Cgroup };
+  readonly tools: Pick<JobTools, 'root'> & { readonly cgroup?: Cgroup };
 }
 
 /** The facts that decide whether a failure is the node's fault. */
-type Circumstances = Pick<EndedCommand, 'head' | 'files' | 'madeAt' | 'startedAt' | 'tools'>;
+type Circumstances = Pick<EndedCommand, 'head' | 'files' | 'madeAt' | 'tools'>;
 
 export async function verdictOn(command: EndedCommand): Promise<Verdict> {
   return await withFiles(command, await outcomeOf(command));
@@ -88,8 +79,6 @@ async function outcomeOf(command: EndedCommand): Promise<Verdict> {
   if (command.error !== undefined)
     return failure(command, command.error.code, command.error.message);
   if (code === 0) return success(command);
-  if (endedByStopSignal(signal, code) && !stoppedFromOutside(command))
-    await setTimeout(SIGNAL_SPREAD_MS);
   if (isOomKilled(command)) {
     const { cgroup } = command.tools;
     const { peak } = command.memory;
@@ -128,7 +117,7 @@ async function success(command: EndedCommand): Promise<Verdict> {
 }
 
 /**
- * Builds the result of a failed command. If the node ran out of resources or was being stopped, the
+ * Builds the result of a failed command. If the node ran out of resources, the
  * error gets a NODE_* code, so that the module is requeued. An effectful module is not requeued for
  * a lack of resources; its `retry` setting decides whether it runs again.
  */
@@ -137,17 +126,11 @@ function failure(command: Circumstances, code: ErrorCode, cause: string): Verdic
   const lack = lackOf(command);
   if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
   if (lack !== '') return { code: 'NODE_EXHAUSTED', message: `${lack}: ${message}` };
-  if (stoppedFromOutside(command))
-    return { code: 'NODE_STOPPING', message: `${stoppedFromOutsideMessage}: ${message}` };
   return { code, message };
 }
 
 function lackOf({ tools, madeAt }: Circumstances): string {
   return nodeConditionSince(tools.root, madeAt);
-}
-
-function stoppedFromOutside({ tools, startedAt }: Circumstances): boolean {
-  return tools.signals.receivedSince(startedAt);
 }
 
 /** Explains the exit codes that have a special meaning in shells. */

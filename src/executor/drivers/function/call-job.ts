@@ -1,7 +1,7 @@
 /**
  * The state machine of one call of a bundled function in the supervisor.
  *
- *     waiting ─▶ running ─▶ taking ─▶ ended       returned or threw; `taking` only with hooks
+ *     waiting ─▶ running ─▶ taking ─▶ ended       returned or threw; `taking` with hooks or a wait
  *        │          │          ▲        ▲
  *        │          ▼          │        │
  *        │       stopping ─────┴────────┤         timed out; cancelled or fenced
@@ -15,7 +15,7 @@ import { performance } from 'node:perf_hooks';
 import { join } from 'node:path';
 import { assert, unreachable } from '../../../core/lib/assert.ts';
 import { type ErrorCode, tryOr } from '../../../errors.ts';
-import { endWithLog, afterExitFailure, stopMessage, stoppedFromOutsideMessage } from '../job.ts';
+import { endWithLog, afterExitFailure, stopMessage } from '../job.ts';
 import type { Job, JobTools } from '../job.ts';
 import { JobFiles } from '../job-files.ts';
 import { sourceFilesOf } from '../../hooks/source.ts';
@@ -23,6 +23,7 @@ import { TIMER_MS_MAX } from '../../shared/limits.ts';
 import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { logSizes, OutputLog } from '../../process/output-log.ts';
+import { awaitsSignal } from '../../process/stop-signals.ts';
 import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import type { DirectoryPool } from '../../workdir/directory-pool.ts';
@@ -108,6 +109,10 @@ export class CallJob implements Job {
   #printedBytes = 0;
   /** Whether the function has succeeded, and has left neither a file nor a process behind. */
   #isUntouched = false;
+  /** Whether a stop signal can make the function return early. See the `interruptible` message. */
+  isInterruptible = false;
+  /** Stops a function that is still running one grace period after a stop signal. */
+  #interruptTimer: NodeJS.Timeout | undefined;
   #state: State = { name: 'waiting' };
   /** The timer of the current state. Every transition clears it. */
   #timer: NodeJS.Timeout | undefined;
@@ -229,6 +234,28 @@ export class CallJob implements Job {
     }
   }
 
+  interrupt(): void {
+    const stop = (): void => this.cancel('grace', 'NODE_STOPPING');
+    const { graceMs = this.#tools.init.graceMs } = this.head;
+    if (this.#state.name === 'waiting') stop();
+    else if (this.#state.name === 'running') this.#interruptTimer ??= setTimeout(stop, graceMs);
+  }
+
+  /** Calls `conclude` for a function that has just ended, unless a stop signal explains that end. */
+  #unlessInterrupted(end: 'succeeded' | 'exited' | 'threw' | 'killed', conclude: () => void): void {
+    const startedAt = this.#startedAt!;
+    const hasCheckpoint = this.head.checkpoint !== undefined;
+    const wasKilled = end === 'killed';
+    // An error may mean that the signal has killed a child process in the middle of a write.
+    const isOrderly = end === 'succeeded' || end === 'exited';
+    const waits = awaitsSignal({ startedAt, hasCheckpoint, wasKilled });
+    this.#take();
+    if (waits && end === 'succeeded') this.#tools.onExited?.(this.id);
+    void this.#tools.signals
+      .interrupted(startedAt, waits)
+      .then((was) => (was ? this.#stopped('NODE_STOPPING', isOrderly) : conclude()));
+  }
+
   /**
    * Stops a running function. Mode `now` kills its process. Mode `grace` aborts its AbortSignal,
    * and kills the process after the grace period.
@@ -262,14 +289,23 @@ export class CallJob implements Job {
     if (this.#state.name === 'stopping') return this.#stopped(this.#state.code, isSuccess(head));
     // The process may report the end more than once. Only the first report counts.
     if (this.#state.name !== 'running') return;
-    // Looking for an excuse takes several system calls, and a success needs none.
     const hasSucceeded = isSuccess(head);
+    // The explanation must be read before the process starts another call.
+    const explained = hasSucceeded ? head : this.#withStarved(head);
+    const conclude = (): void => this.#conclude(explained, values, hasSucceeded, isTouched);
+    if (hasSucceeded && !this.isInterruptible) conclude();
+    else if (hasSucceeded) this.#unlessInterrupted('succeeded', conclude);
+    else
+      this.#unlessInterrupted(endOf(head).code === 'MODULE_THREW' ? 'threw' : 'exited', conclude);
+  }
+
+  #conclude(head: string, values: string, hasSucceeded: boolean, isTouched: boolean): void {
+    // Looking for an excuse takes several system calls, and a success needs none.
     const excuse = hasSucceeded ? undefined : this.#excuse;
-    if (excuse !== undefined) return this.lost(excuse.code, excuse.message, null);
+    if (excuse !== undefined) return this.#fail(excuse.code, excuse.message, null);
     this.#isUntouched = hasSucceeded && !isTouched && this.head.reusesDirectory === true;
     const tail = this.#finalTail();
-    const explained = hasSucceeded ? head : this.#withStarved(head);
-    const told = tail === '' ? explained : withChange(explained, { tail });
+    const told = tail === '' ? head : withChange(head, { tail });
     if (this.#files === undefined) return this.#end(told, values);
     this.#leave(this.#files, told, values, hasSucceeded);
   }
@@ -363,25 +399,27 @@ export class CallJob implements Job {
    * it.
    */
   died(code: ErrorCode, message: string, exitCode: number | null): void {
+    if (this.#state.name !== 'running') return this.lost(code, message, exitCode);
     const excuse = this.#excuse;
     const why = excuse ?? this.#starved;
-    if (why === undefined)
-      this.lost(code, this.#use?.withProcessLimit(message) ?? message, exitCode);
-    else this.lost(why.code, `${why.message}: ${message}`, excuse === undefined ? exitCode : null);
+    const explained =
+      why === undefined
+        ? (this.#use?.withProcessLimit(message) ?? message)
+        : `${why.message}: ${message}`;
+    this.#unlessInterrupted(exitCode === null ? 'killed' : 'exited', () =>
+      this.#fail(why?.code ?? code, explained, excuse === undefined ? exitCode : null),
+    );
   }
 
   /**
-   * The error to report if a problem on the node, such as a full disk or a shutdown, explains the
+   * The error to report if a problem on the node, such as a full disk, explains the
    * failure. An effectful module is not requeued for a lack of resources; its `retry` setting
    * decides whether it runs again.
    */
   get #excuse(): { readonly code: ErrorCode; readonly message: string } | undefined {
     const lack = nodeConditionSince(this.#tools.root, this.#made);
     if (lack !== '' && !this.head.effectful) return { code: 'NODE_EXHAUSTED', message: lack };
-    const startedAt = this.#startedAt;
-    return startedAt !== undefined && this.#tools.signals.receivedSince(startedAt)
-      ? { code: 'NODE_STOPPING', message: stoppedFromOutsideMessage }
-      : undefined;
+    return undefined;
   }
 
   get #starved(): { readonly code: ErrorCode; readonly message: string } | undefined {
@@ -392,7 +430,7 @@ export class CallJob implements Job {
   /** @param isOrderly Whether the function has returned within its grace period. */
   #stopped(code: ErrorCode, isOrderly = false): void {
     const fail = (): void => this.#fail(code, stopMessage(code, this.head), null);
-    if (this.#state.name !== 'stopping' || this.#files?.hasAfterStop(code) !== true) return fail();
+    if (this.#state.name === 'waiting' || this.#files?.hasAfterStop(code) !== true) return fail();
     this.#take();
     void this.#files.afterStop(code, isOrderly, this.log).then(fail);
   }
@@ -406,6 +444,7 @@ export class CallJob implements Job {
 
   #end(head: string, values: string, taken?: readonly StagedFile[]): void {
     this.#become({ name: 'ended' }, 'waiting', 'running', 'stopping', 'taking');
+    clearTimeout(this.#interruptTimer);
     const more = {
       ...this.#use?.usage,
       ...this.#files?.keepIfFailed(String(endOf(head).code)),

@@ -55,6 +55,8 @@ const READ_BYTES = 64 * 1024;
 const STACK_FRAMES_MAX = 100;
 /** The number of unhandled errors that one call reports. */
 const UNHANDLED_MAX = 10;
+/** A shorter call cannot have run a child process. */
+const CHILD_PROCESS_MS_MIN = 1;
 
 Error.stackTraceLimit = STACK_FRAMES_MAX;
 
@@ -66,6 +68,7 @@ interface Call {
   readonly warnings: string[];
   /** See `REPORTS_ERROR`. */
   reportsError: boolean;
+  hasChildExited?: true;
 }
 
 type Plain = Omit<ModuleContext, 'signal' | 'log' | 'progress'>;
@@ -130,6 +133,8 @@ let current: Call | undefined;
 let hasSecrets = true;
 /** Whether an uncaught exception has left the state of this process in doubt. */
 let isSpent = false;
+/** Whether user code has received a stop signal, which it may remember in later calls. */
+let hasHandledStop = false;
 /** The unhandled errors between two calls, which the next call reports. */
 const unreported: { readonly warning: string; readonly report: string }[] = [];
 let flushTimer: NodeJS.Timeout | undefined;
@@ -263,6 +268,9 @@ function end(
     takeOutput() +
       writtenLines(current.id) +
       (isSpent ? lineText('spent', current.id, '{}', '{}') : '') +
+      (hasHandledStop || current.hasChildExited
+        ? lineText('interruptible', current.id, '{}', '{}')
+        : '') +
       lineText(kind, current.id, JSON.stringify(head), values),
   );
   current = undefined;
@@ -336,6 +344,8 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     const losses = result.ok ? jsonLosses(returned) : '';
     // Node.js reports an unhandled rejection only after the pending promise callbacks have run.
     await turn();
+    // The SIGCHLD of a synchronous child process may take another turn to be delivered.
+    if (performance.now() - startedAt >= CHILD_PROCESS_MS_MIN) await turn();
     if (current?.id !== id) return;
     if (losses !== '') call.warnings.push(sentence('valueLoses', { losses }));
     if (result.ok) end('', '', result.values);
@@ -455,8 +465,14 @@ process.on('uncaughtException', (error) => onUnhandled(error, 'exception'));
 process.on('unhandledRejection', (error) => onUnhandled(error, 'rejection'));
 process.on('exit', flushOutput);
 // A service manager may send a stop signal to all of the node's processes. Ignore it here, so that
-// running functions get the node's grace period.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
+// running functions get their grace period.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+  process.on(signal, () => {
+    hasHandledStop ||= process.listenerCount(signal) > 1;
+  });
+process.on('SIGCHLD', () => {
+  if (current !== undefined) current.hasChildExited = true;
+});
 const reader = new LineReader(LINE_LENGTH_MAX, onLine, () => process.exit(1));
 const decoder = new StringDecoder('utf8');
 const readBuffer = Buffer.allocUnsafe(READ_BYTES);

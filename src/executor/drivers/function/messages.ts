@@ -3,13 +3,15 @@
  * the format of ../../shared/lines.ts:
  *
  *     supervisor → host   call, abort, proceed, halt
- *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled
+ *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled,
+ *                         interruptible
  *
  * `spent` precedes `end` if the process must not run another function. For a call with
  * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
  * process may be in it. `group` begins a `CallGroup`. Each `next` then carries a result, and is
  * answered with `proceed` or `halt`. `unhandled` carries a warning for the node's log, and may
- * arrive between calls.
+ * arrive between calls. `interruptible` precedes `end` if a stop signal could have made the function
+ * return early, through a handler of its own or by ending a child process.
  */
 import type { JobHead } from '../../shared/messages.ts';
 

@@ -301,6 +301,8 @@ export class PooledHost implements JobHost {
       this.#isTouched = true;
     } else if (line.kind === 'touched') {
       this.#isTouched = true;
+    } else if (line.kind === 'interruptible') {
+      job.isInterruptible = true;
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {

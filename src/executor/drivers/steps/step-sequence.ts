@@ -8,6 +8,8 @@ import { performance } from 'node:perf_hooks';
 import type { StepResult } from '../../../core/lib/log-index.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
+import { SIGNAL_SPREAD_MS } from '../../../records/limits.ts';
+import { endedByStopSignal } from '../../process/stop-signals.ts';
 import type { StepSpec, StepsSpec } from '../../../records/steps.ts';
 import type { OutputLog } from '../../process/output-log.ts';
 import type { ModuleExpressionContext } from '../../shared/environment.ts';
@@ -68,6 +70,7 @@ export class StepSequence implements CommandProcess {
   /** Stops the running step unless its `if` still holds. It is set only while a step runs. */
   #interrupt: (() => Promise<void>) | undefined;
   #failed: (StepFailure & { readonly shell: CommandProcess | undefined }) | undefined;
+  #stepStartedAt = Number.NEGATIVE_INFINITY;
   #running = true;
   #closed = false;
 
@@ -122,6 +125,13 @@ export class StepSequence implements CommandProcess {
   terminate(): void {
     this.#status = 'cancelled';
     void this.#interrupt?.();
+  }
+
+  interrupt(): void {
+    this.#status = 'cancelled';
+    // A step that has only just started may follow one that the signal has ended, and have missed it.
+    const isNew = performance.now() - this.#stepStartedAt <= SIGNAL_SPREAD_MS;
+    if (isNew && this.#head.checkpoint === undefined) this.terminate();
   }
 
   killGroup(): void {
@@ -199,9 +209,7 @@ export class StepSequence implements CommandProcess {
       outcome = { result: 'failure', error: errorOf(error) };
     }
     const { result, process, exports, error } = outcome;
-    // A step that died of the signal that stops the node has not failed by itself.
-    const isExcused =
-      result === 'failure' && mayFail && !this.#tools.signals.receivedSince(startedAt);
+    const isExcused = result === 'failure' && mayFail;
     if ((result === 'failure' || result === 'cancelled') && !isExcused) {
       const wasCancelled = this.#status === 'cancelled';
       const tail = process?.tail.text() ?? '';
@@ -280,6 +288,7 @@ export class StepSequence implements CommandProcess {
     state: StepState,
   ): Promise<boolean> {
     const { steps } = this.#head.action;
+    this.#stepStartedAt = performance.now();
     let wasStopped = false;
     this.#interrupt = async () => {
       if (await state.shouldRun(steps[index]!).catch(() => false)) return;
@@ -293,7 +302,17 @@ export class StepSequence implements CommandProcess {
     } finally {
       this.#interrupt = undefined;
     }
-    return wasStopped || (this.#killed.signal.aborted && process.shell?.exit.code !== 0);
+    if (wasStopped || (this.#killed.signal.aborted && process.shell?.exit.code !== 0)) return true;
+    return this.#wasInterrupted(process, index === steps.length - 1);
+  }
+
+  /** Resolves to whether a stop signal from outside has ended the step. */
+  #wasInterrupted({ shell, hasTimedOut }: StepProcess, isLast: boolean): Promise<boolean> {
+    const { signal, code, isAlone } = shell?.exit ?? NO_EXIT;
+    // Neither the next step nor the killing of leftovers may disturb an interrupted step's checkpoint.
+    const guardsCheckpoint = this.#head.checkpoint !== undefined && !(isLast && isAlone);
+    const wasKilled = !hasTimedOut && endedByStopSignal(signal, code);
+    return this.#tools.signals.interrupted(this.#stepStartedAt, guardsCheckpoint || wasKilled);
   }
 }
 

@@ -7,6 +7,7 @@ import { copiesWanted } from '../../../core/cell/state/files/copies.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../../core/cell/spec/types.ts';
+import { hasDependents } from '../../../core/plan/ahead/short-modules.ts';
 import type { WorkMessage } from '../../../protocol/messages.ts';
 import type { SoftSession } from './leader-sessions.ts';
 import type { QueuedStart } from '../../../core/cell/spec/commands.ts';
@@ -78,19 +79,33 @@ export function reconcile(
 /**
  * Returns the worker's claims whose resources can be freed because they are only waiting for
  * replication. Claims that need no second copy are skipped, since they are about to end.
+ * @param exited The claims whose results wait for a stop signal, which are freed in the same way.
  */
 export function waitingForCopies(
   state: CellState,
   session: SoftSession,
   awaitingCopies: readonly Fence[],
+  exited: readonly Fence[] = [],
 ): Fence[] {
   const record = state.sessions.get(session.id);
-  if (record === undefined || awaitingCopies.length === 0) return [];
+  if (record === undefined || awaitingCopies.length + exited.length === 0) return [];
   const waiting = awaitingCopies.filter((fence) => {
     const module = record.claims.get(fence);
     return module !== undefined && copiesWanted(module.run.spec, module.template) > 1;
   });
-  return freeable(state, record, waiting);
+  const idle = exited.filter((fence) => {
+    const module = record.claims.get(fence);
+    return module !== undefined && mayFreeBeforeResult(module);
+  });
+  return freeable(state, record, [...waiting, ...idle]);
+}
+
+/**
+ * Permits and GPUs are held until an execution has ended. A module with dependents keeps its slot
+ * for them, since other work would delay the chain by far more than the wait does.
+ */
+function mayFreeBeforeResult(module: ModuleRecord): boolean {
+  return !isExclusive(specOf(module)) && !module.requirement.usesGpus && !hasDependents(module);
 }
 
 /** Returns the queued claims that a keepalive shows to have started, whose report may be lost. */

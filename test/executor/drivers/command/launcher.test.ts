@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { SIGNAL_SPREAD_MS } from '../../../../src/records/limits.ts';
 import {
   LAUNCHER_NAME,
   launcherProgram,
@@ -324,9 +325,11 @@ test(
     for (const pid of [...launchersOf(supervisor), ...waiting, supervisor])
       process.kill(pid, 'SIGTERM');
     assert.equal((await plain).error?.code, 'NODE_STOPPING');
+    await new Promise((resolve) => setTimeout(resolve, 2 * SIGNAL_SPREAD_MS));
     assert.equal((await run(command('true'))).error, null);
     writeFileSync(`${file}.go`, '');
-    assert.equal((await deaf).error, null);
+    const { error, exitCode } = await deaf;
+    assert.deepEqual([error?.code, exitCode], ['NODE_STOPPING', 0]);
   },
 );
 

@@ -55,9 +55,10 @@ class Host:
         self._roots: list[str] = []
         # Copies the latest `sharedNeeds`.
         self._copy_needs: Callable[[], Any] | None = None
+        signals.install(self._on_abort, self._channel.close)
+        self._exposure = signals.Exposure()
 
     def serve(self) -> NoReturn:
-        signals.install(self._on_abort, self._channel.close)
         while True:
             kind, call_id, head, body = self._channel.receive()
             # Any other message that arrives here is for a call that has already ended.
@@ -131,6 +132,8 @@ class Host:
             self._channel.send("spent", call_id)
         elif head.get("reusesDirectory") and self._leftovers.are_in(place["workDir"]):
             self._channel.send("touched", call_id)
+        if self._exposure.end_call():
+            self._channel.send("interruptible", call_id)
         facts = self._key_facts() if is_watched else {}
         self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)
 

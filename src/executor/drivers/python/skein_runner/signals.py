@@ -2,12 +2,51 @@
 
 from __future__ import annotations
 
+import functools
 import importlib
 import os
 import signal
 import sys
 import threading
 from collections.abc import Callable
+from typing import Any
+
+if sys.platform != "win32":
+    import resource
+
+
+class Exposure:
+    """Tracks whether a stop signal could make a call return early. Create it after `install`."""
+
+    def __init__(self) -> None:
+        self._has_handler = False
+        self._child_faults = _child_faults()
+        if sys.platform == "win32":
+            return
+        set_handler = signal.signal
+        stops = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+        own = signal.getsignal(signal.SIGTERM)
+
+        # Libraries restore the previous handler at their end, so a later look would miss it.
+        @functools.wraps(set_handler)
+        def watched(signalnum: int, handler: Any) -> Any:
+            if signalnum in stops and callable(handler) and handler is not own:
+                self._has_handler = True
+            return set_handler(signalnum, handler)
+
+        vars(signal)["signal"] = watched
+
+    def end_call(self) -> bool:
+        """Returns whether user code has set a handler, or the call has waited for a child."""
+        before, self._child_faults = self._child_faults, _child_faults()
+        return self._has_handler or self._child_faults != before
+
+
+def _child_faults() -> int:
+    """Returns a count that rises with every child that this process has waited for."""
+    if sys.platform == "win32":
+        return 0
+    return resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
 
 
 def install(on_abort: Callable[[], None], on_fork: Callable[[], None]) -> None:
@@ -16,7 +55,7 @@ def install(on_abort: Callable[[], None], on_fork: Callable[[], None]) -> None:
     signal.signal(signal.SIGURG, lambda *_: on_abort())
 
     # A service manager may send a stop signal to all of the node's processes. Running functions
-    # must get the node's grace period instead. Unlike SIG_IGN, a handler does not survive `exec`.
+    # must get their grace period instead. Unlike SIG_IGN, a handler does not survive `exec`.
     def ignore(*_: object) -> None:
         pass
 

@@ -1,0 +1,193 @@
+/** A batch system signals the supervisor and all its descendants, in either order. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import type { FilesRef, Outcome } from '../../../src/core/cell/spec/types.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
+import { killQuietly } from '../../../src/executor/process/process-killer.ts';
+import { readProcesses } from '../../../src/executor/process/process-table.ts';
+import type { Execution } from '../../../src/ports/executor.ts';
+import { testBlobs } from '../../support/node-blobs.ts';
+import { lacksPython, python } from '../drivers/python/support.ts';
+import { bench, bundled, command, steps, temporaryFolder, until } from '../harness.ts';
+
+const skip = process.platform !== 'linux' && 'needs Linux';
+const spec = { checkpoint: { folder: 'state', everyMs: 3_600_000 } };
+
+/** Starts an execution, and waits until it has created the file `$MARKS/ready`. */
+async function begin(t: TestContext, execution: Execution, graceMs = 60_000) {
+  const marks = temporaryFolder(t);
+  const blobs = testBlobs(join(marks, 'blobs'));
+  const files = executorFileStore(blobs.store);
+  const { executor, notes } = bench(t, { files, graceMs });
+  const kept: FilesRef[] = [];
+  const ended = new Promise<Outcome>((resolve) =>
+    executor.start({ ...execution, env: { MARKS: marks } }, resolve, (ref) => kept.push(ref)),
+  );
+  const has = (name: string): boolean => existsSync(join(marks, name));
+  assert.ok(await until(() => has('ready')));
+  const supervisor = executor.supervisorPid!;
+  const table = readProcesses();
+  const below = (parent: number): number[] =>
+    table.filter(({ ppid }) => ppid === parent).flatMap(({ pid }) => [pid, ...below(pid)]);
+  return {
+    ended,
+    has,
+    mark: (name: string) => writeFileSync(join(marks, name), ''),
+    signalModules(): void {
+      for (const pid of below(supervisor)) killQuietly(pid, 'SIGTERM');
+    },
+    async signalSupervisor(): Promise<void> {
+      process.kill(supervisor, 'SIGTERM');
+      await until(
+        () =>
+          executor.running().length === 0 ||
+          notes.some(({ event }) => event === 'modules-interrupted'),
+      );
+    },
+    async checkpoint(): Promise<string | undefined> {
+      const [file] = kept[0] === undefined ? [] : await blobs.node.files(kept[0].cid);
+      return file && readFileSync(files.pathOf(file.cid), 'utf8').trim();
+    },
+  };
+}
+
+const training = (code: number): string =>
+  `trap 'echo saved >> state/n; : > $MARKS/saved; exit ${code}' TERM; : > $MARKS/ready; while :; do sleep 0.05 || :; done`;
+const js = (body: string): Execution =>
+  bundled(
+    `import { existsSync, writeFileSync } from 'node:fs';
+    import { execFileSync } from 'node:child_process';
+    import { setTimeout } from 'node:timers/promises';
+    const mark = (name) => writeFileSync(process.env.MARKS + '/' + name, '');
+    export async function run({ signal }) { ${body} }`,
+    'run',
+    { spec },
+  );
+const py = (...lines: string[]): Execution =>
+  python(
+    [
+      'import os, pathlib, signal, subprocess, time\ndef run(context):',
+      'marks = pathlib.Path(context.env["MARKS"])',
+      ...lines,
+    ].join('\n  '),
+    'run',
+    { spec },
+  );
+const optionsFor = (name: string) => ({ skip: skip || (name.includes('Python') && lacksPython) });
+
+const trainings: Record<string, Execution> = {
+  'a command that exits with 0': command(training(0), { spec }),
+  'a command that exits with 143': command(training(143), { spec }),
+  'a shell that exits before its child has saved': command(
+    `trap ': > $MARKS/saved; exit 0' TERM; (${training(0).replace('echo', 'sleep 0.3; echo')}) & wait`,
+    { spec },
+  ),
+  'a step that exits with 0': steps([training(0), ': > $MARKS/released'], { spec }),
+  'a step that may fail': steps(
+    [{ command: training(1), continueOnError: 'true' }, ': > $MARKS/released'],
+    { spec },
+  ),
+  'a function with a handler': js(`
+    await new Promise((resolve) => { process.once('SIGTERM', resolve); mark('ready'); });
+    writeFileSync('state/n', 'saved'); mark('saved');`),
+  'a function with a child process': js(
+    `execFileSync('sh', ['-c', ${JSON.stringify(training(0))}]);`,
+  ),
+  'a Python function with a handler': py(
+    'stops = []',
+    'before = signal.signal(signal.SIGTERM, lambda *_: stops.append(1))',
+    '(marks / "ready").touch()',
+    'while not stops: time.sleep(0.01)',
+    'signal.signal(signal.SIGTERM, before)',
+    'pathlib.Path("state/n").write_text("saved"); (marks / "saved").touch()',
+  ),
+  'a Python function with a child process': py(
+    `subprocess.run(${JSON.stringify(training(0))}, shell=True)`,
+  ),
+};
+
+for (const [name, execution] of Object.entries(trainings))
+  for (const order of ['before', 'after'])
+    test(
+      `${name} is requeued with its checkpoint if signalled ${order} the supervisor [full]`,
+      optionsFor(name),
+      async (t) => {
+        const one = await begin(t, execution);
+        if (order === 'after') await one.signalSupervisor();
+        one.signalModules();
+        assert.ok(await until(() => one.has('saved')));
+        // In one order, this is the repeated signal that srun sends.
+        await one.signalSupervisor();
+        assert.equal((await one.ended).error?.code, 'NODE_STOPPING');
+        assert.equal(await one.checkpoint(), 'saved');
+        assert.ok(!one.has('released'));
+      },
+    );
+
+for (const [name, execution] of Object.entries({
+  'a function': js(
+    `mark('ready'); while (!existsSync(process.env.MARKS + '/go')) await setTimeout(10);`,
+  ),
+  'a Python function': py(
+    '(marks / "ready").touch()',
+    'while not (marks / "go").exists(): time.sleep(0.01)',
+  ),
+}))
+  test(
+    `${name} that completes within its grace period succeeds [full]`,
+    optionsFor(name),
+    async (t) => {
+      const one = await begin(t, execution);
+      one.signalModules();
+      await one.signalSupervisor();
+      one.mark('go');
+      assert.equal((await one.ended).error, null);
+    },
+  );
+
+for (const [name, execution] of Object.entries({
+  'a function': js(
+    `mark('ready'); while (!signal.aborted) await setTimeout(10); writeFileSync('state/n', 'saved');`,
+  ),
+  'a command': command(training(0), { spec }),
+}))
+  test(
+    `${name} that misses the signal is stopped after its grace period [full]`,
+    { skip },
+    async (t) => {
+      const one = await begin(t, execution, 2_000);
+      await one.signalSupervisor();
+      assert.equal((await one.ended).error?.code, 'NODE_STOPPING');
+      assert.equal(await one.checkpoint(), 'saved');
+    },
+  );
+
+test(
+  'the checkpoint of a command that the signal has killed is not saved [full]',
+  { skip },
+  async (t) => {
+    const one = await begin(
+      t,
+      command('echo half > state/n; : > $MARKS/ready; sleep 1000', { spec }),
+    );
+    await one.signalSupervisor();
+    one.signalModules();
+    assert.equal((await one.ended).error?.code, 'NODE_STOPPING');
+    assert.equal(await one.checkpoint(), undefined);
+  },
+);
+
+test(
+  'a long command frees its slot while its result waits, and a short one does not wait [full]',
+  { skip },
+  async (t) => {
+    const { executor } = bench(t);
+    const signalAtExit = (): void => void process.kill(executor.supervisorPid!, 'SIGTERM');
+    const run = (text: string): Promise<Outcome> =>
+      new Promise((resolve) => executor.start(command(text), resolve, undefined, signalAtExit));
+    assert.equal((await run('true')).error, null);
+    assert.equal((await run('sleep 1.1')).error?.code, 'NODE_STOPPING');
+  },
+);
