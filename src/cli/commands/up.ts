@@ -185,6 +185,9 @@ function nodeObserver(
   });
 }
 
+/** A SIGTERM this soon after the modules were signalled belongs to the same stop. */
+const REPEATED_SIGNAL_MS = 10_000;
+
 /**
  * Stops the node on signals: the first one drains it and the second stops it immediately. During
  * startup, the second signal exits the process. SIGHUP never counts as the second signal, because
@@ -197,7 +200,7 @@ class Stopper implements Observer {
   #node: RunningNode | undefined;
   #signals = 0;
   #restarts = false;
-  #areModulesInterrupted = false;
+  #modulesInterruptedAt = Number.NEGATIVE_INFINITY;
 
   constructor(observer: Observer, ignoresHangup: boolean) {
     this.#observer = observer;
@@ -226,7 +229,7 @@ class Stopper implements Observer {
   }
 
   notify({ event }: Note): void {
-    if (event === 'modules-interrupted') this.#areModulesInterrupted = true;
+    if (event === 'modules-interrupted') this.#modulesInterruptedAt = performance.now();
   }
 
   signal(name: StopSignal): void {
@@ -234,7 +237,8 @@ class Stopper implements Observer {
     if (name !== 'SIGTERM' || this.#signals === 0 || node === undefined) return this.#count(name);
     // The supervisor may have yet to receive its own signal, and to report it.
     setTimeout(() => {
-      if (this.#node === node && !this.#areModulesInterrupted) this.#count(name);
+      const isRepeat = performance.now() - this.#modulesInterruptedAt < REPEATED_SIGNAL_MS;
+      if (this.#node === node && !isRepeat) this.#count(name);
     }, 2 * SIGNAL_SPREAD_MS);
   }
 

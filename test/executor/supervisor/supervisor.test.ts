@@ -166,7 +166,7 @@ test(
     const pids = pidFile(t);
     const began = `echo $$ >> ${pids};`;
     const plain = run(command(`${began} sleep 1000`));
-    const tidy = run(command(`${began} trap 'exit 3' TERM; while true; do sleep 0.1; done`));
+    const tidy = run(command(`trap 'exit 3' TERM; ${began} while true; do sleep 0.1; done`));
     const go = join(temporaryFolder(t), 'go');
     const done = run(
       command(`trap '' TERM; ${began} while [ ! -e ${go} ]; do sleep 0.1; done; echo through`),
@@ -184,7 +184,7 @@ test(
     );
     assert.ok(await until(() => pidsIn(pids).length === 4));
     // Signal the modules first, so that they may exit before the supervisor gets its signal.
-    for (const pid of pidsIn(pids)) process.kill(pid, 'SIGTERM');
+    for (const pid of pidsIn(pids)) process.kill(-pid, 'SIGTERM');
     process.kill(executor.supervisorPid ?? 0, 'SIGTERM');
     assert.equal((await plain).error?.code, 'NODE_STOPPING');
     assert.equal((await tidy).error?.code, 'NODE_STOPPING');

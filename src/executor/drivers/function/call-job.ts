@@ -51,6 +51,12 @@ export interface JobQueue {
   directoriesOf(poolKey: string): DirectoryPool | undefined;
 }
 
+/**
+ * After a stop signal from outside, a function without a checkpoint has at least this long to finish,
+ * since it has nothing to save. It can still be requeued before Slurm kills the node at 30 s.
+ */
+const FINISH_MS = 20_000;
+
 /** The ways in which a function can fail without throwing. */
 const OWN_FAILURES = new Set<ErrorCode>([
   'MODULE_TIMEOUT',
@@ -111,7 +117,7 @@ export class CallJob implements Job {
   #isUntouched = false;
   /** Whether a stop signal can make the function return early. See the `interruptible` message. */
   isInterruptible = false;
-  /** Stops a function that is still running one grace period after a stop signal. */
+  /** Stops a function that does not finish in time after a stop signal. */
   #interruptTimer: NodeJS.Timeout | undefined;
   #state: State = { name: 'waiting' };
   /** The timer of the current state. Every transition clears it. */
@@ -237,8 +243,9 @@ export class CallJob implements Job {
   interrupt(): void {
     const stop = (): void => this.cancel('grace', 'NODE_STOPPING');
     const { graceMs = this.#tools.init.graceMs } = this.head;
+    const waitMs = this.head.checkpoint === undefined ? Math.max(graceMs, FINISH_MS) : graceMs;
     if (this.#state.name === 'waiting') stop();
-    else if (this.#state.name === 'running') this.#interruptTimer ??= setTimeout(stop, graceMs);
+    else if (this.#state.name === 'running') this.#interruptTimer ??= setTimeout(stop, waitMs);
   }
 
   /** Calls `conclude` for a function that has just ended, unless a stop signal explains that end. */
