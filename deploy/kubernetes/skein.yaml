@@ -1,5 +1,5 @@
 # A cluster of three nodes. It needs your image and a secret named `skein` with the entries
-# `cluster-key` and `http-token`. See docs/cluster/docker.md.
+# `cluster-key` and `http-token`. See docs/cluster/kubernetes.md.
 
 # Gives each pod a stable DNS name, by which the nodes find each other.
 apiVersion: v1
@@ -93,11 +93,13 @@ spec:
             - --bootstrap=skein-0.skein-peers:9000
             - --bootstrap=skein-1.skein-peers:9000
             - --bootstrap=skein-2.skein-peers:9000
-            # A pod keeps its name when it returns with another IP address.
-            - --announce=$(POD_NAME).skein-peers:9000
             - --p2p-port=9000
             - --http-host=0.0.0.0
             - --http-port=8080
+            # A pod that is cut off from the majority stays unready, so the service sends it no clients.
+            - --takeover=never
+            # A pod keeps its name when it returns with another IP address.
+            - --announce=$(POD_NAME).skein-peers:9000
             - --http-allow-host=skein
             - --http-allow-host=skein.$(POD_NAMESPACE)
             - --http-allow-host=skein.$(POD_NAMESPACE).svc

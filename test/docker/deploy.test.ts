@@ -1,13 +1,11 @@
-/** Checks the files in deploy/ without a container engine or Kubernetes. */
+/** Checks the files in deploy/compose without a container engine. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { parseAllDocuments } from 'yaml';
 import { resolveOptions, suspectVariables } from '../../src/options.ts';
-import { definitions } from '../../src/options/definitions.ts';
 
 const deploy = join(import.meta.dirname, '../../deploy');
 const skip =
@@ -55,41 +53,3 @@ for (const file of ['host.yml', 'bridge.yml'])
       );
     },
   );
-
-interface StatefulSet {
-  readonly serviceName: string;
-  readonly replicas: number;
-  readonly template: {
-    readonly spec: {
-      readonly containers: readonly [{ args: string[]; ports: { containerPort: number }[] }];
-    };
-  };
-}
-
-test("the StatefulSet's pods have valid options and list each other as peers", () => {
-  const { serviceName, replicas, template } = parseAllDocuments(
-    readFileSync(join(deploy, 'kubernetes/skein.yaml'), 'utf8'),
-  )
-    .map((document) => document.toJS() as { kind: string; spec: StatefulSet })
-    .find(({ kind }) => kind === 'StatefulSet')!.spec;
-  const [{ args, ports }] = template.spec.containers;
-  const flags: Record<string, string[]> = {};
-  for (const arg of args.slice(1)) {
-    const text = arg.replace('$(POD_NAME)', 'skein-1').replace('$(POD_NAMESPACE)', 'default');
-    const [name = '', value = 'true'] = text.slice(2).split('=');
-    assert.ok(
-      definitions.some(({ flag }) => flag === name),
-      arg,
-    );
-    (flags[name] ??= []).push(value);
-  }
-  const { bootstrap, announce, p2pPort, httpPort } = resolveOptions(flags, {});
-  assert.equal(bootstrap.length, replicas);
-  for (const [at, address] of bootstrap.entries())
-    assert.ok(address.endsWith(`/skein-${at}.${serviceName}/tcp/${p2pPort.port}`), address);
-  assert.deepEqual(announce, [bootstrap[1]]);
-  assert.deepEqual(
-    [p2pPort.port, httpPort.port],
-    ports.map(({ containerPort }) => containerPort),
-  );
-});

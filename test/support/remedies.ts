@@ -28,6 +28,10 @@ const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
 
 const CONDA_PACKAGES: Readonly<Record<string, string>> = {
   ...sameNames('act actionlint docker-compose gitea mailpit mypy ntfy ruff shellcheck uv'),
+  etcd: 'etcd',
+  helm: 'kubernetes-helm',
+  'kube-apiserver': 'kubernetes-server',
+  kubectl: 'kubernetes-client',
   pwsh: 'powershell',
 };
 
