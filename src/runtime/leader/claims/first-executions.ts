@@ -46,7 +46,7 @@ export class FirstExecutions {
     if (!isShareItem(module)) return false;
     this.#checkSilence();
     const { run, past, hedged, generation } = module;
-    const hasOtherExecution = past.length > 0 || hedged || generation > 1;
+    const hasOtherExecution = past.length > 0 || hedged || generation > 1 || run.rerunOf !== 0;
     const isImported = run.shared || this.#init.state().lineage.origins.has(run.number);
     if (hasOtherExecution || isImported || run.number <= this.#disturbedAt) return false;
     this.#hasConfirmed = true;

@@ -86,6 +86,13 @@ for (const [name, cause] of Object.entries(doubts))
     assert.equal(leader.confirm(cell.module(cell.submit([edit]), 1)), true);
   });
 
+test('an item of a rerun may have run in the original run', () => {
+  const { cell, leader, run } = submitted();
+  cell.apply({ type: 'cancel', run, reason: '' });
+  cell.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: false, modules: [] });
+  assert.equal(leader.confirm(cell.module(cell.index, 1)), false);
+});
+
 test('a node that replaces its session without a restart is not lost', () => {
   const { cell, leader, item } = submitted();
   cell.open('a', withShare);
