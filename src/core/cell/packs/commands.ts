@@ -3,8 +3,10 @@
  * entries by the digest of their content, so a repeated or late command cannot alter a result.
  */
 import { jsonProblem } from '../../lib/json-text.ts';
+import { sortedByName } from '../../lib/values/output-values.ts';
 import { forgetDerived, replaceOutcome } from '../rules/partitions/foreign-results.ts';
 import type { CommandOf } from '../spec/commands.ts';
+import { supports } from '../spec/level.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { Outcome, PackRef } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
@@ -75,7 +77,11 @@ export function unpack(state: CellState, { run, cid, content }: CommandOf<'unpac
   const packs = new Map([[cid, entries]]);
   for (const module of state.finished.get(run)?.modules ?? []) {
     if (module.outcome?.packedValues?.cid !== cid) continue;
-    replaceOutcome(state, module, withValues(module.outcome, packs));
+    const outcome = withValues(module.outcome, packs);
+    // A pack has the order of its writer's memory, which not every snapshot would keep.
+    const keepsOrder = outcome.keepsOrder === true && supports(state.level, 'oneForm');
+    const values = keepsOrder ? outcome.values : sortedByName(outcome.values);
+    replaceOutcome(state, module, { ...outcome, values });
     forgetDerived(state, module);
   }
   return { reply: ok, events: [] };

@@ -135,6 +135,7 @@
  *    - Modules have `npmPackages`.
  *    - Keepalives have `exited`.
  *    - Text keeps a byte order mark at its start, which is written twice.
+ *    - An outcome with `keepsOrder` also keeps the order of its outputs.
  *    - Stored item names have a fixed order for the keys that a list's `fields` omit.
  *    - The messages `askDigest` and `stateDigest`, and the event `state-differs` in `alert`.
  *    - The messages `hurry` and `receipt`, `urgency` in blob requests, and `link` in keepalives and

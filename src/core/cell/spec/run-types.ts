@@ -276,9 +276,9 @@ export interface Outcome {
    */
   readonly inputsDiffered?: true;
   /**
-   * Set by the leader, from level 7 on, if the values are unsorted or hold maps. The log and
-   * snapshots then keep the order of their keys. Without it, that order may
-   * differ between replicas.
+   * Set by the leader, from level 7 on if the values hold maps, and from level 8 on also if their
+   * names are unsorted. The log and snapshots then keep the order of all keys. Without it, that
+   * order may differ between replicas.
    */
   readonly keepsOrder?: true;
   /** The digest of the packages that uv installed for a cached function. It exists from level 6 on. */

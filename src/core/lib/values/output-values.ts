@@ -73,6 +73,11 @@ export function plainValues(values: OutputValues): PlainValues {
   return Object.fromEntries(Object.entries(values).map(([name, one]) => [name, plainValue(one)]));
 }
 
+/** Sorts the names of the outputs, but not the keys inside their values. */
+export function sortedByName(values: OutputValues): OutputValues {
+  return Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
 /** Returns the size of a valid value's JSON text in UTF-8. */
 export function valueBytes(value: OutputValue): number {
   return isOpaque(value) ? value.bytes : utf8Length(JSON.stringify(value));

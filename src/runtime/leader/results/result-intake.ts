@@ -10,7 +10,7 @@ import { supports } from '../../../core/cell/spec/level.ts';
 import { specOf } from '../../../core/cell/state/accessors.ts';
 import { moduleAt, type CellState } from '../../../core/cell/state/state.ts';
 import { isOpaque, type OutputValue } from '../../../core/lib/values/opaque-json.ts';
-import { mayHoldMap } from '../../../core/lib/values/output-values.ts';
+import { mayHoldMap, sortedByName } from '../../../core/lib/values/output-values.ts';
 
 /**
  * The limits on the number and size of the results in one entry. A single worker message always
@@ -135,8 +135,7 @@ export class ResultIntake {
 
 /** An older member sorts the outputs in its snapshots, and would then differ from the others. */
 function withSortedOutputs(item: ResultItem): ResultItem {
-  const outputs = Object.entries(item.outcome.values).sort(([a], [b]) => (a < b ? -1 : 1));
-  return { ...item, outcome: { ...item.outcome, values: Object.fromEntries(outputs) } };
+  return { ...item, outcome: { ...item.outcome, values: sortedByName(item.outcome.values) } };
 }
 
 /** Marks a result with maps or unsorted outputs, so that every replica keeps their order. */

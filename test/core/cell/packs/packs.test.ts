@@ -166,6 +166,21 @@ test("a rerun is rejected until the original run's output values are loaded from
   assert.deepEqual(cell.module(cell.index, 0).outcome?.values, held);
 });
 
+test("unpacked outputs have the order that every member's snapshot keeps", () => {
+  for (const [level, marks, names] of [
+    [7, { keepsOrder: true }, ['best', 'curve']],
+    [8, {}, ['best', 'curve']],
+    [8, { keepsOrder: true }, ['curve', 'best']],
+  ] as const) {
+    const { cell, run, packs, end, pack } = started(level);
+    end(0, { ...succeeded(values), ...marks });
+    end(1);
+    pack('values');
+    cell.apply({ type: 'unpack', run, cid, content: packText(packs.get(cid)!) });
+    assert.deepEqual(Object.keys(cell.module(run, 0).outcome!.values), names);
+  }
+});
+
 test("a run's data blobs are retained and protected from eviction until the run is removed", () => {
   const { cell, run, record, finishAndPack } = started();
   finishAndPack();

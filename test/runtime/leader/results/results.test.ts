@@ -295,6 +295,20 @@ test('results whose values hold maps keep their key order, but only from level 7
   }
 });
 
+test('the outputs of a result are sorted by name below level 8', () => {
+  for (const [level, names] of [
+    [7, ['a', 'b']],
+    [8, ['b', 'a']],
+  ] as const) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level });
+    const { fake, intake, proposed } = intakes(cell);
+    intake.add([{ ...item(1), outcome: succeeded({ b: 1, a: 2 }) }], () => undefined);
+    fake.pass(10);
+    assert.deepEqual(Object.keys(proposed[0]!.items[0]!.outcome.values), names);
+  }
+});
+
 test('a large result that the state already holds does not enter the log again', () => {
   const cell = new TestCell();
   const run = cell.submit([module('make')]);
