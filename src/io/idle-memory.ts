@@ -3,7 +3,7 @@
  *
  * V8's memory reducer shrinks the heap in small steps, which do not delay heartbeats as one forced
  * collection would. It waits for a low allocation rate, however, and measures that rate only slowly
- * after heavy load. While V8 is told to favour size over speed, the reducer starts without waiting.
+ * after heavy load. While the flag `--optimize-for-size` is set, the reducer starts without waiting.
  */
 import { performance } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
