@@ -110,6 +110,17 @@ scenario(
       assert.equal((await user.run('seq 2 | skein exec installed-nowhere {}')).code, 127);
     });
 
+    await step('an input of which only the time has changed is mentioned', async () => {
+      const user = newUser({ photo: 'a', 'album/b': 'b', redate: 'touch -t 200101010000 "$1"' });
+      const exec = (command: string) =>
+        user.run(`skein exec --in redate -- ${command} ::: photo album < /dev/null`);
+      await user.run('touch -t 201001010000 photo album/b redate');
+      const modeOnly = await exec('chmod -R o-r redate {}');
+      assert.deepEqual([modeOnly.code, modeOnly.stderr], [0, '']);
+      const { stderr } = await exec('sh redate {}');
+      assert.match(stderr, /^skein: note: [^\n]*modification time of photo[^\n]*\n$/);
+    });
+
     await step('a replaced file keeps its owner, and a removed one is mentioned', async () => {
       const user = newUser({ edited: 'a', private: 'b', removed: 'c', key: 'd' });
       const accessOf = (name: string): number[] => {

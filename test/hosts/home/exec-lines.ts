@@ -203,6 +203,13 @@ export const LINES: Readonly<Record<string, Line>> = {
     command: 'tar --sort=name --mtime=@0 --owner=0 --group=0 -cf {}.tar {}',
   },
   'directory: with a final slash': { list: 'ls -d albums/*/', command: `'cat {}*.wav > {}all'` },
+  'directory: with a final slash, and in --in': {
+    list: 'ls -d albums/*/',
+    options: '--in albums',
+    command: 'echo {}',
+    says: /without the final \//,
+    remedy: { instead: { list: ALBUMS, command: 'echo {}/' } },
+  },
   'directory: edited inside': { list: ALBUMS, command: `'cd {} && sed -i s/^/x/ *.wav'` },
   'directory: among files and values': {
     list: `printf '%s\\n' empty a.txt nothing ../dest`,

@@ -21,6 +21,7 @@ import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './delivery/stdout.ts';
 import { cancelRun, watchRun } from './watch.ts';
 import { checkUnedited } from './batches/share-items.ts';
+import { changedTimesNote } from './delivery/changed-times.ts';
 import { removedInputsNote } from './delivery/removed-inputs.ts';
 import { BatchProgress } from './progress.ts';
 import { summaryText } from './progress-text.ts';
@@ -241,8 +242,11 @@ export class Session {
     const command = typedCommand(invocation, flags, final.runId);
     await this.delivery.sweep({ action: flags.leftovers, command });
     const isComplete = await this.finish();
-    const note = removedInputsNote(final.moduleList);
-    if (note !== undefined) say(io, note);
+    const notes = [
+      removedInputsNote(final.moduleList),
+      changedTimesNote(this.delivery.changedTimes),
+    ];
+    for (const note of notes) if (note !== undefined) say(io, note);
     for (const warning of warningLines(final, (_colour, text) => text))
       line(io.stderr, `skein: ${warning}`);
     const hint = this.submitted && (await secondCopiesHint(this.client, this.submitted, final));

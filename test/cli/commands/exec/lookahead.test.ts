@@ -37,9 +37,9 @@ function workspace(t: TestContext) {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, '');
   }
-  const look = async (script: string, options: ExecFlags = {}) => {
+  const look = async (script: string, options: ExecFlags = {}, items = ITEMS) => {
     const flags = { ...options, shell: true } as const;
-    const local = await findLocalFiles(cwd, [script], flags, ITEMS, new Set());
+    const local = await findLocalFiles(cwd, [script], flags, items, new Set());
     return lookAhead({ cwd, env: { HOME: home, RATE: '8' } }, { words: [script], flags }, local);
   };
   return { home, cwd, look };
@@ -136,6 +136,14 @@ test('warns about effects that no option brings home', async (t) => {
     assert.match(warnings.join('\n'), warning);
     assert.equal(remedy, undefined, script);
   }
+});
+
+test('warns that a directory of --in loses its final slash as an item', async (t) => {
+  const { look } = workspace(t);
+  const { warnings } = await look('echo {}', { in: ['d'] }, ['d/']);
+  assert.match(warnings.join('\n'), /\{\} is d, without the final \//);
+  assert.deepEqual((await look('echo {}/', { in: ['d'] }, ['d'])).warnings, []);
+  assert.deepEqual((await look('echo {}', {}, ['d/'])).warnings, []);
 });
 
 test('a request key keeps the request independent of the directories for results', async (t) => {

@@ -6,6 +6,7 @@ import { shellQuote } from '../../../../core/text/shell-quote.ts';
 import { isSkeinError, tryOr, usageError } from '../../../../errors.ts';
 import { hashFile } from '../../../../io/blobs/import-file.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
+import { isWithin } from '../../../../pipeline/files/links.ts';
 import type { Client } from '../../../../client/client.ts';
 import { pathExists } from '../../../download/backup-file.ts';
 import { waitForBlobQuietly } from '../../../../client/download/download.ts';
@@ -328,7 +329,8 @@ export async function warnOfEditedInputs(io: CliIo, batch: Batch, runId: string)
 
 /**
  * Warns of finished items whose own files have changed, but which do not run again: a new file may
- * be a renamed result, and an item that has edited its files would edit them twice.
+ * be a renamed result, a deleted one may only have freed its space, and an item that has edited its
+ * files would edit them twice.
  * @param find Returns the files that these items would get now.
  */
 export async function warnOfOutdatedItems(
@@ -350,14 +352,25 @@ export async function warnOfOutdatedItems(
     const added = items[at]!.inputs?.files.find(
       (file) => !sent.has(file.path) && !isOutputFile(batch, file.path),
     );
-    const file = added?.path ?? (await firstEdited(batch, task.inputs ?? [], task.foundMs));
+    const file =
+      added?.path ??
+      firstDeleted(io, batch, task) ??
+      (await firstEdited(batch, task.inputs ?? [], task.foundMs));
     if (file !== undefined) examples.push(`${path.relative(io.cwd, file)} of ${nameOf(task)}`);
   }
   if (examples.length > 0)
     say(
       io,
-      `warning: ${formatCount(examples.length, 'finished item has', 'finished items have')} new or changed files, such as ${examples[0]}; to repeat an item, run the command for it without --resume`,
+      `warning: ${formatCount(examples.length, 'finished item has', 'finished items have')} new, changed or deleted files, such as ${examples[0]}; to repeat an item, run the command for it without --resume`,
     );
+}
+
+/** Returns the first of an item's own files that is gone, unless the item itself is gone too. */
+function firstDeleted(io: CliIo, batch: Batch, task: RunTask): string | undefined {
+  const item = path.resolve(io.cwd, task.argument!);
+  const wasSent = filesOfTask(task).some((file) => isWithin(item, file.path));
+  if (wasSent && !pathExists(item)) return undefined;
+  return untouched(batch, task.inputs).find((file) => !pathExists(file.path))?.path;
 }
 
 /** Returns the local files without those that the batch has added to `--in` or to its items. */

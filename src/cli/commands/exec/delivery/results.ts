@@ -25,6 +25,7 @@ import {
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
+import { hasChangedTime } from './changed-times.ts';
 import { spoolStdout } from './stdout.ts';
 import { recordStamp, type StampReport } from '../batches/share-items.ts';
 
@@ -61,6 +62,8 @@ export class Delivery {
   readonly staging: Staging;
   /** The local paths of the directories among the outputs. Only those with files are created. */
   readonly directories = new Set<string>();
+  /** The relative paths of the inputs that came back with the same content but another time. */
+  readonly changedTimes = new Set<string>();
   readonly #init: DeliveryInit;
   readonly #placer: Placer;
   /** An item that cannot be delivered during the run is left to `complete`, which reports why. */
@@ -287,10 +290,13 @@ export class Delivery {
           link !== undefined || file === undefined
             ? link === (ownLinks.get(target) ?? links.get(target))
             : original?.executable === file.executable && original.cid === file.cid;
-        const mode = link === undefined ? file?.marks?.mode : undefined;
+        const marks = link === undefined ? file?.marks : undefined;
+        const mode = marks?.mode;
         if (isUnchanged) {
           if (mode !== undefined && original?.mode !== undefined && mode !== original.mode)
             modes.set(original, mode);
+          if (original && marks && hasChangedTime(original, marks))
+            this.changedTimes.add(path.relative(home, target));
           continue;
         }
         const writer = {

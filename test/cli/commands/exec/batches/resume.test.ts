@@ -135,6 +135,17 @@ test('--resume names a changed directory that it does not repeat', async (t) => 
   assert.match(await warning(), /such as a.new of item "a"/);
 });
 
+test('--resume names a file that was deleted from a finished directory', async (t) => {
+  const { io, stderr } = setUp(t);
+  const { batch, find } = await directoryBatch(io);
+  const warning = () => warnOfOutdatedItems(io, batch, new Set([1]), find).then(stderr);
+  batch.add({ type: 'ended', number: 1, runId: 'run', hasSucceeded: true });
+  fs.rmSync(join(io.cwd, 'a/x'));
+  assert.match(await warning(), /deleted files, such as a.x of item "a"/);
+  fs.rmdirSync(join(io.cwd, 'a'));
+  assert.equal(await warning(), '');
+});
+
 test('--resume refuses a directory whose edits were delivered in part', async (t) => {
   const { io } = setUp(t);
   const { batch, write, deliver } = await directoryBatch(io);
