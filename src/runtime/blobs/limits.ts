@@ -299,6 +299,11 @@ export const HAND_OVER_MS = 30_000;
  */
 export const HAND_OVER_NOW_MS = 5000;
 /**
+ * How long a node with `--exit-when-idle` stays to hand over the files that only it has.
+ * @limit cluster
+ */
+export const TEMPORARY_HAND_OVER_MS = 15 * 60_000;
+/**
  * The maximum number of concurrent requests for copies that the Raft log does not track: module
  * logs, checkpoints and submitted files.
  */

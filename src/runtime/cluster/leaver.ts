@@ -6,7 +6,7 @@
 import type { CellId, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
-import { HAND_OVER_MS, HAND_OVER_NOW_MS } from '../blobs/limits.ts';
+import { HAND_OVER_MS, HAND_OVER_NOW_MS, TEMPORARY_HAND_OVER_MS } from '../blobs/limits.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Worker } from '../worker/worker.ts';
@@ -25,11 +25,6 @@ const DEPART_MS = 10_000;
  * @limit cluster
  */
 export const TEMPORARY_PATIENCE_MS = 60_000;
-/**
- * How long a node with `--exit-when-idle` stays to hand over the files that only it has.
- * @limit cluster
- */
-export const TEMPORARY_HAND_OVER_MS = 15 * 60_000;
 const POLL_MS = 50;
 const REQUEST_INTERVAL_MS = 100;
 
@@ -79,12 +74,11 @@ export class Leaver {
    * Starts leaving the cluster.
    * @param now Whether to requeue running modules immediately. Passing true also speeds up a
    * departure that is already in progress.
-   * @param isTemporary Whether to wait much longer for the leader and the hand-over, because the
-   * node will not return and nobody is waiting for it to exit.
+   * @param isPatient Whether to wait much longer for an unreachable leader, because nobody is
+   * waiting for the node to exit.
    */
-  leave(now: boolean, done: (departure: Departure) => void, isTemporary = false): void {
-    const handOverMs = isTemporary ? TEMPORARY_HAND_OVER_MS : HAND_OVER_MS;
-    const unansweredMs = isTemporary ? TEMPORARY_PATIENCE_MS : DEPART_MS;
+  leave(now: boolean, done: (departure: Departure) => void, isPatient = false): void {
+    const unansweredMs = isPatient ? TEMPORARY_PATIENCE_MS : DEPART_MS;
     const { worker } = this.#parts;
     const started = this.#context.now();
     worker.drain(now);
@@ -113,7 +107,7 @@ export class Leaver {
             worker.kill();
           }
           if (!worker.idle && at < requeueAt + requeueMs) return;
-          handOverUntil = at + (this.#hasRequeued ? HAND_OVER_NOW_MS : handOverMs);
+          handOverUntil = at + this.#handOverMs(now);
           departAt = handOverUntil + DEPART_MS;
           requestingSince = at;
         }
@@ -137,6 +131,12 @@ export class Leaver {
         this.#sendRequest(at < handOverUntil);
       },
     );
+  }
+
+  /** A temporary node stays much longer, because it will not return with the files that it keeps. */
+  #handOverMs(now: boolean): number {
+    if (!now && this.#context.capabilities.temporary === true) return TEMPORARY_HAND_OVER_MS;
+    return this.#hasRequeued ? HAND_OVER_NOW_MS : HAND_OVER_MS;
   }
 
   /**

@@ -6,8 +6,9 @@
  * When an execution ends, its last checkpoint is recorded immediately, because its node still has
  * the files and the next attempt is about to start. The exception is a leaving node, which may be
  * gone before a large checkpoint is copied. Its modules are requeued only after a short wait for the
- * copy.
+ * copy. For a temporary node, that wait may last as long as its hand-over.
  */
+import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
 import { liveFences, moduleName } from '../../../core/cell/state/accessors.ts';
 import { blobsOf } from '../../../core/cell/spec/files/files.ts';
 import { moduleAt, type Checkpoint } from '../../../core/cell/state/state.ts';
@@ -15,7 +16,11 @@ import type { ResultItem, RunningClaim } from '../../../core/cell/spec/types.ts'
 import type { Fence, NodeId } from '../../../core/lib/ids.ts';
 import type { WorkMessage } from '../../../protocol/messages.ts';
 import type { CopiesInit } from '../copies/copies-init.ts';
-import { HAND_OVER_NOW_MS, UNTRACKED_REQUESTS_MAX } from '../../blobs/limits.ts';
+import {
+  HAND_OVER_NOW_MS,
+  TEMPORARY_HAND_OVER_MS,
+  UNTRACKED_REQUESTS_MAX,
+} from '../../blobs/limits.ts';
 import { slowLast } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 
@@ -51,6 +56,8 @@ export class CheckpointIntake {
   readonly #init: CheckpointIntakeInit;
   /** Unrecorded checkpoints by execution, in the order in which they are copied. */
   readonly #pending = new Map<Fence, Pending>();
+  /** The stopped executions of temporary nodes whose results have been held. */
+  readonly #held = new Map<Fence, { readonly from: NodeId; readonly claim: RunningClaim }>();
   #asked = 0;
 
   constructor(init: CheckpointIntakeInit) {
@@ -80,12 +87,30 @@ export class CheckpointIntake {
    * Whether to leave results unanswered, so that their node sends them again. That applies if they
    * only requeue the modules of a stopping node, whose checkpoints are still being copied.
    */
-  holds(items: readonly Pick<ResultItem, 'fence' | 'outcome'>[]): boolean {
+  holds(from: NodeId, items: readonly ResultItem[]): boolean {
     if (items.some(({ outcome }) => outcome.error?.code !== 'NODE_STOPPING')) return false;
     const now = this.#init.context.now();
     const copying = items.flatMap(({ fence }) => this.#pending.get(fence) ?? []);
-    for (const pending of copying) pending.heldUntil ??= now + HAND_OVER_NOW_MS;
+    if (copying.length === 0) return false;
+    const leavesForGood = isTemporary(this.#init.state(), from);
+    if (leavesForGood)
+      for (const { run, module, fence } of items)
+        this.#held.set(fence, { from, claim: { run, module, fence } });
+    const waitMs = leavesForGood ? TEMPORARY_HAND_OVER_MS : HAND_OVER_NOW_MS;
+    for (const pending of copying) pending.heldUntil ??= now + waitMs;
     return copying.some(({ heldUntil = 0 }) => now < heldUntil);
+  }
+
+  /** Whether a temporary node has stopped this execution, and its result has been held. */
+  isHeld(fence: Fence): boolean {
+    return this.#held.has(fence);
+  }
+
+  /** Returns the claims that a temporary node still has only because their results were held. */
+  heldClaims(node: NodeId): RunningClaim[] {
+    return [...this.#held.values()]
+      .filter((held) => held.from === node && this.#isLive(held))
+      .map(({ claim }) => claim);
   }
 
   /** Counts the checkpoints for which a leaving node has to stay. */
@@ -128,6 +153,7 @@ export class CheckpointIntake {
    * so the copies would fail and only delay other checkpoints.
    */
   sessionClosed(): void {
+    for (const [fence, held] of this.#held) if (!this.#isLive(held)) this.#held.delete(fence);
     for (const [fence, pending] of this.#pending) {
       if (this.#isLive(pending.copied)) continue;
       this.#close(fence, pending);
@@ -136,7 +162,7 @@ export class CheckpointIntake {
     this.#askNext();
   }
 
-  #isLive({ claim: { run, module, fence } }: Checkpointed): boolean {
+  #isLive({ claim: { run, module, fence } }: Pick<Checkpointed, 'claim'>): boolean {
     const record = moduleAt(this.#init.state(), run, module);
     return record !== undefined && liveFences(record).includes(fence);
   }
