@@ -1,6 +1,7 @@
 # A cluster of four nodes. Start it with `docker compose up --build`; see docs/cluster/docker.md.
 # The nodes differ only in their names and volumes, except that node1 publishes its HTTP port on
 # loopback. To test a failover, kill any of them: `docker compose kill node1`.
+# To add or remove workers: `docker compose up --detach --scale worker=8`.
 
 x-node: &node
   build:
@@ -10,8 +11,8 @@ x-node: &node
   # An init process reaps the processes that modules leave behind.
   init: true
   restart: unless-stopped
-  # After SIGTERM, modules get 30 s to finish and are then requeued. Allow a minute more than the longest `grace`.
-  stop_grace_period: 60s
+  # A clean shutdown can take 75 s longer than the longest `grace` of the node's modules.
+  stop_grace_period: 90s
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
   # The image defines the check: /readyz returns 200 once the node has joined a cluster with a leader.
@@ -32,30 +33,53 @@ x-environment: &environment
   SKEIN_HTTP_PORT: '8080'
   SKEIN_HTTP_TOKEN: ${SKEIN_HTTP_TOKEN:-}
   SKEIN_P2P_PORT: '9000'
-  # The four nodes share one machine's cores.
+  # All nodes share one machine's cores.
   SKEIN_SLOTS: ${SKEIN_SLOTS:-2}
 
 services:
+  # Two containers cannot share a data volume. With `container_name`, Compose refuses to scale these nodes.
   node1:
     <<: *node
+    container_name: ${COMPOSE_PROJECT_NAME:-skein}-node1-1
     environment: { <<: *environment, SKEIN_NAME: node1 }
     volumes: ['key:/key', 'node1:/data']
     ports: ['127.0.0.1:${SKEIN_PORT:-8080}:8080']
 
   node2:
     <<: *node
+    container_name: ${COMPOSE_PROJECT_NAME:-skein}-node2-1
     environment: { <<: *environment, SKEIN_NAME: node2 }
     volumes: ['key:/key', 'node2:/data']
 
   node3:
     <<: *node
+    container_name: ${COMPOSE_PROJECT_NAME:-skein}-node3-1
     environment: { <<: *environment, SKEIN_NAME: node3 }
     volumes: ['key:/key', 'node3:/data']
 
   node4:
     <<: *node
+    container_name: ${COMPOSE_PROJECT_NAME:-skein}-node4-1
     environment: { <<: *environment, SKEIN_NAME: node4 }
     volumes: ['key:/key', 'node4:/data']
+
+  # Workers are temporary nodes: they never vote, and hand over their files before they stop.
+  worker:
+    <<: *node
+    deploy: { replicas: 0 }
+    # Compose stops the workers first, while the other nodes can still receive their files.
+    depends_on: [node1, node2, node3, node4]
+    # The hand-over usually takes seconds, but may take 15 minutes after the modules have stopped.
+    stop_grace_period: 17m
+    environment:
+      <<: *environment
+      # This makes the node temporary. It is the longest idle time, after which Docker restarts the worker.
+      SKEIN_EXIT_WHEN_IDLE: 24d
+      # The data is deleted with the container. Scaling down would leave a volume behind.
+      SKEIN_DATA_DIR: /tmp/skein
+    # This replaces the volume that the image declares, and stays empty.
+    tmpfs: [/data]
+    volumes: ['key:/key']
 
 volumes:
   # Holds the cluster key and the HTTP token. The first node to start creates them.

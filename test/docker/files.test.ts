@@ -11,10 +11,14 @@ import type { AddressInfo } from 'node:net';
 import test from 'node:test';
 import { parse } from 'yaml';
 import { resolveOptions, suspectVariables } from '../../src/options.ts';
+import { parseDuration } from '../../src/pipeline/text/units.ts';
+import { TEMPORARY_HAND_OVER_MS } from '../../src/runtime/blobs/limits.ts';
 import { instructions, stages } from './dockerfile.ts';
 
 interface Service {
   readonly build: { readonly context: string };
+  readonly container_name?: string;
+  readonly stop_grace_period: string;
   readonly init: boolean;
   readonly environment: Readonly<Record<string, string>>;
   readonly volumes: readonly string[];
@@ -29,7 +33,8 @@ const compose = parse(read('docker-compose.yml'), { merge: true }) as {
   volumes: Record<string, null>;
 };
 const services = Object.entries(compose.services);
-const names = Object.keys(compose.services);
+const permanent = services.filter(([name]) => name !== 'worker');
+const names = permanent.map(([name]) => name);
 const image = stages.at(-1) ?? [];
 
 /** Replaces each variable with its default, as Compose does when the variable is not set. */
@@ -37,13 +42,14 @@ function defaulted(text: string): string {
   return text.replaceAll(/\$\{\w+:-([^}]*)\}/g, '$1');
 }
 
-test('the four Docker Compose services differ only in name, data volume and published port', () => {
-  assert.equal(names.length, 4);
-  const plain = services.map(([name, service]) => {
+test('the four permanent Docker Compose nodes differ only in name, data volume and published port', () => {
+  assert.deepEqual(names, ['node1', 'node2', 'node3', 'node4']);
+  const plain = permanent.map(([name, service]) => {
     assert.equal(service.environment['SKEIN_NAME'], name);
     assert.deepEqual(service.volumes, ['key:/key', `${name}:/data`]);
     return {
       ...service,
+      container_name: service.container_name?.replace(name, ''),
       environment: { ...service.environment, SKEIN_NAME: '' },
       volumes: [],
       ports: [],
@@ -54,6 +60,12 @@ test('the four Docker Compose services differ only in name, data volume and publ
     services.filter(([, { ports }]) => ports !== undefined).map(([name]) => name),
     [names[0]],
   );
+});
+
+test('Docker Compose does not kill a worker that is still handing over its files', () => {
+  const shutdownMs = parseDuration(compose.services['node1']!.stop_grace_period)!;
+  const allowedMs = parseDuration(compose.services['worker']!.stop_grace_period)!;
+  assert.ok(allowedMs >= shutdownMs + TEMPORARY_HAND_OVER_MS);
 });
 
 test('Docker Compose publishes HTTP ports only on the loopback address', () => {
@@ -79,7 +91,8 @@ test('every node in the Docker Compose file has valid options', () => {
     );
     assert.deepEqual(suspectVariables(env), []);
     const options = resolveOptions({}, env);
-    assert.equal(options.name, name);
+    if (name === 'worker') assert.notEqual(options.exitWhenIdleMs, undefined);
+    else assert.equal(options.name, name);
     assert.deepEqual(
       options.bootstrap,
       names.map((other) => `/dns/${other}/tcp/9000`),

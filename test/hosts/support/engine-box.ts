@@ -23,11 +23,11 @@ const PROGRAMS: Readonly<Record<BoxEngine, string>> = {
   rootless: 'podman crun catatonit newuidmap',
 };
 
-/** Returns why a box with this engine cannot run here, or false if it can. */
-export function skipUnlessBox(engine: BoxEngine): string | false {
+/** Returns why a box with this engine and these other programs cannot run here, or false if it can. */
+export function skipUnlessBox(engine: BoxEngine, ...others: readonly string[]): string | false {
   if (engine === 'containerd' && process.env['TEST_DOCKER_BIN'] === undefined)
     return 'needs Docker 26 or later in TEST_DOCKER_BIN (see .ci/unpack-docker)';
-  const programs = `${PROGRAMS[engine]} busybox tini ip`;
+  const programs = [PROGRAMS[engine], 'busybox tini ip', ...others].join(' ');
   const probe = `PATH=$PATH:/usr/sbin:/sbin; type ${programs} &&
     group=$(findmnt -nfo TARGET -t cgroup2)$(sed -n 's/^0:://p' /proc/self/cgroup)/skein-probe-$$ &&
     mkdir "$group" && rmdir "$group" && unshare --net --pid --fork --mount-proc --cgroup true`;
@@ -40,14 +40,16 @@ export function skipUnlessBox(engine: BoxEngine): string | false {
  * least one has run. The file finds out from `boxEngine` that it is in a box.
  *
  * @param nodeOptions Options for Node.js, such as `--test-name-pattern`.
+ * @param environment The environment variables of the box.
  */
 export async function testInBox(
   engine: BoxEngine,
   file: string,
   nodeOptions: readonly string[] = [],
+  environment: NodeJS.ProcessEnv = process.env,
 ): Promise<void> {
   // With this variable, the inner tests would report in the binary format of the outer runner.
-  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+  const { NODE_TEST_CONTEXT: _, ...env } = environment;
   const command = [process.execPath, '--test-reporter=tap', ...nodeOptions, file];
   const box = spawn('setpriv', ['--pdeathsig', 'TERM', 'bash', ENGINE_BOX, engine, ...command], {
     env,
