@@ -71,6 +71,8 @@ services:
     depends_on: [node1, node2, node3, node4]
     # The hand-over usually takes seconds, but may take 15 minutes after the modules have stopped.
     stop_grace_period: 17m
+    # A repeated `up` or `down` sends the signal again. A second SIGTERM would end the hand-over, but SIGHUP does not.
+    stop_signal: SIGHUP
     environment:
       <<: *environment
       # This makes the node temporary. It is the longest idle time, after which Docker restarts the worker.

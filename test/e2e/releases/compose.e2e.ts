@@ -87,9 +87,10 @@ async function nodeNames(): Promise<string[]> {
   return (await api<NodeListJson>('nodes')).nodes.map(({ name }) => name).toSorted();
 }
 
+/** Returns the modules whose names have this prefix. A matrix is represented by its items. */
 async function modulesOf(runId: string, prefix: string): Promise<RunJson['moduleList']> {
   const { moduleList } = await api<RunJson>(`runs/${runId}`);
-  return moduleList.filter(({ name }) => name.startsWith(prefix));
+  return moduleList.filter(({ name, items }) => name.startsWith(prefix) && items === null);
 }
 
 async function untilPhase(runId: string, prefix: string, wanted: string): Promise<void> {
@@ -166,6 +167,10 @@ async function scaleDown(): Promise<void> {
   // The workers must stay for longer than a permanent node would, until a node has disk space.
   const addDiskSpaceLate = async (): Promise<void> => {
     await untilPhase(runId, 'train', 'ready');
+    // A user who repeats the command sends the stop signal again.
+    await shell(`
+      signal=$(docker inspect --format '{{.Config.StopSignal}}' skein-worker-1)
+      docker compose kill --signal $signal worker`);
     const haveLeft = async (): Promise<boolean> => (await nodeNames()).length === NODES.length;
     await never('the workers left with the only copies', haveLeft, 2 * HAND_OVER_NOW_MS);
     limitDiskSpace(NODES.slice(1));
