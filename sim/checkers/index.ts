@@ -59,6 +59,7 @@ import { WriteChecker } from './writes.ts';
 import { WaitChecker } from './automation/waits.ts';
 import { QueueChecker } from './scheduling/queues.ts';
 import { checkPinned } from './scheduling/every-node.ts';
+import { SuspectChecker } from './scheduling/suspects.ts';
 
 export class Checkers {
   readonly logs: Logs;
@@ -197,6 +198,7 @@ export class Checkers {
       new IdempotencyChecker(report, ledger, nodeOf),
       this.retries,
       this.reservations,
+      new SuspectChecker(report),
       reads,
       this.states,
       this.limits,

@@ -81,6 +81,7 @@ import { sleepApart } from '../scenarios/partitions/sleep-apart.ts';
 import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
 import { usersShareSlots } from '../scenarios/scheduling/users-share-slots.ts';
 import { historySurvives } from '../scenarios/history/history-survives.ts';
+import { crashingModule } from '../scenarios/scheduling/crashing-module.ts';
 
 /** Two nodes are partitioned while one of them runs exclusive modules. */
 const cable: Drill = {
@@ -160,6 +161,7 @@ export const cellDrills = {
   secretLimitsApart,
   pinsApart,
   gpusApart,
+  crashingModule,
   claimsAhead,
   usersShareSlots,
   rowsWithoutRuns,

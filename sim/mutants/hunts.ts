@@ -280,6 +280,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'shares-per-run', invariants: ['S171'], drill: 'usersShareSlots', seed: '1' },
   { mutant: 'aging-ignores-users', invariants: ['S171'], drill: 'usersShareSlots', seed: '1' },
   { mutant: 'queue-ignores-users', invariants: ['L35'], drill: 'usersShareSlots', seed: '1' },
+  { mutant: 'suspect-not-alone', invariants: ['S220'], drill: 'crashingModule', seed: '1' },
+  { mutant: 'suspect-holds-no-node', invariants: ['L2'], drill: 'crashingModule', seed: '1' },
   { mutant: 'gpus-not-held', invariants: ['L2'], drill: 'gpusApart', seed: '1' },
   { mutant: 'gpus-freed-at-stop', invariants: ['S83'], drill: 'gpusApart', seed: '1' },
   { mutant: 'gpus-freed-by-merge', invariants: ['S83'], drill: 'gpusApart', seed: '1' },

@@ -180,6 +180,7 @@ import { loneStalls } from './stalls/lone-stalls.ts';
 import { minorityPolls } from './stalls/minority-polls.ts';
 import { slowElections } from './stalls/slow-elections.ts';
 import { stallAfterGrowth } from './stalls/stall-after-growth.ts';
+import { crashingModule } from './scheduling/crashing-module.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -244,6 +245,7 @@ export const scenarios: readonly Scenario[] = [
   pinsApart,
   packagesApart,
   gpusApart,
+  crashingModule,
   everyNode,
   everyNodeApart,
   resumeAfterFailure,

@@ -550,7 +550,7 @@ const hostResources = struct({ memoryUsed: count, diskFree: count, diskTotal: co
 const build = struct({ commit: name, level: count });
 
 /** Fields of one level keep their order, so a capability that is newer than `build` must follow it. */
-const { shares, ...earlierCapabilities } = nodeCapabilities.fields;
+const { shares, fatalMemoryLimit, ...earlierCapabilities } = nodeCapabilities.fields;
 
 /**
  * The wire form of a beacon. Append new fields to `capabilities`: the first release ignores unknown
@@ -578,6 +578,7 @@ export const beaconShape = struct({
       build: added(6, build),
       shares,
       link: added(8, linkReport),
+      fatalMemoryLimit,
     }),
   ),
   load: real,

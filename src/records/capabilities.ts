@@ -67,6 +67,8 @@ export const nodeCapabilities = struct({
   noLocalTrust: added(6, flag),
   /** The directory of each share (`--share`), by name. A usable one is also among the `tools`. */
   shares: added(6, textMap(text(limits.SHARE_ROOT_LENGTH_MAX), limits.SHARES_MAX)),
+  /** The memory limit in bytes at which Linux kills the node together with all of its modules. */
+  fatalMemoryLimit: added(8, whole(0, limits.MEMORY_BYTES_MAX)),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

@@ -43,6 +43,7 @@ import type { ModuleFunction } from '../ports/module-function.ts';
 import type { Observer } from '../ports/observer.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
 import type { StopMode } from './running-node.ts';
+import { detectGroupKill } from '../executor/capabilities/group-kill.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -188,6 +189,9 @@ export async function settle(
     const level = probe === GPU_PROBE || options.tools.includes(probe) ? 'warn' : 'debug';
     observer.notify({ level, event: 'probe-failed', message, data: { probe } });
   }
+  const groupKill = slots > 0 ? detectGroupKill() : undefined;
+  if (groupKill !== undefined && extras.isPrivate !== true)
+    observer.notify({ level: 'warn', event: 'oom-group', message: groupKill.warning });
   const capabilities: Capabilities = {
     ...probed,
     tools: {
@@ -203,6 +207,7 @@ export async function settle(
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
     ...(options.roaming === true && { roaming: true }),
     ...(Object.keys(shareRoots).length > 0 && { shares: shareRoots }),
+    ...(groupKill?.limit !== undefined && { fatalMemoryLimit: groupKill.limit }),
     ...(cgroups.tree && { hasCgroups: true }),
     ...(confinement.enforcesLimits && { enforcesLimits: true }),
     ...(confinement.user && { moduleUser: confinement.user.name }),

@@ -29,6 +29,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'users-share-slots',
   'clean-shutdown',
   'computing-function',
+  'crashing-module',
   'damaged-log',
   'demoted-node',
   'duplicate-ends',

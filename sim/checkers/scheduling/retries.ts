@@ -5,7 +5,7 @@
  * @invariant S38 A retry does not go to a node where the module failed while another suitable node
  *   is idle.
  */
-import type { ModuleRecord, SessionRecord } from '../../../src/core/cell/state/state.ts';
+import type { CellState, ModuleRecord, SessionRecord } from '../../../src/core/cell/state/state.ts';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
 import type { SessionId } from '../../../src/core/lib/ids.ts';
 import type { PlannableSession } from '../../../src/core/plan/planner.ts';
@@ -57,7 +57,9 @@ export class RetryChecker implements Checker {
           offer.slots * 1000 < module.requirement.milliCpu ||
           now - (this.#planned.get(other.id) ?? -Infinity) < UNAPPLIED_MS_MAX ||
           state.drained.has(other.nodeId) ||
-          !suits(other, module, chosen)
+          !suits(other, module, chosen) ||
+          // Claims that await copies use no CPU, but a suspect cannot share a node with them.
+          (other.claims.size > 0 && hasSuspect(state))
         )
           continue;
         this.#report(
@@ -68,6 +70,12 @@ export class RetryChecker implements Checker {
       }
     }
   }
+}
+
+function hasSuspect({ runs }: CellState): boolean {
+  return [...runs.values()].some(({ modules }) =>
+    modules.some(({ losses, phase }) => losses >= 2 && (phase === 'ready' || phase === 'claimed')),
+  );
 }
 
 /** Whether an idle node meets a module's requirements. Tools must have the versions of `chosen`. */

@@ -10,6 +10,16 @@ export const cellMutants = [
     breaks: 'Small modules take each GPU that becomes free, so a large request starves.',
   },
   {
+    name: 'suspect-not-alone',
+    rule: 'claims: suspects',
+    breaks: 'A module that was lost twice shares its node, so its neighbours fail with it.',
+  },
+  {
+    name: 'suspect-holds-no-node',
+    rule: 'claims: suspects',
+    breaks: 'No node is emptied for a module that must run alone, so it starves.',
+  },
+  {
     name: 'queue-kept-in-pause',
     rule: 'claims: claims ahead',
     breaks: 'Queued claims are not recalled when their run or the queue is paused.',

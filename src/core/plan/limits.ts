@@ -155,3 +155,9 @@ export const AHEAD_QUEUES_MAX = 256;
 export const QUEUE_REST_MS = 250;
 /** Average number of queued claims per ms that the planner may check for a recall. */
 export const RECALL_CHECKS_PER_MS = 256;
+
+/**
+ * A node is not emptied for a suspect once one of its modules has run for this long, and for half
+ * as long as the suspect has waited.
+ */
+export const EMPTYING_MS_MIN = 600_000;

@@ -110,6 +110,10 @@ export function closeCapacity(room: NodeCapacity): void {
   room.milliCpu = -Infinity;
 }
 
+export function isOpen(room: NodeCapacity): boolean {
+  return room.milliCpu !== -Infinity;
+}
+
 export function hasCapacity(room: NodeCapacity, requirement: Requirement): boolean {
   const { milliCpu, memory, usesGpus } = requirement;
   return (

@@ -47,6 +47,7 @@ import {
   Choices,
   hasCapacity,
   hasFreeGpus,
+  isOpen,
   type PlacementCosts,
   type NodeCapacity,
   type Offer,
@@ -351,7 +352,7 @@ export class Placer {
     );
     if (!forecasts.has(batch) && forecasts.size + 1 > affordable) return undefined;
     const forecast = getOrCreate(forecasts, batch, () =>
-      this.estimator.forecast(look, module, choicesFor(look, module).all()),
+      this.estimator.forecast(look, module, choicesFor(look, module).all().filter(isOpen)),
     );
     const stalledMs = look.now - (batch.stalledSince ?? look.now);
     const verdicts = forecast.judge(this.estimator.demand(look, module, places), stalledMs);

@@ -43,6 +43,8 @@ import { WORKER_SESSION } from '../lib/worker-ids.ts';
 import { takeForWorker, type WorkerOffer } from './worker-choice.ts';
 import { isForWorkers } from '../cell/state/accessors.ts';
 import { ClaimsAhead } from './ahead/claims-ahead.ts';
+import { mustRunAlone } from '../cell/state/scheduling/suspects.ts';
+import { SuspectNodes } from './suspects/suspect-nodes.ts';
 
 export type { PlannableSession } from './placement.ts';
 
@@ -88,6 +90,7 @@ export class Planner {
   private readonly first: FirstClaims;
   private readonly stragglers: Stragglers;
   private readonly ahead: ClaimsAhead;
+  private readonly suspects: SuspectNodes;
   /** Whether the last plan left modules waiting for full nodes. */
   private areWaiting = false;
   /** Whether the last plan let a whole batch pass over free nodes. */
@@ -116,6 +119,7 @@ export class Planner {
     this.arrivals = new Arrivals(this.ready, this.placer, stepsPerSlice);
     this.first = new FirstClaims(this.unapplied);
     this.stragglers = new Stragglers(this.unapplied, this.foresight);
+    this.suspects = new SuspectNodes(this.unapplied);
     this.ahead = new ClaimsAhead({
       ready: this.ready,
       placer: this.placer,
@@ -135,6 +139,7 @@ export class Planner {
     this.first.clear();
     this.stragglers.clear();
     this.ahead.clear();
+    this.suspects.releaseHolds();
     this.holds = [];
   }
 
@@ -289,7 +294,7 @@ export class Planner {
     const run = predictedRun(state, submit, index);
     if (run === undefined || this.othersCouldBegin(state, submit.now, sessions)) return [];
     // The temporary planner would not know about held capacity.
-    if (this.holds.length > 0) return [];
+    if (this.holds.length > 0 || this.suspects.hasHolds) return [];
     const { unapplied, foresight, failing, ranks } = this;
     const scratch = new Planner(Infinity, this.sources, { unapplied, foresight, failing, ranks });
     scratch.arrivals.add(state, run);
@@ -439,7 +444,8 @@ export class Planner {
    * planner is busy, and Infinity if nothing is scheduled.
    */
   nextWakeAt(now: number): number {
-    const lookAt = this.areWaiting || this.areStalled ? now + HOLDER_RECHECK_MS : Infinity;
+    const dependsOnTime = this.areWaiting || this.areStalled || this.suspects.hasHolds;
+    const lookAt = dependsOnTime ? now + HOLDER_RECHECK_MS : Infinity;
     return this.busy
       ? now
       : Math.max(
@@ -482,6 +488,7 @@ export class Planner {
           module,
         ),
       holdOn: (module) => this.holds.find((hold) => holdsBack(hold, module)),
+      nodeHoldOn: (module) => this.suspects.holdOn(module),
       hasWaited: (module) => this.placer.hasWaited(module),
     };
   }
@@ -538,6 +545,7 @@ export class Planner {
     this.areWaiting = false;
     this.areStalled = false;
     if (this.holds.length > 0) this.holds = [];
+    this.suspects.releaseHolds();
     if (queueIsPaused(state) || sessions.length === 0) return;
     const fronts = this.fronts(state, now);
     const rooms = fronts.peek() === undefined ? [] : this.rooms(state, now, sessions);
@@ -556,7 +564,11 @@ export class Planner {
           fronts.pop();
           continue;
         }
-        const narrowed = this.narrowed(seen, queue);
+        const module = queue.modules.peek()!;
+        const isAlone = mustRunAlone(state, module);
+        const narrowed = isAlone
+          ? this.suspects.emptyNodesFor(seen, module)
+          : this.narrowed(seen, queue);
         const choices = narrowed ?? (front.choices ??= new Choices(rooms, bucket.requirement));
         const room = this.placer.chooseNode(seen, choices, queue);
         if (room === 'wait') asides.push(this.ready.setAside(queue, now));
@@ -564,6 +576,10 @@ export class Planner {
           this.areStalled = true;
           this.ready.passOver(queue, now);
         } else if (room !== undefined) yield { queue, room, seen };
+        else if (isAlone) {
+          fronts.pop();
+          this.suspects.hold(seen, module);
+        }
         // Only this pipeline avoids the free nodes. Skip its queue, because other runs in the
         // bucket can still use them.
         else if (narrowed !== undefined && passedOver++ < SKIPPED_RUNS_MAX)
@@ -571,7 +587,7 @@ export class Planner {
         else {
           fronts.pop();
           if (!isStarving(queue) || mutant(state.hooks, 'gpus-not-held')) continue;
-          const hold = holdGpus(choices.all(), queue.modules.peek()!);
+          const hold = holdGpus(choices.all(), module);
           if (hold !== undefined) this.holds.push(hold);
         }
       }
@@ -616,6 +632,7 @@ export class Planner {
       // A queue takes its node below zero, but the node is still one that modules can wait for.
       if (room === undefined || (room.milliCpu < 0 && !room.hasQueue)) continue;
       room.rank = this.ranks.of(policy, room);
+      if (this.suspects.isClosed(state, room.record)) closeCapacity(room);
       rooms.push(room);
     }
     return rooms;
@@ -634,7 +651,11 @@ export class Planner {
 
   private isFull(state: CellState, { limits }: Bucket): boolean {
     return limits.some((limit) =>
-      limitIsFull(state, limit, this.unapplied.pendingPermits(limit.key)),
+      limitIsFull(
+        state,
+        limit,
+        this.unapplied.pendingPermits(limit.key) + this.suspects.heldPermits(limit.key),
+      ),
     );
   }
 
@@ -657,7 +678,7 @@ export class Planner {
     this.placer.placed(seen, module, room);
     this.ranks.placed(seen.policy, room);
     const tried = this.failing.placed(room.record.nodeId, module.run.spec.name, now);
-    if (tried === 'all') closeCapacity(room);
+    if (tried === 'all' || mustRunAlone(state, module)) closeCapacity(room);
     if (tried !== undefined) {
       seen.avoiding.add(module.run.spec.name);
       seen.narrowed.clear();

@@ -16,6 +16,8 @@ export interface Bucket {
   readonly key: string;
   readonly requirement: Requirement;
   readonly limits: readonly Limit[];
+  /** Whether the modules are suspects, which need an empty node. */
+  readonly hasSuspects: boolean;
   /** What the modules compete for besides slots (`kindOf`). */
   readonly kind: string;
   readonly users: IndexedHeap<UserQueues>;
@@ -29,6 +31,7 @@ export interface Queue extends Positioned {
   readonly key: string;
   readonly run: PlannedRun;
   readonly priority: number;
+  readonly hasSuspects: boolean;
   /** Entries for modules that are no longer ready are dropped lazily, when they reach the top. */
   readonly modules: Heap<ModuleRecord>;
   /** The queue's place in its bucket, or undefined while its run cannot claim modules. */

@@ -25,6 +25,7 @@ import type { Unapplied } from './unapplied.ts';
 import { Buckets } from './users/buckets.ts';
 import { PlannedUsers } from './users/planned-users.ts';
 import { isStale } from './users/ranks.ts';
+import { isSuspect } from '../cell/state/scheduling/suspects.ts';
 
 /**
  * The queueing states of a module. IDLE: not queued. QUEUED: in a queue or waiting for a retry.
@@ -287,6 +288,12 @@ export class ReadyModules {
       const waits = this.isWaiting(module);
       if (waits && this.uploads.holds(state, module)) {
         this.shorten(queue, now);
+        continue;
+      }
+      if (waits && isSuspect(module) !== queue.hasSuspects) {
+        // Its losses changed while it was queued, so the next plan files it in another bucket.
+        this.shorten(queue, now);
+        this.retries.push({ at: now, module });
         continue;
       }
       const isAbsent = waits && module.notBefore <= now && waitsForInputs(state, module, now);

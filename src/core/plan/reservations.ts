@@ -4,13 +4,15 @@ import { assert } from '../lib/assert.ts';
 import type { SessionId } from '../lib/ids.ts';
 
 export interface Reservation {
+  /** The number of claims. */
+  readonly count: number;
   readonly milliCpu: number;
   readonly memory: number;
   /** The requirements that use GPUs, oldest first. */
   readonly withGpus: readonly Requirement[];
 }
 
-const NOTHING: Reservation = { milliCpu: 0, memory: 0, withGpus: [] };
+const NOTHING: Reservation = { count: 0, milliCpu: 0, memory: 0, withGpus: [] };
 
 export class Reservations {
   /**

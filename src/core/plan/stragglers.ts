@@ -18,6 +18,7 @@ import { Choices, type NodeCapacity } from './placement.ts';
 import { Proposals } from './proposals.ts';
 import { triedNodes } from './tried.ts';
 import type { Unapplied } from './unapplied.ts';
+import { mustRunAlone } from '../cell/state/scheduling/suspects.ts';
 
 /**
  * Finished executions are not purged from the `watched` heap until it has at least this many
@@ -94,6 +95,7 @@ export class Stragglers {
   /** Starts checking a newly claimed module for slowness, if the module can be hedged. */
   watch(state: CellState, module: ModuleRecord): void {
     if (specOf(module).policy === undefined || !isHedgeable(module)) return;
+    if (mustRunAlone(state, module)) return;
     const at = lateAt(state, module);
     if (at === undefined) return;
     this.watched.push({ at, module, fence: module.fence });

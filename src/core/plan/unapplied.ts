@@ -11,6 +11,7 @@ import { addMilliCpu, chargeOf } from '../cell/state/users/slots.ts';
 import type { Limit } from '../cell/spec/types.ts';
 import type { RunNumber, SessionId } from '../lib/ids.ts';
 import { Reservations } from './reservations.ts';
+import { isSuspect } from '../cell/state/scheduling/suspects.ts';
 
 /**
  * How unapplied entries will change a run's claim count and CPU use. Both amounts may be negative.
@@ -43,6 +44,8 @@ export class Unapplied {
   readonly changedUsers = new Set<string>();
   private readonly milliCpuByUser = new Map<string, number>();
   private readonly runs = new Map<RunNumber, RunChange>();
+  /** The pending claims of suspects. */
+  private readonly suspects = new Set<Holding>();
   private readonly seats = new Map<string, number>();
 
   /** Returns the pending change of a run. The caller must release it with `leave`. */
@@ -73,7 +76,12 @@ export class Unapplied {
     return this.milliCpuByUser.get(user) ?? 0;
   }
 
+  hasPendingSuspect(session: SessionId): boolean {
+    return this.suspects.size > 0 && [...this.suspects].some((one) => one.session === session);
+  }
+
   clear(): void {
+    this.suspects.clear();
     this.changedUsers.clear();
     this.milliCpuByUser.clear();
     this.reserved.clear();
@@ -86,11 +94,13 @@ export class Unapplied {
   claim(module: ModuleRecord, session: SessionId): Holding {
     const holding = this.hold(module, session);
     this.reserved.add(session, holding.requirement);
+    if (isSuspect(module)) this.suspects.add(holding);
     this.count(holding, 1);
     return holding;
   }
 
   unclaim(holding: Holding): void {
+    if (this.suspects.size > 0) this.suspects.delete(holding);
     this.reserved.remove(holding.session, holding.requirement);
     this.count(holding, -1);
     this.leave(holding.change);

@@ -30,6 +30,8 @@ import { workerIdOf } from '../../lib/worker-ids.ts';
 import { workerTail } from '../state/files/execution-log.ts';
 import { inheritCheckpoint } from './executions/checkpoints.ts';
 import { mayQueue } from '../state/scheduling/queued-ahead.ts';
+import { mustRunAlone } from '../state/scheduling/suspects.ts';
+import { withInterruptionWarning } from './executions/interruptions.ts';
 
 /**
  * Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner
@@ -50,6 +52,7 @@ export function claimProblem(
   if (module.notBefore > state.now) return 'its retry delay has not passed';
   const admission = admissionProblem(state, module);
   if (admission !== '') return admission;
+  if (mustRunAlone(state, module) && session.claims.size > 0) return 'the module must run alone';
   if (!ahead) return nodeProblem(state, module.requirement, session);
   if (!mayQueue(state, module)) return 'the module cannot be claimed ahead';
   return queueProblem(state, module.requirement, session);
@@ -136,7 +139,7 @@ function takeClaim(
   holder: NodeId,
 ): void {
   inheritCheckpoint(state, module);
-  setClaim(state, module, session, fence, '', holder);
+  setClaim(state, module, session, fence, withInterruptionWarning(state, module, ''), holder);
   const writable = editModule(state, module);
   if (keepsTimes(state)) writable.readyAt = Math.max(readyAt(module), module.notBefore);
   writable.hedged = false;
@@ -228,6 +231,7 @@ function releaseOne(
       return loseClaim(
         state,
         module,
+        state.sessions.get(session),
         worker === undefined ? sentence('contactLost') : sentence('workerLost', { worker }),
         events,
       );

@@ -179,7 +179,7 @@ function closeSession(
     }
     dropClaim(state, module, fence, true);
     if (claims === 'lost') {
-      loseClaim(state, module, note, events);
+      loseClaim(state, module, session, note, events);
       continue;
     }
     events.push(claimEnded(module, fence, session.id, 'released'));

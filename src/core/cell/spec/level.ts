@@ -134,6 +134,8 @@
  *    - The rows of `skein exec` may have a `tree`, which needs the tool `skein:item-trees`.
  *    - Modules have `npmPackages`.
  *    - Keepalives have `exited`.
+ *    - A module that was lost twice runs alone. Capabilities have `fatalMemoryLimit`, and notes may
+ *      have the warning `keepsRestarting`.
  *    - Text keeps a byte order mark at its start, which is written twice.
  *    - An outcome with `keepsOrder` also keeps the order of its outputs.
  *    - Stored item names have a fixed order for the keys that a list's `fields` omit.
@@ -367,6 +369,10 @@ export const featureLevels = {
   requiredPrograms: 8,
   /** Assignments have `isFirstExecution`. */
   firstExecutions: 8,
+  /** A module that was lost with its node twice runs alone. */
+  suspects: 8,
+  /** A module that is interrupted repeatedly without a checkpoint has a warning in its note. */
+  interruptionWarnings: 8,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -1,6 +1,8 @@
 /** The rules of the reducer that a test can break. `sim/mutants/flags/cell.ts` describes each. */
 export type CellMutant =
   | 'gpus-not-held'
+  | 'suspect-not-alone'
+  | 'suspect-holds-no-node'
   | 'queue-kept-in-pause'
   | 'queue-ignores-priority'
   | 'queue-not-taken-over'

@@ -172,6 +172,10 @@ export const notes = {
   rejected: { stored: 'rejected by {by}' },
   signalled: { stored: 'event {event} was sent by {by}' },
   askedAgain: { stored: 'needs approval again because {module} is being rebuilt' },
+  keepsRestarting: {
+    stored:
+      'it keeps restarting from the beginning, because its nodes stop it within {seconds} s; give it a `checkpoint`, or a node or allocation that lasts longer',
+  },
 } as const;
 
 /** The reasons why a run failed or was cancelled. */
@@ -404,4 +408,8 @@ export const errors = {
   workerLost: { stored: 'worker {worker} went silent or dropped it' },
   awaitingWorker: { stored: 'waiting for worker {worker}, which may still be running it' },
   rejectedFor: { stored: 'rejected by {by}: {comment}' },
+  poisonAtMemoryLimit: {
+    stored:
+      '{count} nodes were lost while running this module; it probably exceeded the memory limit of {limit} on {node}, which kills the whole container; raise that limit, or make the module use less memory',
+  },
 } as const;

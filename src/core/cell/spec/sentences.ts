@@ -184,6 +184,7 @@ const warnings: readonly SentenceCode[] = [
   'untypedNode',
   'untypedResult',
   'untypedRun',
+  'keepsRestarting',
 ];
 
 /** Returns the warning that Skein has added to a module's note. */

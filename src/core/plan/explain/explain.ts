@@ -19,7 +19,7 @@ import {
   type RunRecord,
 } from '../../cell/state/state.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
-import { shownError, shownNote } from '../../cell/spec/sentences.ts';
+import { shownError, shownNote, warningIn } from '../../cell/spec/sentences.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import { memoryText } from '../../text/usage.ts';
@@ -70,6 +70,8 @@ import { namedNodeReason } from './named-node.ts';
 import { allowsNode } from '../../cell/spec/matching.ts';
 import { inUserTerms } from '../../cell/state/names/exec-names.ts';
 import { titledNote } from '../../cell/state/names/titled-note.ts';
+import { mustRunAlone } from '../../cell/state/scheduling/suspects.ts';
+import { nodeHoldReason, suspectReason } from './suspects.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -236,8 +238,10 @@ export class Explainer {
     if (!isHeld && kept.length === 0)
       kept.push(...avoidedReason(this.#placements?.avoided(module) ?? []));
     if (!isHeld && kept.length === 0) kept.push(...gpuHoldReason(this.#placements?.holdOn(module)));
+    if (!isHeld && kept.length === 0)
+      kept.push(...nodeHoldReason(this.#placements?.nodeHoldOn(module)));
     if (!isHeld && kept.length === 0) kept.push({ code: 'soon', text: 'about to be scheduled' });
-    return [...kept, ...files];
+    return [...kept, ...files, ...suspectReason(this.#state, module), ...warningReason(module)];
   }
 
   #queued({ nodeId }: ModuleRecord): string {
@@ -247,6 +251,8 @@ export class Explainer {
   #placement(module: ModuleRecord): PlacementView | null {
     if (module.phase !== 'ready' && module.phase !== 'claimed') return null;
     if (isForWorkers(module)) return null;
+    // The estimates are for free slots, which say nothing about the wait for an empty node.
+    if (module.phase === 'ready' && mustRunAlone(this.#state, module)) return null;
     const placement = this.#placements?.of(module);
     return placement === undefined ? null : placementView(placement);
   }
@@ -296,6 +302,7 @@ export class Explainer {
       if (module.phase !== 'ready') continue;
       const key = [
         groupKey(module, this.#now),
+        mustRunAlone(this.#state, module),
         ...fileReasons(this.#state, module).map(({ text }) => text),
         ...memoryReason(module).map(({ text }) => text),
       ].join('\n');
@@ -323,12 +330,14 @@ export class Explainer {
   #view(module: ModuleRecord): NodesView {
     const { requirement, run } = module;
     const priority = priorityOf(run.spec, specOf(module));
-    const key = `${priority} ${requirement.key}`;
+    const isAlone = mustRunAlone(this.#state, module);
+    const key = `${priority} ${isAlone} ${requirement.key}`;
     return getOrCreate(this.#views, key, () => {
       this.#competition ??= new Competition(this.#state, this.#now);
       const stands = assessNodes(this.#state, requirement, this.#outlook, {
         priority,
         competition: this.#competition,
+        isAlone,
       })
         .concat(assessSleepers(this.#state, requirement, this.#now))
         .filter(({ nodeId }) => allowsNode(requirement, nodeId));
@@ -367,6 +376,7 @@ export class Explainer {
       gpus.length === 0 ? '' : `using ${gpuListText(gpus)}`,
       overdueText(module, this.#now) || awaitedService(this.#progress?.(fence)?.awaitedService),
       ...memoryReason(module).map(({ text }) => text),
+      ...suspectReason(this.#state, module).map(({ text }) => text),
       note,
     ].map((text) => (text === '' ? '' : `; ${text}`));
     return `${does} ${onNode(this.#state, module, this.#now)}${beside}${which}${before}${silent}${more.join('')}`;
@@ -414,6 +424,12 @@ function failureText({ run, outcome, note }: ModuleRecord): string {
   return (
     failedService(outcome) || (shownNote(note).includes(message) ? '' : inUserTerms(run, message))
   );
+}
+
+/** Returns the warning that a module got when it was requeued. */
+function warningReason({ phase, note }: ModuleRecord): Reason[] {
+  const warning = phase === 'ready' && note !== '' ? warningIn(note) : undefined;
+  return warning === undefined ? [] : [{ code: 'again', text: `warning: ${warning}` }];
 }
 
 export function inOneLine(reasons: readonly Reason[]): string {

@@ -27,6 +27,7 @@ import { isResting, sleeperOf } from '../../cell/tables/sleepers.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { probesOf } from './probe-failures.ts';
 import { isQueued, startedUse } from '../../cell/state/scheduling/queued-ahead.ts';
+import { occupiedText } from './suspects.ts';
 
 /** Session state that only the leader has, because it is not in the log. */
 export interface SessionStatus {
@@ -95,12 +96,19 @@ export interface NodeAssessment extends NodeExplanation {
   readonly shortage?: keyof typeof shortages;
 }
 
-const shortages = { cpu: 'a free slot', memory: 'memory', gpus: 'a GPU' } as const;
+const shortages = {
+  cpu: 'a free slot',
+  memory: 'memory',
+  gpus: 'a GPU',
+  node: 'a free node',
+} as const;
 
 /** The priority of a module and the other modules that it competes with. */
 export interface Rank {
   readonly priority: number;
   readonly competition: Competition;
+  /** Whether the module must run alone. */
+  readonly isAlone: boolean;
 }
 
 /**
@@ -145,7 +153,7 @@ function verdictOf(
     SessionStatus,
     'slots' | 'silentMs' | 'running' | 'gpuHolders' | 'closed' | 'hasFullDisk'
   >,
-  { priority, competition }: Rank,
+  { priority, competition, isAlone }: Rank,
 ): Pick<NodeAssessment, 'verdict' | 'text' | 'isDeliberate' | 'hasFullDisk' | 'shortage'> & {
   readonly ahead?: number;
 } {
@@ -174,6 +182,9 @@ function verdictOf(
     };
   const total = Math.min(totalMilliCpu(capabilities), Math.round(soft.slots * MILLI));
   const waiting = (): number => competition.ahead(priority, session);
+  const occupied = occupiedText(state, session, isAlone);
+  if (occupied !== undefined)
+    return { verdict: 'full', shortage: 'node', ahead: waiting(), text: occupied };
   if (milliCpuUsed + requirement.milliCpu > total)
     return {
       verdict: 'full',
@@ -312,7 +323,7 @@ export function placementReason(
   const state =
     shortage === 'gpus'
       ? `${pluralize(full.length, 'has', 'have')} too few free GPUs`
-      : `${isOrAre(full.length)} full`;
+      : `${isOrAre(full.length)} ${shortage === 'node' ? 'occupied' : 'full'}`;
   return {
     code: 'full',
     text: `${who(full, stands)} ${state}${behind}`,

@@ -10,6 +10,7 @@ import type { Reason } from './reason-code.ts';
 import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX, NAMES_SHOWN_MAX } from '../limits.ts';
 import type { NodeEstimate, Placement } from '../placer.ts';
 import { pluralize } from '../../text/count.ts';
+import type { NodeHold } from '../suspects/suspect-nodes.ts';
 
 /** Access to the placement decisions of the leader's planner. */
 export interface PlacementSource {
@@ -27,6 +28,8 @@ export interface PlacementSource {
   avoided(module: ModuleRecord): readonly string[];
   /** Returns a hold for another module on capacity that this one could use. */
   holdOn(module: ModuleRecord): GpuHold | undefined;
+  /** Returns a suspect's hold that this module waits behind. */
+  nodeHoldOn(module: ModuleRecord): NodeHold | undefined;
 }
 
 /** The estimated cost of running the module on one node. Null means unknown. */

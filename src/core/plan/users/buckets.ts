@@ -18,8 +18,14 @@ import {
 } from '../queues.ts';
 import { kindOf } from './held-times.ts';
 import { groupBefore, newCounts, rankOf } from './ranks.ts';
+import { isSuspect } from '../../cell/state/scheduling/suspects.ts';
 
-function bucketKey({ key }: Requirement, limits: readonly Limit[]): string {
+function bucketKey(
+  requirement: Requirement,
+  limits: readonly Limit[],
+  hasSuspects: boolean,
+): string {
+  const key = hasSuspects ? `suspects ${requirement.key}` : requirement.key;
   return limits.length === 0
     ? key
     : JSON.stringify([key, ...limits.flatMap((limit) => [limit.key, limit.max])]);
@@ -43,7 +49,8 @@ export class Buckets {
     const { priority: own } = modulePolicy(specOf(module));
     const limits = limitsOf(module);
     const runs = runPolicy(run.record.spec).priority;
-    const bucket = bucketKey(module.requirement, limits);
+    const hasSuspects = isSuspect(module);
+    const bucket = bucketKey(module.requirement, limits, hasSuspects);
     const key = own === 0 || own === runs ? bucket : `${own} ${bucket}`;
     const known = run.queues.get(key);
     if (known !== undefined) return known;
@@ -52,6 +59,7 @@ export class Buckets {
       key,
       run,
       priority,
+      hasSuspects,
       modules: new Heap(run.before),
       group: undefined,
       since: now,
@@ -81,7 +89,7 @@ export class Buckets {
     queue.share = share;
     queue.pathMs = pathMs;
     queue.best = best.index;
-    if (group === undefined) return this.insert(queue, this.bucketOf(best), now);
+    if (group === undefined) return this.insert(queue, this.bucketOf(queue), now);
     group.risesAt = Math.min(group.risesAt, nextRise(queue));
     if (same) return;
     group.queues.changed(queue);
@@ -146,14 +154,15 @@ export class Buckets {
     bucket.users.push(queue.group);
   }
 
-  private bucketOf(module: ModuleRecord): Bucket {
+  private bucketOf({ modules, hasSuspects }: Queue): Bucket {
+    const module = modules.peek()!;
     const { requirement } = module;
     const limits = limitsOf(module);
-    const key = bucketKey(requirement, limits);
+    const key = bucketKey(requirement, limits, hasSuspects);
     let bucket = this.buckets.get(key);
     if (bucket === undefined) {
-      const kind = kindOf(requirement, limits);
-      bucket = { key, requirement, limits, kind, users: new IndexedHeap(groupBefore) };
+      const kind = kindOf(requirement, limits, hasSuspects);
+      bucket = { key, requirement, limits, hasSuspects, kind, users: new IndexedHeap(groupBefore) };
       this.buckets.set(key, bucket);
     }
     return bucket;

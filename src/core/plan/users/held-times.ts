@@ -14,14 +14,18 @@ import { HELD_KINDS_MAX } from '../limits.ts';
 
 /**
  * Names what modules compete for besides slots, or returns ''. Holding slots does not make up for
- * the wait for a GPU, a limit or an HTTP worker.
+ * the wait for a GPU, a limit, an empty node or an HTTP worker.
  */
-export function kindOf(requirement: Requirement, limits: readonly Limit[]): string {
+export function kindOf(
+  requirement: Requirement,
+  limits: readonly Limit[],
+  isSuspect: boolean,
+): string {
   const { workerType, key, requires } = requirement;
   let kind = workerType === '' ? '' : key;
   if (requires.gpu !== undefined) kind += `\n${requires.gpu.count}x${requires.gpu.memory}`;
   for (const limit of limits) if (!isOwnKey(limit.key)) kind += `\n${limit.key}`;
-  return kind;
+  return isSuspect ? `${kind}\nsuspect` : kind;
 }
 
 export class HeldTimes {

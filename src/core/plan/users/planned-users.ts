@@ -6,6 +6,7 @@ import { mutant } from '../../lib/mutants.ts';
 import type { PlannedUser, Queue } from '../queues.ts';
 import type { Unapplied } from '../unapplied.ts';
 import { HeldTimes, kindOf } from './held-times.ts';
+import { isSuspect } from '../../cell/state/scheduling/suspects.ts';
 
 export class PlannedUsers {
   private readonly users = new Map<string, PlannedUser>();
@@ -83,7 +84,11 @@ export class PlannedUsers {
         const user = this.users.get(module.run.user);
         if (user === undefined) continue;
         user.seenAt = now;
-        user.held?.add(kindOf(module.requirement, limitsOf(module)), session, now);
+        user.held?.add(
+          kindOf(module.requirement, limitsOf(module), isSuspect(module)),
+          session,
+          now,
+        );
       }
   }
 

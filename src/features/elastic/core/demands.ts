@@ -5,9 +5,15 @@ import { isOwnTool } from '../../../core/cell/spec/builtin-tools.ts';
 import { MILLI, type Requirement } from '../../../core/cell/spec/matching.ts';
 import { admissionProblem, runProblem } from '../../../core/cell/state/scheduling/admission.ts';
 import { limitIsFull, limitsOf } from '../../../core/cell/state/scheduling/permits.ts';
-import { countOf, isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import {
+  countOf,
+  isRunFinal,
+  type CellState,
+  type Writable,
+} from '../../../core/cell/state/state.ts';
 import { addMilliCpu, chargeOf, isOverSlotLimit } from '../../../core/cell/state/users/slots.ts';
 import { waitsForInputs } from '../../../core/plan/absent-inputs.ts';
+import { mustRunAlone } from '../../../core/cell/state/scheduling/suspects.ts';
 
 /** The most ready modules that one count examines. Beyond it, the counts are lower bounds. */
 const MODULES_EXAMINED_MAX = 200_000;
@@ -15,6 +21,8 @@ const MODULES_EXAMINED_MAX = 200_000;
 export interface Demand {
   readonly requirement: Requirement;
   readonly count: number;
+  /** Set if one of the modules must run alone. */
+  readonly needsEmptyNode?: true;
 }
 
 /**
@@ -24,7 +32,7 @@ export interface Demand {
  * @param now The time on the log's clock.
  */
 export function demandsOf(state: CellState, now: number): Demand[] {
-  const demands = new Map<string, { requirement: Requirement; count: number }>();
+  const demands = new Map<string, Writable<Demand>>();
   const permits = new Map<string, number>();
   const milliCpuByUser = new Map<string, number>();
   let left = MODULES_EXAMINED_MAX;
@@ -46,6 +54,7 @@ export function demandsOf(state: CellState, now: number): Demand[] {
       const demand = demands.get(requirement.key) ?? { requirement, count: 0 };
       demands.set(requirement.key, demand);
       demand.count++;
+      if (mustRunAlone(state, module)) demand.needsEmptyNode = true;
       if (runProblem(state, run, ++counted) !== '') break;
     }
   }

@@ -103,8 +103,12 @@ export class Scaler implements Duty {
   #backlogOf(demands: readonly Demand[], now: number): Demand[] {
     const { state } = this.#init.replica;
     const open = this.#init.plannable().map(({ session }) => state.sessions.get(session)!);
-    const backlog = demands.filter(({ requirement }) =>
-      open.every((session) => nodeProblem(state, requirement, session) !== ''),
+    const backlog = demands.filter(({ requirement, needsEmptyNode = false }) =>
+      open.every(
+        (session) =>
+          (needsEmptyNode && session.claims.size > 0) ||
+          nodeProblem(state, requirement, session) !== '',
+      ),
     );
     const before = this.#waitingSince;
     this.#waitingSince = new Map(

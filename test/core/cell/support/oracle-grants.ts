@@ -219,7 +219,8 @@ export abstract class OracleGrants {
       module === undefined ||
       session === undefined ||
       this.lives(module).length !== 1 ||
-      module.hedged
+      module.hedged ||
+      module.losses >= 2
     )
       return false;
     if (
@@ -237,6 +238,11 @@ export abstract class OracleGrants {
 
   protected hasRoom(module: OracleModule, sessionId: number, session: OracleSession): boolean {
     if (this.drained.has(session.node) || !fits(module.spec, session.capabilities)) return false;
+    const others = [...this.runs.values()]
+      .flat()
+      .filter((other) => this.lives(other).some((claim) => claim.session === sessionId));
+    if (module.losses >= 2 && others.length > 0) return false;
+    if (others.length === 1 && others[0]!.losses >= 2) return false;
     const { cpu, memory } = this.used(sessionId);
     if (cpu + module.spec.requires.cpu > session.capabilities.slots) return false;
     return module.memory === 0 || memory + module.memory <= session.capabilities.memory;

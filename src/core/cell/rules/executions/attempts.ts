@@ -27,11 +27,12 @@ import { ownFailure, logOfOutcome, withFailedValues, type ReportedValues } from 
 import { memoryForNext, raiseMemory } from '../../state/scheduling/raised-memory.ts';
 import { restPhase } from '../../state/waves.ts';
 import { isWorthRetry, retryWaitMs } from './retry.ts';
-import type { CellState, ModuleRecord } from '../../state/state.ts';
+import type { CellState, ModuleRecord, SessionRecord } from '../../state/state.ts';
 import type { CellEvent, EarlierExecution, Outcome } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { wasQueued } from '../../state/scheduling/queued-ahead.ts';
 import { mutant } from '../../../lib/mutants.ts';
+import { withInterruptionWarning } from './interruptions.ts';
 
 /**
  * Keeps the log of an execution whose result does not count. Does nothing if the log is empty or
@@ -92,7 +93,7 @@ export function requeueClaim(
     return endQueued(state, module, events);
   }
   keepPast(state, module, module.fence, 'returned', outcome);
-  readyAgain(state, module, note, events);
+  readyAgain(state, module, withInterruptionWarning(state, module, note), events);
 }
 
 /** Requeues a claim whose start was never recorded. The module keeps its waiting time. */
@@ -154,11 +155,13 @@ export function missedInput(
 /**
  * Requeues a module whose node was lost, without counting an attempt. After `LOSSES_MAX` losses the
  * module fails with POISON; otherwise a module that crashes its node could take down every node in
- * turn.
+ * turn. Before the last loss it runs alone (`suspects.ts`).
+ * @param session The session that held the claim, or undefined for an HTTP worker.
  */
 export function loseClaim(
   state: CellState,
   module: ModuleRecord,
+  session: SessionRecord | undefined,
   note: string,
   events: CellEvent[],
 ): void {
@@ -180,9 +183,20 @@ export function loseClaim(
     const counted = sentence('nodeLossCounted', { note, losses: module.losses, max: LOSSES_MAX });
     return readyAgain(state, module, counted, events);
   }
-  setOutcome(state, module, ownFailure('POISON', sentence('poison', { count: LOSSES_MAX })), 0);
+  setOutcome(state, module, ownFailure('POISON', poisonMessage(session)), 0);
   endModule(state, module, 'failed', sentence('poisoned'), events);
   maybeEndRun(state, module.run, events);
+}
+
+function poisonMessage(session: SessionRecord | undefined): string {
+  const bytes = session?.capabilities.fatalMemoryLimit;
+  if (session === undefined || bytes === undefined)
+    return sentence('poison', { count: LOSSES_MAX });
+  return sentence('poisonAtMemoryLimit', {
+    count: LOSSES_MAX,
+    node: session.name,
+    limit: sizeText(bytes),
+  });
 }
 
 /**

@@ -28,6 +28,7 @@ import {
 import type { CellEvent, ClaimItem } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { claimEnded } from './claim-ended.ts';
+import { mustRunAlone } from '../../state/scheduling/suspects.ts';
 
 /** Whether a module's spec allows hedging. */
 export function isHedgeable(module: ModuleRecord): boolean {
@@ -57,6 +58,7 @@ export function hedgeProblem(
   if (module.nodeId === session.nodeId) return 'the first execution is on this node';
   if (!isHedgeable(module) && !mutant(state.hooks, 'hedge-unasked'))
     return 'the module does not allow hedging';
+  if (mustRunAlone(state, module)) return 'a suspect is not hedged';
   const admission = admissionProblem(state, module);
   return admission === '' ? nodeProblem(state, module.requirement, session) : admission;
 }

@@ -3,6 +3,7 @@ import { canServeAll } from '../../../lib/gpus/assignment.ts';
 import { allowsNode, fits, gpusOn, totalMilliCpu, type Requirement } from '../../spec/matching.ts';
 import type { CellState, SessionRecord } from '../state.ts';
 import { QUEUED_PER_SLOT_MAX } from '../../spec/limits.ts';
+import { suspectOn } from './suspects.ts';
 
 const FITS_MEMO_MAX = 1_000;
 
@@ -48,6 +49,7 @@ export function queueProblem(
 
 function fitProblem(state: CellState, requirement: Requirement, session: SessionRecord): string {
   if (state.drained.has(session.nodeId)) return 'the node is draining';
+  if (suspectOn(state, session) !== undefined) return 'another module runs alone on the node';
   return sessionFits(session, requirement) ? '' : 'the node does not meet the requirements';
 }
 
