@@ -10,7 +10,8 @@ import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import type { CellEvent } from '../../../src/core/cell/spec/types.ts';
 import type { Fence, SessionId } from '../../../src/core/lib/ids.ts';
-import { isLargeItem } from '../../../src/core/plan/ahead/short-modules.ts';
+import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
+import { LARGE_ITEM_BYTES_MIN } from '../../../src/core/plan/limits.ts';
 import { behaviourOf, behaviourText } from '../../workload/behaviour.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 
@@ -100,7 +101,7 @@ export class QueueChecker implements Checker {
       return this.#report('S121', `${name} was claimed ahead, although ${problem}`);
     const spec = specOf(module);
     const { durationMs } = behaviourOf(behaviourText(spec));
-    if (durationMs > (isLargeItem(module) ? LONG_WITH_LARGE_FILE_MS : LONG_MS))
+    if (durationMs > (hasLargeFiles(module) ? LONG_WITH_LARGE_FILE_MS : LONG_MS))
       this.#report(
         'S121',
         `${name} was claimed ahead, although it takes ${durationMs} ms`,
@@ -113,4 +114,11 @@ function problemOf(module: ModuleRecord): string {
   const spec = specOf(module);
   if (spec.effectful || (spec.policy?.limits.length ?? 0) > 0) return 'it is exclusive';
   return module.past.length + module.earlier.length > 0 ? 'it may have run before' : '';
+}
+
+function hasLargeFiles(module: ModuleRecord): boolean {
+  const source = specOf(module).foreach?.source;
+  if (source?.type !== 'param') return false;
+  const files = filesOfParam(module.run.spec.params, source.param);
+  return files !== undefined && files.size / files.count >= LARGE_ITEM_BYTES_MIN;
 }
