@@ -171,11 +171,7 @@ export class Repair implements Duty {
         this.#hasRunEnded = true;
         return this.#dropUnreferenced(event.run);
       case 'runRetired':
-        for (const blob of this.#shortfall.ofRun(event.run)) {
-          this.#shortfall.delete(blob);
-          // An older run may still refer to this blob, so audit again.
-          if (blob.shared) this.#auditLater();
-        }
+        for (const blob of this.#shortfall.ofRun(event.run)) this.#drop(blob);
         return;
       default:
     }
@@ -327,9 +323,19 @@ export class Repair implements Duty {
     for (const blob of this.#shortfall.ofRun(number)) {
       const roots = retainedBy(record, blob.module);
       if (roots.some(({ cid, tree }) => cid === blob.cid && tree === blob.tree)) continue;
-      this.#shortfall.delete(blob);
-      if (blob.shared) this.#auditLater();
+      this.#drop(blob);
     }
+  }
+
+  /**
+   * Stops tracking a blob that its run no longer refers to. Another run may still do so, and only an
+   * audit can tell. A temporary node that has the blob must not leave before that audit.
+   */
+  #drop(blob: ShortBlob): void {
+    this.#shortfall.delete(blob);
+    const holders = [blob.holder, ...blob.coHolders];
+    if (holders.some((node) => this.#leavingForGood.has(node))) this.#upset();
+    else if (blob.shared) this.#auditLater();
   }
 
   *#auditEverything(startedAt: number): Flow {

@@ -9,6 +9,7 @@ import { module, succeeded, TestCell } from '../../../core/cell/support/cells.ts
 import { FakeContext } from '../../../runtime/fake-context.ts';
 
 const [server, desk, runner] = [nodeId('server'), nodeId('desk'), nodeId('runner')];
+const log = { cid: 'log' as Cid, size: 100, cut: 0, cutAt: 0 };
 
 class Bench {
   readonly holders: Set<NodeId>;
@@ -17,18 +18,18 @@ class Bench {
   readonly repair: Repair;
   readonly run: number;
   copiesFail = false;
+  readonly cell = new TestCell();
   readonly #fake = new FakeContext();
   #idleSince: number | undefined;
 
   constructor(...holders: NodeId[]) {
     this.holders = new Set(holders);
-    const cell = new TestCell();
+    const { cell } = this;
     cell.apply({ type: 'level', level: 5 });
     const session = cell.open('server');
     cell.open('desk');
     cell.open('runner', { capabilities: { temporary: true } });
     this.run = cell.submit([module('a'), module('b')]);
-    const log = { cid: 'log' as Cid, size: 100, cut: 0, cutAt: 0 };
     cell.result(this.run, 0, cell.claim(this.run, 0, session), { ...succeeded(), log });
     for (const node of this.staying) this.#fake.connected.add(node);
     const { context } = this.#fake;
@@ -96,6 +97,22 @@ test('a temporary node cannot leave while no other node can store its log', () =
   const bench = new Bench(runner);
   bench.staying.clear();
   assert.ok(!bench.comes(() => bench.mayGo(runner)));
+});
+
+test('a temporary node still waits for a log after one of two runs that share it is deleted', () => {
+  const bench = new Bench(runner);
+  const { cell, repair } = bench;
+  const run = cell.submit([module('a')]);
+  const fence = cell.claim(run, 0, cell.state.sessionOfNode.get(server)!);
+  cell.result(run, 0, fence, { ...succeeded(), log });
+  bench.copiesFail = true;
+  assert.ok(!bench.comes(() => bench.mayGo(runner)));
+  cell.apply({ type: 'retire', runs: [run] });
+  repair.applied(cell.events);
+  assert.ok(!cell.state.runs.has(run));
+  bench.copiesFail = false;
+  assert.ok(bench.comes(() => bench.mayGo(runner)));
+  assert.equal(bench.holders.size, 2);
 });
 
 test('two nodes that leave at the same time copy their files to a remaining node', () => {
