@@ -1,5 +1,6 @@
 /** Unlocks a stopped node's data directory, and deletes it if it was made only for this start. */
 import { errorMessage, tryOr } from '../errors.ts';
+import { KeptDirectories } from '../executor/workdir/kept-directories.ts';
 import { entriesToKeep, unlist } from '../io/data-dir/temporary-dirs.ts';
 import { removeTree } from '../io/disk/remove-tree.ts';
 import { readSecretFile } from '../io/key/read-secret-file.ts';
@@ -22,7 +23,7 @@ export async function releaseDataDir(basis: Basis, isHandedOver: boolean): Promi
     unlist(dataDir.path);
     dataDir.release();
     await removeTree(dataDir.path);
-    // Outside the data directory, its name is derived from that directory's, so it is as new.
+    // A work directory elsewhere is named after the data directory, so no earlier node has used it.
     await removeTree(workDir);
   } catch (error) {
     reportKept(`it could not be deleted completely: ${errorMessage(error)}`);
@@ -32,13 +33,15 @@ export async function releaseDataDir(basis: Basis, isHandedOver: boolean): Promi
 }
 
 function reasonToKeep(
-  { dataDir, key, keyring, options }: Basis,
+  { dataDir, key, keyring, options, workDir }: Basis,
   isHandedOver: boolean,
 ): string | undefined {
   if (!isHandedOver) return 'the leader has not confirmed that other nodes have all its files';
   const nextKey = key.path === '' ? options.key : tryOr(() => readSecretFile(key.path), '');
   if (nextKey.trim() !== keyring.key || keyring.pending !== undefined)
     return `it has a cluster key that is not in ${key.path === '' ? 'SKEIN_KEY' : key.path}`;
+  if (new KeptDirectories(workDir).hasAny())
+    return 'the node has working directories that --keep-failed preserves';
   const [entry] = entriesToKeep(dataDir.path);
   return entry === undefined ? undefined : `it contains ${entry}`;
 }

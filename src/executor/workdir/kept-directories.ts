@@ -62,6 +62,12 @@ export class KeptDirectories {
     return path;
   }
 
+  /** Whether any directory is kept. Throws file-system errors. */
+  hasAny(): boolean {
+    if (!existsSync(this.#path)) return false;
+    return readdirSync(this.#path).some((name) => !name.startsWith(DISCARDED));
+  }
+
   /** Deletes a kept directory, if it exists. Throws file-system errors. */
   discard(name: string): void {
     const path = join(this.#path, name);

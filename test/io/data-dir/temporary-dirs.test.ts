@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { afterEach } from 'node:test';
+import { KeptDirectories } from '../../../src/executor/workdir/kept-directories.ts';
 import {
   acquireDataDir,
   type DataDir,
@@ -88,6 +89,16 @@ test('keeps a directory that has audit entries, unknown files or a rotated key',
   }
   const dir = await start();
   assert.match(await stop(dir, { key: 'rotated' }), /not in SKEIN_KEY/);
+  assert.equal((await start()).path, dir.path);
+});
+
+test('keeps the working directories of --keep-failed', async () => {
+  const dir = await start();
+  const failed = join(workDir, 'failed');
+  mkdirSync(failed, { recursive: true });
+  const kept = new KeptDirectories(workDir, () => Promise.resolve(false)).keep(failed, 'run.a.0')!;
+  assert.match(await stop(dir), /--keep-failed/);
+  assert.ok(existsSync(kept));
   assert.equal((await start()).path, dir.path);
 });
 
