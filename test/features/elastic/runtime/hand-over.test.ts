@@ -102,8 +102,10 @@ test('a temporary node cannot leave while no other node can store its log', () =
 test('a temporary node still waits for a log after one of two runs that share it is deleted', () => {
   const bench = new Bench(runner);
   const { cell, repair } = bench;
+  const session = cell.state.sessionOfNode.get(server)!;
+  cell.result(bench.run, 1, cell.claim(bench.run, 1, session), succeeded());
   const run = cell.submit([module('a')]);
-  const fence = cell.claim(run, 0, cell.state.sessionOfNode.get(server)!);
+  const fence = cell.claim(run, 0, session);
   cell.result(run, 0, fence, { ...succeeded(), log });
   bench.copiesFail = true;
   assert.ok(!bench.comes(() => bench.mayGo(runner)));
