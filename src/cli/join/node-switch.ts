@@ -13,6 +13,7 @@ import type { JoinRequest } from '../../io/key/join-request.ts';
 import { programName } from '../../io/program-name.ts';
 import { resolveOptions, type FlagValues, type NodeOptions } from '../../options.ts';
 import { configPath, loadConfig } from '../../options/config-file.ts';
+import { hasServices, restartAdvice } from './start-advice.ts';
 import { parseAddress } from '../../options/values.ts';
 import type { RunningNode } from '../../start/running-node.ts';
 import type { CliIo } from '../io.ts';
@@ -73,7 +74,7 @@ export function refuseToLeaveOthers({ inviters }: JoinRequest, { api }: RunningN
     [
       "It would take that cluster's runs, triggers and secrets along, and the nodes that stay could lose their quorum.",
       `To stay, save the current key again before the node stops: ${skein} invite | ${skein} join`,
-      `To move, stop it with \`${skein} stop\` and start it again, or restart its service with \`${skein} service install\`.`,
+      `To move, stop it ${restartAdvice()}`,
     ].join('\n'),
   );
 }
@@ -101,8 +102,9 @@ function refuseOverrides(request: JoinRequest, { flags, env }: Invocation): void
   const conflicts = settings.filter(({ given = '', needed }) => given !== '' && given !== needed);
   if (conflicts.length === 0) return;
   const names = conflicts.map(({ name }) => name).join(' and ');
+  const start = hasServices() ? 'start it or install its service' : 'start it';
   throw usageError(
     `The node was started with ${names}, which an invitation cannot override`,
-    `Stop it with \`${programName()} stop\`, and start it or install its service again without ${names}.`,
+    `Stop it with \`${programName()} stop\`, and ${start} again without ${names}.`,
   );
 }

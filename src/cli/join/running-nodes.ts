@@ -9,6 +9,7 @@ import { runningNodeKey } from '../client/node-key.ts';
 import { isRunning } from '../commands/service/local-node.ts';
 import { line, type CliIo } from '../io.ts';
 import { hasJoined, OWN_INVITATION_ADVICE } from './membership.ts';
+import { restartAdvice } from './start-advice.ts';
 import { socketClient, unlessUnreachable, waitUntilStarted } from './starting-nodes.ts';
 
 /** How long a node may take to start and to merge its runs, once it has drained. */
@@ -70,7 +71,7 @@ export async function joinRunningNode(
 function explainRefusal({ message, data: { status, hint } }: SkeinError): string {
   // A node that has `node:stop` but not `node:join` responds with 405.
   if (status === 404 || status === 405)
-    return `It runs an older version, which joins only when it is restarted.\nStop it with \`${programName()} stop\` and start it again, or restart its service with \`${programName()} service install\`.`;
+    return `It runs an older version, which joins only when it is restarted.\nStop it ${restartAdvice()}`;
   return typeof hint === 'string' ? `${message}.\n${hint}` : `${message}.`;
 }
 

@@ -17,6 +17,7 @@ import { configSchema } from '../../../options/config-schema.ts';
 import type { ConfigFile } from '../../../options/config-values.ts';
 import { definitions, type OptionDefinition } from '../../../options/definitions.ts';
 import { expandPath } from '../../../options/normalise.ts';
+import { hasServices } from '../../join/start-advice.ts';
 import { line, type CliIo } from '../../io.ts';
 import { outputOption } from '../../options.ts';
 import { printData } from '../../output/output.ts';
@@ -99,7 +100,7 @@ const set = defineCommand({
     resolveOptions({ [key]: values }, {}, parseConfig(text, path, io.env));
     writeConfig(path, text);
     line(io.stdout, `Set ${key} in ${path}. ${RESTART}`);
-    if (key === 'data-dir')
+    if (key === 'data-dir' && hasServices())
       line(
         io.stdout,
         'A service keeps its directory until you run `skein service install --data-dir DIR`.',

@@ -7,6 +7,7 @@ import { configPath, parseConfig, readConfigText } from '../../../options/config
 import { lenientText } from '../../../pipeline/text/decode-text.ts';
 import { joinRunningNode, runningNodeIds } from '../../join/running-nodes.ts';
 import { saveInvitation } from '../../join/save-invitation.ts';
+import { startAdvice } from '../../join/start-advice.ts';
 import { line, type CliIo } from '../../io.ts';
 import { decodeInvitation, INVITATION_LENGTH_MAX } from './invitation.ts';
 import { defineCommand } from '../../command.ts';
@@ -56,11 +57,7 @@ export const joinCommand = defineCommand({
       },
     );
     const running = await Promise.all(dataDirs().map((each) => joinRunningNode(io, each, request)));
-    if (!running.includes(true))
-      line(
-        io.stdout,
-        `Start a node with \`${programName()}\`, or at every boot with \`${programName()} service install\`.`,
-      );
+    if (!running.includes(true)) line(io.stdout, startAdvice());
     if (flags.roaming !== true && roaming !== true && (await hasBattery()))
       line(
         io.stdout,
