@@ -116,5 +116,5 @@ export function awkwardFileName(random: Prng): string {
 /** Returns what a node records about a file with an odd date or mode. */
 export function awkwardMarks(random: Prng): FileMarks {
   const mtimeNs = random.pick(FILE_TIMES) * 1_000_000_000n + random.pick([0n, 999_999_999n]);
-  return marksOf({ mode: random.pick(FILE_MODES), mtimeNs }, false);
+  return marksOf({ mode: random.pick(FILE_MODES), mtimeNs });
 }

@@ -1,18 +1,7 @@
-/** Reads and applies the permissions and modification times that file lists record. */
-import type { BigIntStats } from 'node:fs';
+/** Applies the permissions and modification times that file lists record. */
 import { chmod, utimes } from 'node:fs/promises';
-import { marksOf } from '../core/cell/spec/files/files.ts';
+import { FILE_MODE, PROGRAM_MODE } from '../core/cell/spec/files/files.ts';
 import type { FileMarks } from '../core/cell/spec/types.ts';
-
-const windows = process.platform === 'win32';
-
-/** The default modes for files without recorded metadata. */
-const FILE_MODE = 0o644;
-const PROGRAM_MODE = 0o755;
-
-export function readFileMetadata(stats: BigIntStats): FileMarks {
-  return marksOf(stats, windows);
-}
 
 /**
  * Sets a file's modification time and mode. The mode is set last, because it may remove permissions

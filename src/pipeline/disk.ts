@@ -90,6 +90,17 @@ export const readdir = guarded(fs.promises, 'readdir', 'metadata');
 export const readFile = guarded(fs.promises, 'readFile', 'content');
 export const stat = guarded(fs.promises, 'stat', 'metadata');
 
+/** Reads at most `length` bytes from the start of a file. */
+export function readStartSync(file: string, length: number): Uint8Array {
+  const handle = fs.openSync(allowedPath(file, 'content'), 'r');
+  try {
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, fs.readSync(handle, bytes));
+  } finally {
+    fs.closeSync(handle);
+  }
+}
+
 export function existsSync(file: string): boolean {
   return tryOr(() => fs.existsSync(allowedPath(file, 'metadata')), false);
 }

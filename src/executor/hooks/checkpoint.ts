@@ -11,7 +11,7 @@ import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { errorMessage, SkeinError } from '../../errors.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
-import { readFileMetadata } from '../../io/file-metadata.ts';
+import { localMetadata } from '../../pipeline/files/local-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import { checkNames } from '../workdir/check-names.ts';
@@ -241,7 +241,7 @@ async function list(folder: string, read: Read): Promise<Found[]> {
     const stats = await stat(behind, { bigint: true });
     if (!stats.isFile() && !stats.isDirectory()) continue;
     const link = entry.isSymbolicLink() ? await linkTarget(root, file, behind) : undefined;
-    found.set(where, foundOf(where, below(root, behind), stats, link));
+    found.set(where, foundOf(root, where, behind, stats, link));
     if (found.size > FILES_COUNT_MAX)
       throw new Error(
         `the checkpoint has more than ${FILES_COUNT_MAX} files: use fewer files or pack them into an archive`,
@@ -275,6 +275,7 @@ function below(root: string, file: string): string {
 }
 
 function foundOf(
+  root: string,
   where: string,
   behind: string,
   stats: BigIntStats,
@@ -284,13 +285,12 @@ function foundOf(
   const isFolder = stats.isDirectory();
   return {
     path: where,
-    behind,
+    behind: below(root, behind),
     // A directory's fingerprint omits its modification time. That time changes when an entry is
     // added, and the new entry has its own fingerprint.
     mark: isFolder || link !== undefined ? `${mode} ${link}` : `${size} ${mtimeNs} ${ino}`,
     isFile: !isFolder && link === undefined,
-    executable: !isFolder && (Number(mode) & 0o111) !== 0,
-    marks: readFileMetadata(stats),
+    ...localMetadata(behind, stats),
     ...(link === undefined ? {} : { link }),
   };
 }

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { copyWithHoles } from '../../io/disk/sparse-files.ts';
-import { readFileMetadata } from '../../io/file-metadata.ts';
+import { localMetadata } from '../../pipeline/files/local-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { STAMPS_PER_TURN } from '../workdir/file-stamps.ts';
 import {
@@ -19,7 +19,7 @@ import {
 } from '../workdir/find-outputs.ts';
 import { watchFiles, type OriginOf } from '../workdir/unchanged-files.ts';
 import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
-import type { StagedFile } from '../shared/messages.ts';
+import type { PlacedFile, StagedFile } from '../shared/messages.ts';
 import type { Hook, HookFactory } from './hook.ts';
 import { itemFilesOf } from './program.ts';
 import { sourceFilesOf } from './source.ts';
@@ -33,23 +33,24 @@ const FEW_FILES_MAX = 8;
 export const outputsHook: HookFactory = (head, id, { folder, onRemark }) => {
   const { outputs, outputsOnFailure, program } = head;
   if (outputs.length === 0) return undefined;
+  const placed = [sourceFilesOf(head.inputs), itemFilesOf(head)];
   let originOf: OriginOf | undefined;
   const hook: Hook = {
     async afterExit({ work }, succeeded) {
       if (!succeeded && outputsOnFailure !== true) return undefined;
       if (outputs.every(({ optional }) => optional) && isEmptyDirectory(work)) return undefined;
-      return await collectOutputs(work, outputs, path.join(folder, `t${id}`), {
+      const files = await collectOutputs(work, outputs, path.join(folder, `t${id}`), {
         isWhole: succeeded,
         skipsInvalid: !succeeded && program !== undefined,
         originOf,
         omitsUnchanged: program?.omitsUnchanged === true,
         report: (remark) => onRemark?.(id, { remark }),
       });
+      return process.platform === 'win32' ? withPlacedModes(files, placed.flat()) : files;
     },
   };
   // A cache or a checkpoint may have replaced a file before it could be stamped.
   if (head.caches !== undefined || head.checkpoint !== undefined) return hook;
-  const placed = [sourceFilesOf(head.inputs), itemFilesOf(head)];
   if (placed.every((files) => files.length === 0)) return hook;
   return {
     ...hook,
@@ -63,6 +64,23 @@ export const outputsHook: HookFactory = (head, id, { folder, onRemark }) => {
     },
   };
 };
+
+/**
+ * Gives files the modes with which they were placed, which Windows cannot store. Otherwise
+ * `skein exec` would take each difference for a change, and apply it to the user's own file.
+ */
+function withPlacedModes(
+  files: readonly StagedFile[],
+  placed: readonly PlacedFile[],
+): StagedFile[] {
+  const originals = new Map(placed.map((file) => [file.path, file]));
+  return files.map((file) => {
+    const original = originals.get(file.path);
+    if (original?.marks === undefined || original.source === '' || file.taken === '') return file;
+    const marks = { ...file.marks, mode: original.marks.mode };
+    return { ...file, executable: original.executable, marks };
+  });
+}
 
 /**
  * Returns a quick test for the paths that an output may include, from the literal start and end of
@@ -240,11 +258,7 @@ function sourceOf(output: string, where: string, real: string): Omit<Source, 'ta
     throw problem(
       'has the setuid or setgid bit, which artifacts cannot have: run `chmod ug-s` on it, or pack it into an archive',
     );
-  return {
-    executable: (Number(stats.mode) & 0o111) !== 0,
-    marks: readFileMetadata(stats),
-    shared: stats.nlink > 1n,
-  };
+  return { ...localMetadata(real, stats), shared: stats.nlink > 1n };
 }
 
 /**

@@ -14,7 +14,7 @@ import { globOf, GlobSearch, type FileKind } from '../../pipeline/files/glob.ts'
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { suggest } from '../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
-import { readFileMetadata } from '../../io/file-metadata.ts';
+import { localMetadata } from '../../pipeline/files/local-metadata.ts';
 import { STAMPS_PER_TURN } from './file-stamps.ts';
 import { listPinned, RefusedEntry, withPinned } from './isolation/pinned-files.ts';
 import { leadsToShare } from './share-links.ts';
@@ -243,7 +243,8 @@ export class OutputFinder {
       throw found.refuse(where, 'points outside the working directory');
     const behind = await stat(real, { bigint: true });
     const link = await linkTarget(this.#root, file, real);
-    if (behind.isDirectory()) found.addFolder(where, { marks: readFileMetadata(behind), link });
+    if (behind.isDirectory())
+      found.addFolder(where, { marks: localMetadata(real, behind).marks, link });
     else if (behind.isFile()) found.addFile(where, { real, link });
     else throw found.refuse(where, 'is a symlink to a special file');
   }
@@ -271,7 +272,7 @@ export class OutputFinder {
     this.#refuseShare(folder);
     const real = realpathSync.native(folder);
     const known = isWithin(this.#root, real)
-      ? { real, marks: readFileMetadata(statSync(real, { bigint: true })) }
+      ? { real, marks: localMetadata(real, statSync(real, { bigint: true })).marks }
       : undefined;
     this.#folders.set(folder, known);
     return known;

@@ -5,7 +5,13 @@
  */
 import type { BlobFile, BlobFolder, FileMarks, FileTree } from '../../core/cell/spec/types.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
-import { clampFileTime, isSoundMarks, specialMode } from '../../core/cell/spec/files/files.ts';
+import {
+  clampFileTime,
+  FILE_MODE,
+  FOLDER_MODE,
+  isSoundMarks,
+  specialMode,
+} from '../../core/cell/spec/files/files.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { errorMessage, SkeinError } from '../../errors.ts';
@@ -18,9 +24,6 @@ import { byPath, isSafePath } from './tree-codec.ts';
 const VERSION = 1;
 const WRITE_STEPS = 20;
 const PATH_STEPS = 5;
-
-/** The default mode of a directory, which is readable by all users. */
-const FOLDER_MODE = 0o755;
 
 export interface EncodedDetails {
   readonly bytes: Uint8Array;
@@ -123,7 +126,10 @@ export function* decodeDetailsInSlices(
     if (known.length !== files.length)
       throw invalid(`it describes ${known.length} files, but the list has ${files.length}`);
     yield* checkFolders(files, known, folders, slice);
-    return { files: files.map((file, at) => ({ ...file, ...known[at] })), folders };
+    return withUsableFolders({
+      files: files.map((file, at) => ({ ...file, ...known[at] })),
+      folders,
+    });
   } catch (error) {
     throw new SkeinError(
       'BLOB_INVALID',
@@ -132,6 +138,19 @@ export function* decodeDetailsInSlices(
       { cause: error },
     );
   }
+}
+
+/**
+ * Repairs a tree from a Windows node of level 7 or lower. Those give every entry the mode of a
+ * plain file, with which only root can enter a directory.
+ */
+function withUsableFolders({ files, folders }: FileTree): FileTree {
+  const hasFileMode = ({ marks }: BlobFile | BlobFolder): boolean => marks?.mode === FILE_MODE;
+  if (!folders.every(hasFileMode) || !files.every(hasFileMode)) return { files, folders };
+  return {
+    files,
+    folders: folders.map((each) => ({ ...each, marks: { ...each.marks, mode: FOLDER_MODE } })),
+  };
 }
 
 /**

@@ -1,11 +1,9 @@
 /** A directory that the user chose, and the `local` field of the requests that send its files. */
+import { PROGRAM_START_BYTES, startsLikeProgram } from '../../core/lib/program-start.ts';
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import type { Submission } from '../api/submit.ts';
 import { pathOf, uploadAll } from './file-upload.ts';
 import { SourceDirectory, type SelectedSource } from './source-directory.ts';
-
-/** The first bytes of scripts, ELF programs and Mach-O programs, in hex. */
-const PROGRAM_START = /^(?:2321|7f454c46|cffaedfe)/;
 
 export class LocalProject {
   readonly directory: SourceDirectory<File>;
@@ -91,13 +89,12 @@ export class LocalProject {
 /** Browsers do not reveal permissions, so a file is executable if it starts like a program. */
 async function modeOf(path: string, file: File): Promise<number> {
   const start = await file
-    .slice(0, 4)
+    .slice(0, PROGRAM_START_BYTES)
     .arrayBuffer()
     .catch((cause: unknown) => {
       throw new Error(`${path} has changed or cannot be read. Open the directory again.`, {
         cause,
       });
     });
-  const hex = Array.from(new Uint8Array(start), (byte) => byte.toString(16).padStart(2, '0'));
-  return PROGRAM_START.test(hex.join('')) ? 0o755 : 0o644;
+  return startsLikeProgram(new Uint8Array(start)) ? 0o755 : 0o644;
 }

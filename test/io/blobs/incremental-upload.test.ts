@@ -56,7 +56,7 @@ function bed(t: TestContext): Bed {
         path: name,
         size: Number(stats.size),
         executable: false,
-        marks: marksOf(stats, false),
+        marks: marksOf(stats),
         modifiedMs: Number(stats.mtimeNs) / 1e6,
         changedMs: Number(stats.ctimeNs) / 1e6,
         inode: Number(stats.ino),

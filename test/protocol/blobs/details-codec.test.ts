@@ -55,6 +55,17 @@ test('file attributes, symlinks and directories are encoded identically in any i
   assert.equal(encode({ files: [file('a')], folders: [] }), undefined, 'nothing is known');
 });
 
+test('directories that older Windows nodes stored can be entered, and others keep their mode', () => {
+  const folderMode = (fileMode: number, mode: number): number => {
+    const files = [file('b/a', { marks: marks(fileMode) })];
+    const { bytes } = encode({ files, folders: [{ path: 'b', marks: marks(mode) }] })!;
+    return decode(bytes, bare(files)).folders[0]!.marks.mode;
+  };
+  assert.equal(folderMode(0o644, 0o644), 0o755);
+  assert.equal(folderMode(0o600, 0o644), 0o644);
+  assert.equal(folderMode(0o644, 0o700), 0o700);
+});
+
 test('the file metadata digest ignores timestamps, and is omitted if no file has special attributes', () => {
   const digest = (files: readonly BlobFile[], folders: FileTree['folders'] = []): string =>
     encode({ files, folders })!.digest;

@@ -131,9 +131,12 @@ test('a file list keeps awkward names, links, dates and sizes [both]', () => {
     };
     const listed = decodeTree(encodeTree(files));
     const { bytes } = runToCompletion((slice) => encodeDetailsInSlices(tree, slice))!;
+    // Older Windows nodes gave every entry this mode, so the decoder repairs such a directory.
+    const isFromWindows = [...files, ...tree.folders].every(({ marks }) => marks.mode === 0o644);
+    const repaired = { path: directory, marks: { ...tree.folders[0]!.marks, mode: 0o755 } };
     assert.deepEqual(
       runToCompletion((slice) => decodeDetailsInSlices(bytes, listed, slice)),
-      tree,
+      isFromWindows ? { ...tree, folders: [repaired] } : tree,
     );
   });
 });

@@ -20,10 +20,16 @@ _SYSTEM_FILE = re.compile(
     r"|(?:eh)?thumbs\.db|system volume information|@eadir",
     re.IGNORECASE,
 )
+#: Windows has no executable bit, so scripts and programs are recognised as `skein run` does it.
+_PROGRAM_START = re.compile(rb"(?:\xef\xbb\xbf)?#![ \t]*/|\x7fELF|\xcf\xfa\xed\xfe")
+_PROGRAM_START_BYTES = 16
 
 
 def _is_executable(file: Path) -> bool:
-    return os.name != "nt" and file.stat().st_mode & 0o111 != 0
+    if os.name != "nt":
+        return file.stat().st_mode & 0o111 != 0
+    with file.open("rb") as content:
+        return _PROGRAM_START.match(content.read(_PROGRAM_START_BYTES)) is not None
 
 
 def _files_below(directory: Path, above: tuple[Path, ...] = ()) -> Iterator[Path]:

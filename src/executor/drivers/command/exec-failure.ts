@@ -72,7 +72,8 @@ function diagnoseFile(file: string, image: string | undefined): string | undefin
   try {
     const stats = statSync(file);
     if (!stats.isFile()) return undefined;
-    if ((stats.mode & 0o111) === 0) return 'is not executable: run `chmod +x` on it';
+    if ((stats.mode & 0o111) === 0)
+      return 'is not executable: run `chmod +x` on it or, on Windows, begin it with a line such as `#!/bin/sh`';
     const program = /^#![ \t]*([^ \t\n]+)/.exec(firstBytes(file))?.[1];
     if (program === undefined) return undefined;
     if (program.endsWith('\r')) return windowsLines;

@@ -5,7 +5,6 @@ import type { BigIntStats } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { marksOf } from '../../../core/cell/spec/files/files.ts';
 import { FILES_COUNT_MAX } from '../../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../../core/cell/spec/types.ts';
 import { isSystemFile } from '../../../core/lib/paths/system-files.ts';
@@ -13,6 +12,7 @@ import { isFileName, type FileParamType } from '../../params/given-files.ts';
 import { globOf, GlobSearch } from '../glob.ts';
 import { quote } from '../../text/problems.ts';
 import { isWithin, linkTarget } from '../links.ts';
+import { localMetadata } from '../local-metadata.ts';
 import { listOfChanges } from '../source/source-warnings.ts';
 import { tryOr } from '../../../errors.ts';
 import {
@@ -342,8 +342,6 @@ class FolderWalk {
   }
 }
 
-const windows = process.platform === 'win32';
-
 /** Returns undefined if the path does not exist. */
 function statOf(file: string): Promise<BigIntStats | undefined> {
   return briefly(() => statSync(file, { bigint: true })).catch((error: unknown) =>
@@ -390,20 +388,18 @@ function foundFile(file: string, where: string, there: BigIntStats, link?: strin
   return {
     file,
     path: where,
-    executable: !windows && (Number(there.mode) & 0o111) !== 0,
     size: Number(there.size),
     modifiedNs: there.mtimeNs,
-    marks: marksOf(there, windows),
+    ...localMetadata(file, there),
     ...(link === undefined ? {} : { link }),
   };
 }
 
 function foundFolder(file: string, where: string, there: BigIntStats, link?: string): BlobFolder {
   checkName(file, where);
-  const marks = marksOf(there, windows);
   return {
     path: where,
-    marks: windows ? { ...marks, mode: 0o755 } : marks,
+    marks: localMetadata(file, there).marks,
     ...(link === undefined ? {} : { link }),
   };
 }

@@ -4,7 +4,6 @@ import type { Dirent } from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
-import { marksOf } from '../../../core/cell/spec/files/files.ts';
 import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import { grouped } from '../../../core/text/count.ts';
 import { sizeText } from '../../../core/text/size.ts';
@@ -13,12 +12,19 @@ import { isWithin, realOf } from '../../git/run-git.ts';
 import { exclusionsFrom, patternFrom, splitClimb, splitGlob } from './ignore-rules.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
+import { localMetadata } from '../local-metadata.ts';
+import { convertedScript } from '../windows-scripts.ts';
 import { largestDirectory } from './largest-directory.ts';
 import type { Selection } from './earlier-selection.ts';
 import { selectionNotices } from './selection-notices.ts';
 import { BY_OUT, SourceFilter, toSlashes, type DirectoryRules } from './source-filter.ts';
 import { SourceProblem } from './source-problem.ts';
-import { contentWarnings, isLfsPointer, listOfPaths } from './source-warnings.ts';
+import {
+  contentWarnings,
+  conversionWarnings,
+  isLfsPointer,
+  listOfPaths,
+} from './source-warnings.ts';
 import { accessSync, allowedPath, lstatSync, readlinkSync } from '../../disk.ts';
 
 /** A local source file and its metadata at the time it was found. */
@@ -30,6 +36,8 @@ export interface LocalFile {
   readonly size: number;
   readonly executable: boolean;
   readonly marks: FileMarks;
+  /** Whether it is a script whose CRLF line endings are sent as LF. */
+  readonly isConverted?: boolean;
   readonly modifiedMs: number;
   /** The time of the last change to content or metadata (ctime), which programs cannot set. */
   readonly changedMs: number;
@@ -72,8 +80,6 @@ export interface SourceOptions {
 
 /** `source`, or one of its patterns, selects no files. */
 class NothingSelected extends SourceProblem {}
-
-const isWindows = process.platform === 'win32';
 
 /** The file search yields to the event loop every this many milliseconds. */
 const TURN_MS = 10;
@@ -149,6 +155,7 @@ class Search {
   /** The real path of the directory for downloaded artifacts. */
   readonly #out: string | undefined;
   readonly #isDownloaded: (file: string) => boolean;
+  readonly #isFetched: boolean;
   /** What excludes each entry that the search skipped, by its path relative to the root. */
   readonly #skipped = new Map<string, string>();
   readonly #mustBeNamed = new Set<string>();
@@ -169,6 +176,7 @@ class Search {
     this.#filter = filter;
     this.#out = options.out === undefined ? undefined : realOf(options.out);
     this.#isDownloaded = options.isDownloaded ?? (() => false);
+    this.#isFetched = options.isFetched === true;
   }
 
   async add(pattern: string): Promise<void> {
@@ -290,7 +298,7 @@ class Search {
     const where = this.#inRoot(folder);
     const there = lstatSync(folder, { throwIfNoEntry: false, bigint: true });
     if (where !== '' && there !== undefined)
-      this.#folders.set(where, { ...marksOf(there, false), ...(isWindows ? { mode: 0o755 } : {}) });
+      this.#folders.set(where, localMetadata(folder, there).marks);
   }
 
   #take(file: string, isLink: boolean): void {
@@ -314,12 +322,16 @@ class Search {
     const size = Number(there.size);
     this.#bytes += size;
     if (isLfsPointer(file, size)) this.#pointers.push(where);
+    const metadata = localMetadata(file, there);
+    // A fetched commit must give the same files on every system.
+    const isConverted =
+      !this.#isFetched && convertedScript({ file, size, ...metadata }) !== undefined;
     this.#files.set(where, {
       file,
       path: where,
       size,
-      executable: !isWindows && (there.mode & 0o111n) !== 0n,
-      marks: marksOf(there, isWindows),
+      ...metadata,
+      ...(isConverted && { isConverted }),
       modifiedMs: Number(there.mtimeNs) / 1e6,
       changedMs: Number(there.ctimeNs) / 1e6,
       inode: Number(there.ino),
@@ -356,6 +368,7 @@ class Search {
       warnings: [
         ...this.#filter.warnings,
         ...contentWarnings(this.#pointers, [...this.#emptySubmodules]),
+        ...conversionWarnings([...this.#files.values()]),
         ...this.#outWarnings(),
       ],
       excludedBy: (where) => this.#awayBy(where),

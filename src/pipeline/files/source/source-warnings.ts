@@ -47,3 +47,13 @@ export function contentWarnings(
     );
   return warnings;
 }
+
+export function conversionWarnings(
+  files: readonly { readonly path: string; readonly isConverted?: boolean }[],
+): string[] {
+  const scripts = files.filter(({ isConverted }) => isConverted).map(({ path }) => path);
+  if (scripts.length === 0) return [];
+  return [
+    `includes scripts with Windows line endings (CRLF), which modules receive with LF: ${listOfPaths(scripts)}; save them with LF, and give them \`eol=lf\` in .gitattributes`,
+  ];
+}

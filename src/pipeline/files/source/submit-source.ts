@@ -7,6 +7,7 @@ import { Problems, quote } from '../../text/problems.ts';
 import { currentBoundary } from '../../disk.ts';
 import { findSource, type FoundSource, type LocalFile, type SourceOptions } from './find-source.ts';
 import type { BlobPlace, NamedBlob } from '../params/param-files.ts';
+import { convertedScript } from '../windows-scripts.ts';
 import { findInCheckout } from './remote-source.ts';
 import { SourceProblem } from './source-problem.ts';
 import { withRepository } from './source-repository.ts';
@@ -135,11 +136,12 @@ async function putAll(
     place.putKnown === undefined
       ? await place.putFiles(wanted.map(({ file }) => file))
       : await place.putKnown(root, wanted, tell);
+  const blobs = new Map<string, NamedBlob>();
+  for (const [at, file] of wanted.entries()) {
+    const script = file.isConverted === true ? convertedScript(file) : undefined;
+    const blob = script === undefined ? named[at] : await place.putBytes(script);
+    if (blob !== undefined) blobs.set(file.path, { cid: blob.cid, size: blob.size });
+  }
   tell(wanted.length);
-  return new Map(
-    wanted.flatMap((file, at) => {
-      const blob = named[at];
-      return blob === undefined ? [] : [[file.path, blob] as const];
-    }),
-  );
+  return blobs;
 }

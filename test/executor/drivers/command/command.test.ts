@@ -43,7 +43,7 @@ test('a command receives its environment, and returns its values, log tail and e
 const scriptNotExecuted: readonly (readonly [string, RegExp])[] = [
   [
     'set +e; echo echo > x.sh; ./x.sh',
-    /^exit code 126: \.\/x\.sh is not executable: run `chmod \+x` on it$/,
+    /^exit code 126: \.\/x\.sh is not executable: run `chmod \+x` on it or, on Windows, begin it with a line such as `#!\/bin\/sh`$/,
   ],
   [
     "printf '#!/bin/sh\\r\\n' > 'a b.sh'; chmod +x *; './a b.sh'",

@@ -257,9 +257,10 @@ export function digestsProblem(
   return wrong === undefined ? '' : sentence('digestsInvalid', { output: wrong });
 }
 
-/** The default modes of executable and ordinary files. */
-const PROGRAM_MODE = 0o755;
-const FILE_MODE = 0o644;
+/** The default modes of executable files, ordinary files and directories. */
+export const PROGRAM_MODE = 0o755;
+export const FILE_MODE = 0o644;
+export const FOLDER_MODE = 0o755;
 
 /**
  * Returns a file's mode, or undefined if it is the default. Only non-default modes affect hashes,
@@ -316,16 +317,16 @@ export function digestsOfFiles(files: readonly BlobFile[]): Uint8Array {
 /** The highest valid mode, which is also the mask of the nine permission bits. */
 const MODE_MAX = 0o777;
 
-/**
- * Extracts the mode and modification time from a file's stats.
- * @param windows Windows has no POSIX modes, so the default mode is used.
- */
-export function marksOf(
-  { mode, mtimeNs }: { readonly mode: bigint; readonly mtimeNs: bigint },
-  windows: boolean,
-): FileMarks {
+/** Extracts the mode and modification time from a file's stats. */
+export function marksOf({
+  mode,
+  mtimeNs,
+}: {
+  readonly mode: bigint;
+  readonly mtimeNs: bigint;
+}): FileMarks {
   return {
-    mode: windows ? FILE_MODE : Number(mode) & MODE_MAX,
+    mode: Number(mode) & MODE_MAX,
     changedUs: clampFileTime(Number(mtimeNs / 1000n)),
   };
 }

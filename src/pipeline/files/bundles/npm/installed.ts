@@ -1,7 +1,9 @@
 /** Reads installed packages. A package is identified by the real path of its directory. */
 import path from 'node:path';
+import { startsLikeScript } from '../../../../core/lib/program-start.ts';
 import { SkeinError, tryOr } from '../../../../errors.ts';
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from '../../../disk.ts';
+import { readFileStart } from '../../local-metadata.ts';
 
 const PACKAGE_NAME = /^(?:@[\w.~-]+\/)?\w[\w.~-]*(?=\/|$)/;
 
@@ -102,6 +104,13 @@ export interface PackageFile {
   readonly changedAtMs: number;
 }
 
+/** On Windows only scripts count, because a compiled program would tie the package to Windows. */
+function isExecutable(file: string, mode: number): boolean {
+  return process.platform === 'win32'
+    ? startsLikeScript(readFileStart(file))
+    : (mode & 0o100) !== 0;
+}
+
 /**
  * Lists a package's own files in a fixed order, following symlinks. In a workspace, it leaves out
  * hidden ones, such as `.env` and `.git`.
@@ -121,7 +130,7 @@ export function filesOf(directory: string): Generator<PackageFile> {
           name,
           source,
           size: stats.size,
-          isExecutable: (stats.mode & 0o100) !== 0,
+          isExecutable: isExecutable(source, stats.mode),
           changedAtMs: stats.ctimeMs,
         };
     }
