@@ -1,20 +1,30 @@
 #!/usr/bin/env bash
-# Runs smoke.ts under Wine, in a network namespace that has only loopback. It needs root and dist/.
-# test/windows/README.md shows where to get the two programs.
+# Runs smoke.ts under Wine and then mixed.ts, in namespaces that have only loopback and that end
+# their processes. It needs root and dist/. README.md shows where to get the two programs.
 set -euo pipefail
-[ $# = 2 ] || { echo "usage: $0 NODE.EXE BASH.EXE" >&2; exit 2; }
-node=$(realpath "$1") bash=$(realpath "$2") smoke=$(realpath "$(dirname "$0")/smoke.ts")
+[[ $# -ge 2 && ${3:-} =~ ^(smoke|mixed)?$ ]] || { echo "usage: $0 NODE.EXE BASH.EXE [smoke|mixed]" >&2; exit 2; }
+node=$(realpath "$1") bash=$(realpath "$2") tests=$(realpath "$(dirname "$0")")
 
+umask 022
 scratch=$(mktemp -d)
-export HOME=$scratch WINEPREFIX=$scratch/prefix WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml='
+trap 'rm -rf "$scratch"' EXIT
+chmod 755 "$scratch"
+unset "${!XDG_@}" "${!SKEIN_@}"
+export HOME=$scratch TMPDIR=$scratch WINEPREFIX=$scratch/prefix WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml='
 WINEPATH="Z:$(dirname "$bash" | tr / '\\')"
 export WINEPATH
-touch "$scratch/log"
-trap 'wineserver -k || true; cat "$scratch/log"; rm -rf "$scratch"' EXIT
 
-# Node.js under Wine cannot write to a Unix pipe, so its output goes to a file.
-unshare --net bash -ec '
+unshare --net --pid --mount-proc --kill-child bash -ec '
+  node=$1 tests=$2 only=$3 status=0
   ip link set lo up
   { wine wineboot -i; wine winecfg -v win10; wineserver -w; } > /dev/null 2>&1
-  wine "$1" --no-warnings "Z:$2" > "$HOME/log" 2>&1 < /dev/null
-' bash "$node" "$smoke"
+  if [ "$only" != mixed ]; then
+    # Node.js under Wine cannot write to a Unix pipe, so its output goes to a file.
+    wine "$node" --no-warnings "Z:$tests/smoke.ts" > "$HOME/log" 2>&1 < /dev/null || status=1
+    cat "$HOME/log"
+  fi
+  if [ "$only" != smoke ]; then
+    "$tests/../../node_modules/node/bin/node" "$tests/mixed.ts" "$node" "$HOME/mixed" || status=1
+  fi
+  exit $status
+' bash "$node" "$tests" "${3:-}"
