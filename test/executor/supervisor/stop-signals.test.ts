@@ -55,10 +55,12 @@ async function begin(t: TestContext, execution: Execution, graceMs = 60_000) {
 
 const training = (code: number): string =>
   `trap 'echo saved >> state/n; : > $MARKS/saved; exit ${code}' TERM; : > $MARKS/ready; while :; do sleep 0.05 || :; done`;
+/** Ends its output on SIGTERM, some time before it exits. */
+const producer = training(0).replace('exit 0', 'exec sleep 5 >&-');
 const js = (body: string): Execution =>
   bundled(
     `import { existsSync, writeFileSync } from 'node:fs';
-    import { execFileSync } from 'node:child_process';
+    import { execFileSync, spawn } from 'node:child_process';
     import { setTimeout } from 'node:timers/promises';
     const mark = (name) => writeFileSync(process.env.MARKS + '/' + name, '');
     export async function run({ signal }) { ${body} }`,
@@ -94,6 +96,12 @@ const trainings: Record<string, Execution> = {
     writeFileSync('state/n', 'saved'); mark('saved');`),
   'a function with a child process': js(
     `execFileSync('sh', ['-c', ${JSON.stringify(training(0))}]);`,
+  ),
+  'a function that only reads from a child process': js(
+    `await spawn('sh', ['-c', ${JSON.stringify(producer)}]).stdout.toArray();`,
+  ),
+  'a Python function that only reads from a child process': py(
+    `subprocess.Popen(${JSON.stringify(producer)}, shell=True, stdout=subprocess.PIPE).stdout.read()`,
   ),
   'a Python function with a handler': py(
     'stops = []',

@@ -268,9 +268,7 @@ function end(
     takeOutput() +
       writtenLines(current.id) +
       (isSpent ? lineText('spent', current.id, '{}', '{}') : '') +
-      (hasHandledStop || current.hasChildExited
-        ? lineText('interruptible', current.id, '{}', '{}')
-        : '') +
+      (isInterruptible(current) ? lineText('interruptible', current.id, '{}', '{}') : '') +
       lineText(kind, current.id, JSON.stringify(head), values),
   );
   current = undefined;
@@ -363,6 +361,13 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
 /** Waits for one turn of the event loop, without the option handling of `node:timers/promises`. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
+}
+
+/** Whether a stop signal could have made the function return early. */
+function isInterruptible({ hasChildExited }: Call): boolean {
+  if (hasHandledStop || hasChildExited) return true;
+  // The output of a killed child can end before its exit is reported.
+  return process.getActiveResourcesInfo().includes('ProcessWrap');
 }
 
 /** Waits for file I/O that the function did not await, since it may still be writing an output. */

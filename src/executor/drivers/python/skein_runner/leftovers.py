@@ -5,11 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-if sys.platform == "linux":
-    import resource
-
-    # The function's own files may include a module of this name.
-    del sys.modules["resource"]
+from .children import child_faults, has_children
 
 
 class Leftovers:
@@ -20,7 +16,7 @@ class Leftovers:
     def are_in(self, directory: str) -> bool:
         """Returns whether the directory has files, or a child process may be in it."""
         has_had_children = self.has_had_children()
-        self._child_faults = _child_faults()
+        self._child_faults = child_faults()
         try:
             return has_had_children or bool(os.listdir(directory))
         except OSError:
@@ -30,11 +26,7 @@ class Leftovers:
         """A child that has ended since `are_in` counts too, as it may have started a daemon."""
         if sys.platform != "linux":
             return True
-        try:
-            os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-        except ChildProcessError:
-            return _child_faults() != self._child_faults
-        return True
+        return has_children() or child_faults() != self._child_faults
 
     def depend_on(self, directory: str) -> bool:
         return self._has_imported_from(directory) or _has_workers()
@@ -52,13 +44,6 @@ class Leftovers:
                 return True
         self._known_modules |= names
         return False
-
-
-def _child_faults() -> int:
-    """Every process has page faults, which are added to this number when it is waited for."""
-    if sys.platform != "linux":
-        return 0
-    return resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
 
 
 def _has_workers() -> bool:

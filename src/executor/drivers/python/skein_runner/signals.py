@@ -11,8 +11,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-if sys.platform != "win32":
-    import resource
+from .children import child_faults, has_children
 
 
 class Exposure:
@@ -20,7 +19,7 @@ class Exposure:
 
     def __init__(self) -> None:
         self._has_handler = False
-        self._child_faults = _child_faults()
+        self._child_faults = child_faults()
         if sys.platform == "win32":
             return
         set_handler = signal.signal
@@ -37,16 +36,11 @@ class Exposure:
         vars(signal)["signal"] = watched
 
     def end_call(self) -> bool:
-        """Returns whether user code has set a handler, or the call has waited for a child."""
-        before, self._child_faults = self._child_faults, _child_faults()
-        return self._has_handler or self._child_faults != before
-
-
-def _child_faults() -> int:
-    """Returns a count that rises with every child that this process has waited for."""
-    if sys.platform == "win32":
-        return 0
-    return resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
+        """Returns whether user code has set a handler, or the call has had a child process."""
+        # A function can read the end of a killed child's output without waiting for that child.
+        has_child = has_children()
+        before, self._child_faults = self._child_faults, child_faults()
+        return self._has_handler or has_child or self._child_faults != before
 
 
 def install(on_abort: Callable[[], None], on_fork: Callable[[], None]) -> None:
