@@ -22,7 +22,12 @@ export interface EndedWork {
 
 /** Whether the result of this work waits for a signal that may still be on its way. */
 export function awaitsSignal({ startedAt, hasCheckpoint, wasKilled }: EndedWork): boolean {
-  return hasCheckpoint || wasKilled || performance.now() - startedAt > SHORT_WORK_MS;
+  return hasCheckpoint || wasKilled || isLongWork(startedAt);
+}
+
+/** Whether work has run for so long that a wait for a signal adds little to its time. */
+export function isLongWork(startedAt: number): boolean {
+  return performance.now() - startedAt > SHORT_WORK_MS;
 }
 
 export class StopSignals {

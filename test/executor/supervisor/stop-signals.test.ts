@@ -8,6 +8,7 @@ import { executorFileStore } from '../../../src/executor/node/executor-file-stor
 import { killQuietly } from '../../../src/executor/process/process-killer.ts';
 import { readProcesses } from '../../../src/executor/process/process-table.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
+import { SIGNAL_SPREAD_MS } from '../../../src/records/limits.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { lacksPython, python } from '../drivers/python/support.ts';
 import { bench, bundled, command, steps, temporaryFolder, until } from '../harness.ts';
@@ -197,5 +198,19 @@ test(
       new Promise((resolve) => executor.start(command(text), resolve, undefined, signalAtExit));
     assert.equal((await run('true')).error, null);
     assert.equal((await run('sleep 1.1')).error?.code, 'NODE_STOPPING');
+  },
+);
+
+test(
+  'an effectful module waits for a signal between a long step and the next [full]',
+  { skip },
+  async (t) => {
+    const times = join(temporaryFolder(t), 'times');
+    const stamp = `date +%s%N >> ${times}`;
+    const { run } = bench(t);
+    await run(steps([`sleep 1.1; ${stamp}`, stamp], { spec: { effectful: true } }));
+    const [endNs, startNs] = readFileSync(times, 'utf8').split('\n').map(Number);
+    // A busy machine can only lengthen the gap. A timer may fire slightly early.
+    assert.ok((startNs! - endNs!) / 1e6 > 0.9 * SIGNAL_SPREAD_MS);
   },
 );

@@ -9,7 +9,7 @@ import type { StepResult } from '../../../core/lib/log-index.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import { SIGNAL_SPREAD_MS } from '../../../records/limits.ts';
-import { endedByStopSignal } from '../../process/stop-signals.ts';
+import { endedByStopSignal, isLongWork } from '../../process/stop-signals.ts';
 import type { StepSpec, StepsSpec } from '../../../records/steps.ts';
 import type { OutputLog } from '../../process/output-log.ts';
 import type { ModuleExpressionContext } from '../../shared/environment.ts';
@@ -311,8 +311,11 @@ export class StepSequence implements CommandProcess {
     const { signal, code, isAlone } = shell?.exit ?? NO_EXIT;
     // Neither the next step nor the killing of leftovers may disturb an interrupted step's checkpoint.
     const guardsCheckpoint = this.#head.checkpoint !== undefined && !(isLast && isAlone);
+    // The next step could publish half-done work, which a requeue would not undo.
+    const guardsEffects = this.#head.effectful && !isLast && isLongWork(this.#stepStartedAt);
     const wasKilled = !hasTimedOut && endedByStopSignal(signal, code);
-    return this.#tools.signals.interrupted(this.#stepStartedAt, guardsCheckpoint || wasKilled);
+    const waits = guardsCheckpoint || guardsEffects || wasKilled;
+    return this.#tools.signals.interrupted(this.#stepStartedAt, waits);
   }
 }
 
