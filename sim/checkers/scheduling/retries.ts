@@ -58,8 +58,7 @@ export class RetryChecker implements Checker {
           now - (this.#planned.get(other.id) ?? -Infinity) < UNAPPLIED_MS_MAX ||
           state.drained.has(other.nodeId) ||
           !suits(other, module, chosen) ||
-          // Claims that await copies use no CPU, but a suspect cannot share a node with them.
-          (other.claims.size > 0 && hasSuspect(state))
+          isKeptForSuspect(state, other)
         )
           continue;
         this.#report(
@@ -72,9 +71,15 @@ export class RetryChecker implements Checker {
   }
 }
 
-function hasSuspect({ runs }: CellState): boolean {
+/**
+ * Claims that await copies use no CPU, but a suspect cannot share a node with them. Such a node is
+ * unavailable if the claim is a suspect's, or if it may be being emptied for one.
+ */
+function isKeptForSuspect({ level, runs }: CellState, node: SessionRecord): boolean {
+  if (level < 8 || node.claims.size === 0) return false;
+  if ([...node.claims.values()].some(({ losses }) => losses >= 2)) return true;
   return [...runs.values()].some(({ modules }) =>
-    modules.some(({ losses, phase }) => losses >= 2 && (phase === 'ready' || phase === 'claimed')),
+    modules.some((one) => one.losses >= 2 && one.phase === 'ready' && suits(node, one, node)),
   );
 }
 

@@ -50,7 +50,7 @@ class Cell extends PlannedCell {
 
   explain(run: RunNumber) {
     const placements = this.planner.placements(this.state, this.now, offers(this.state));
-    return new Explainer(this.state, { placements }).module(this.module(run, 0));
+    return new Explainer(this.state, { placements, now: this.now }).module(this.module(run, 0));
   }
 }
 
@@ -111,6 +111,40 @@ test('a module that never ends does not keep its node idle for a suspect', () =>
   assert.ok(cell.planner.nextWakeAt(cell.now) < Infinity);
   cell.now += EMPTYING_MS_MIN;
   assert.deepEqual(cell.next(), ['later']);
+});
+
+test('a suspect behind long modules on every node is explained with a remedy', () => {
+  const cell = new Cell();
+  cell.start('server');
+  const suspect = cell.suspect();
+  const remedy = /add a node, or wait for or cancel server of run /;
+  assert.doesNotMatch(cell.explain(suspect).summary, remedy);
+  cell.now += EMPTYING_MS_MIN;
+  assert.match(cell.explain(suspect).summary, remedy);
+  cell.open('b');
+  assert.doesNotMatch(cell.explain(suspect).summary, remedy);
+});
+
+test('modules that were lost together take turns on one node while the other stays in use', () => {
+  const cell = new Cell();
+  cell.start('first');
+  cell.start('second');
+  const run = cell.submit(Array.from({ length: 64 }, (_, at) => module(`m${at}`)));
+  const openLarge = () => cell.open('large', { capabilities: { slots: 64 } });
+  for (let losses = 0; losses < 2; losses++) {
+    const session = openLarge();
+    for (let at = 0; at < 64; at++) assert.notEqual(cell.claim(run, at, session), 0);
+    cell.apply({ type: 'sessionExpire', session, reason: 'silent' });
+  }
+  cell.plan();
+  openLarge();
+  for (let at = 0; at < 64; at++) {
+    assert.deepEqual(cell.next(), [`m${at}`]);
+    const other = cell.submit([module('other')]);
+    assert.deepEqual(cell.next(), ['other']);
+    cell.end(other);
+    cell.result(run, at, cell.module(run, at).fence, succeeded());
+  }
 });
 
 test('a suspect does not starve behind overlapping long modules of a higher priority', () => {

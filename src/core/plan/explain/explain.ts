@@ -71,7 +71,8 @@ import { allowsNode } from '../../cell/spec/matching.ts';
 import { inUserTerms } from '../../cell/state/names/exec-names.ts';
 import { titledNote } from '../../cell/state/names/titled-note.ts';
 import { mustRunAlone } from '../../cell/state/scheduling/suspects.ts';
-import { nodeHoldReason, suspectReason } from './suspects.ts';
+import { StuckSuspects } from '../suspects/stuck-suspects.ts';
+import { nodeHoldReason, stuckReason, suspectReason } from './suspects.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -158,6 +159,7 @@ export class Explainer {
   readonly #placements: PlacementSource | undefined;
   readonly #progress: ExplainInit['progress'];
   readonly #workers: WorkerReasons;
+  readonly #stuck: StuckSuspects;
   readonly #keptSpec: ExplainInit['keptSpec'];
   readonly #isRejectedBy: ExplainInit['isRejectedBy'];
   readonly #capabilitiesOf: ExplainInit['capabilitiesOf'];
@@ -171,6 +173,7 @@ export class Explainer {
     this.#isRejectedBy = isRejectedBy;
     this.#state = state;
     this.#now = Math.max(now ?? 0, state.now);
+    this.#stuck = new StuckSuspects(state, this.#now);
     this.#placements = placements;
     this.#outlook = outlook && new Map(outlook.map((one) => [one.session, one]));
   }
@@ -241,7 +244,8 @@ export class Explainer {
     if (!isHeld && kept.length === 0)
       kept.push(...nodeHoldReason(this.#placements?.nodeHoldOn(module)));
     if (!isHeld && kept.length === 0) kept.push({ code: 'soon', text: 'about to be scheduled' });
-    return [...kept, ...files, ...suspectReason(this.#state, module), ...warningReason(module)];
+    const alone = [...suspectReason(this.#state, module), ...stuckReason(this.#stuck, module)];
+    return [...kept, ...files, ...alone, ...warningReason(module)];
   }
 
   #queued({ nodeId }: ModuleRecord): string {

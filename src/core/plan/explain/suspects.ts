@@ -3,6 +3,7 @@ import { specOf } from '../../cell/state/accessors.ts';
 import { mustRunAlone, suspectOn } from '../../cell/state/scheduling/suspects.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../../cell/state/state.ts';
 import { formatCount } from '../../text/count.ts';
+import type { StuckSuspects } from '../suspects/stuck-suspects.ts';
 import type { NodeHold } from '../suspects/suspect-nodes.ts';
 import type { Reason } from './reason-code.ts';
 
@@ -10,6 +11,11 @@ const RUNS_ALONE = 'runs alone because it was lost with its node twice';
 
 export function suspectReason(state: CellState, module: ModuleRecord): Reason[] {
   return mustRunAlone(state, module) ? [{ code: 'again', text: `it ${RUNS_ALONE}` }] : [];
+}
+
+export function stuckReason(stuck: StuckSuspects, module: ModuleRecord): Reason[] {
+  const text = stuck.reasonFor(module);
+  return text === '' ? [] : [{ code: 'full', text }];
 }
 
 /**

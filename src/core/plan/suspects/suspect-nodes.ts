@@ -2,7 +2,6 @@
 import { readyAt } from '../../cell/state/history/execution-history.ts';
 import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import { limitsOf } from '../../cell/state/scheduling/permits.ts';
-import { isRunning } from '../../cell/state/scheduling/queued-ahead.ts';
 import { isolatesSuspects, suspectOn } from '../../cell/state/scheduling/suspects.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../../cell/state/state.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -10,6 +9,7 @@ import { EMPTYING_MS_MIN } from '../limits.ts';
 import { Choices, closeCapacity, type NodeCapacity } from '../placement.ts';
 import { choicesFor, type PlanContext } from '../plan-context.ts';
 import type { Unapplied } from '../unapplied.ts';
+import { runningSince } from './stuck-suspects.ts';
 
 /** A node that gets no claims, so that it becomes empty for a suspect. */
 export interface NodeHold {
@@ -77,13 +77,11 @@ export class SuspectNodes {
     const { state, now } = seen;
     if (mutant(state.hooks, 'suspect-holds-no-node')) return;
     const patienceMs = Math.max(EMPTYING_MS_MIN, (now - readyAt(suspect)) / 2);
-    const isLong = (other: ModuleRecord): boolean =>
-      isRunning(other) && now - other.startedAt >= patienceMs;
     const best = choicesFor(seen, suspect)
       .all()
       .filter(({ totalMilliCpu }) => totalMilliCpu >= suspect.requirement.milliCpu)
       .toSorted((a, b) => this.claimsOn(a) - this.claimsOn(b) || a.record.id - b.record.id)
-      .find(({ record }) => ![...record.claims.values()].some(isLong));
+      .find(({ record }) => runningSince(record, now - patienceMs) === undefined);
     if (best === undefined) return;
     closeCapacity(best);
     this.holds.push({ suspect, session: best.record });

@@ -12,6 +12,7 @@ import type { RunRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { PlacementCheck } from '../../../core/plan/placement-check.ts';
+import { StuckSuspects } from '../../../core/plan/suspects/stuck-suspects.ts';
 import { keyAdvice } from '../../../core/text/health.ts';
 import type { EventName } from '../../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
@@ -167,14 +168,16 @@ export class Alerts implements Duty {
   *#unplaceable(): Generator<Sighting> {
     const { state } = this.#replica;
     const placement = new PlacementCheck(state);
+    const stuck = new StuckSuspects(state, this.#replica.logNow);
     for (const run of state.runs.values()) {
-      const module = hasReceivers(state, run) ? placement.unplaceableOf(run) : undefined;
+      if (!hasReceivers(state, run)) continue;
+      const module = placement.unplaceableOf(run) ?? stuck.firstOf(run);
       if (module === undefined || !this.#isWanted('unplaceable', run)) continue;
       const alert: Sighting['alert'] = () => ({
         event: 'unplaceable',
         run: run.number,
         module: moduleTitle(module),
-        reason: placement.reasonFor(module),
+        reason: stuck.reasonFor(module) || placement.reasonFor(module),
       });
       yield { key: run.runId, alert };
     }

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { demandsOf } from '../../../../src/features/elastic/core/demands.ts';
-import { nodeId } from '../../../../src/core/lib/ids.ts';
+import { nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
+import type { PlannableSession } from '../../../../src/core/plan/planner.ts';
 import type { ElasticReport } from '../../../../src/records/automation/elastic.ts';
 import { MODULES_PER_RUN_MAX } from '../../../../src/records/limits.ts';
 import { Scaler } from '../../../../src/features/elastic/runtime/scaler.ts';
@@ -11,8 +12,14 @@ import type { Replica } from '../../../../src/runtime/member/replica.ts';
 import { cellName, module, TestCell } from '../../../core/cell/support/cells.ts';
 import { FakeContext } from '../../../runtime/fake-context.ts';
 
-/** Runs a leader for 10 s with one waiting module, and two nodes that send this report. */
-function lead(report: Partial<ElasticReport>): { runners: string[]; scans: number } {
+/**
+ * Runs a leader for 10 s with one waiting module, and two nodes that send this report.
+ * @param prepare Changes the cell, and returns the sessions that take work.
+ */
+function lead(
+  report: Partial<ElasticReport>,
+  prepare: (cell: TestCell, run: RunNumber) => PlannableSession[] = () => [],
+): { runners: string[]; scans: number } {
   const fake = new FakeContext();
   const { context } = fake;
   const cell = new TestCell();
@@ -25,6 +32,7 @@ function lead(report: Partial<ElasticReport>): { runners: string[]; scans: numbe
     fake.connected.add(nodeId(name));
   }
   const run = cell.state.runs.get(cell.submit([module('waiting')]))!;
+  const open = prepare(cell, run.number);
   let scans = 0;
   const { modules } = run;
   Object.defineProperty(run, 'modules', {
@@ -43,7 +51,7 @@ function lead(report: Partial<ElasticReport>): { runners: string[]; scans: numbe
     stamp: () => cell.now,
     propose,
   } as unknown as Replica;
-  const plannable = (): [] => [];
+  const plannable = (): PlannableSession[] => open;
   const scaler = new Scaler({ context, replica, sessions, plannable, handOver: () => true });
   for (let second = 0; second < 10; second++) {
     fake.pass(1000);
@@ -58,6 +66,20 @@ test('nodes take turns running the --on-backlog command', () => {
   const { runners, scans } = lead({ backlog: { afterMs: 0, cooldownMs: 4000 } });
   assert.deepEqual(runners, ['a', 'b', 'a']);
   assert.ok(scans > 0);
+});
+
+test('a module that must run alone is a backlog unless a node is empty', () => {
+  const isBacklog = (losses: number, isBusy: boolean): boolean =>
+    lead({ backlog: { afterMs: 0, cooldownMs: 4000 } }, (cell, run) => {
+      cell.apply({ type: 'level', level: 8 });
+      Object.assign(cell.module(run, 0), { losses });
+      const session = cell.open('c', { capabilities: { slots: 4 } });
+      if (isBusy) cell.claim(cell.submit([module('server')]), 0, session);
+      return [{ session, slots: 4, load: 0 }];
+    }).runners.length > 0;
+  assert.equal(isBacklog(2, true), true);
+  assert.equal(isBacklog(1, true), false);
+  assert.equal(isBacklog(2, false), false);
 });
 
 test('--hours and --not-on-battery do not trigger scans of the queue for waiting modules', () => {
