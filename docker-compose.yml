@@ -17,9 +17,11 @@ x-node: &node
   security_opt: ['no-new-privileges:true']
   # The image defines the check: /readyz returns 200 once the node has joined a cluster with a leader.
   healthcheck:
-    interval: 5s
-    timeout: 5s
-    start_period: 20s
+    # Each check starts Node.js, which adds up with many workers.
+    interval: 15s
+    timeout: 10s
+    # Many containers that start at once slow each other down. The first success ends this period.
+    start_period: 2m
     retries: 3
 
 x-environment: &environment

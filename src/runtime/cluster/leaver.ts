@@ -78,7 +78,7 @@ export class Leaver {
    * waiting for the node to exit.
    */
   leave(now: boolean, done: (departure: Departure) => void, isPatient = false): void {
-    const unansweredMs = isPatient ? TEMPORARY_PATIENCE_MS : DEPART_MS;
+    const leavesForGood = !now && this.#context.capabilities.temporary === true;
     const { worker } = this.#parts;
     const started = this.#context.now();
     worker.drain(now);
@@ -107,10 +107,13 @@ export class Leaver {
             worker.kill();
           }
           if (!worker.idle && at < requeueAt + requeueMs) return;
-          handOverUntil = at + this.#handOverMs(now);
+          handOverUntil = at + this.#handOverMs(leavesForGood);
           departAt = handOverUntil + DEPART_MS;
           requestingSince = at;
         }
+        // Once a temporary node's hand-over has begun, it must outlast elections and restarts.
+        const isHandingOver = leavesForGood && this.#repliedAt >= requestingSince;
+        const unansweredMs = isPatient || isHandingOver ? TEMPORARY_PATIENCE_MS : DEPART_MS;
         // Only a leader can hand over files, so without one there is nothing to wait for.
         const isUnanswered = at - Math.max(requestingSince, this.#repliedAt) >= unansweredMs;
         const isOutside = this.#parts.target().cell === '' || this.#context.keyWait.isWaiting;
@@ -134,8 +137,8 @@ export class Leaver {
   }
 
   /** A temporary node stays much longer, because it will not return with the files that it keeps. */
-  #handOverMs(now: boolean): number {
-    if (!now && this.#context.capabilities.temporary === true) return TEMPORARY_HAND_OVER_MS;
+  #handOverMs(leavesForGood: boolean): number {
+    if (leavesForGood) return TEMPORARY_HAND_OVER_MS;
     return this.#hasRequeued ? HAND_OVER_NOW_MS : HAND_OVER_MS;
   }
 

@@ -200,7 +200,6 @@ async function scaleDown(): Promise<void> {
 }
 
 async function restartCluster(): Promise<void> {
-  await shell('docker compose up --detach --wait --scale worker=1');
   await shell('docker compose down; docker compose up --detach --wait');
   await shell('skein runs download latest --final --out restarted; diff -r scaled restarted');
   await shell('docker compose down --volumes');
@@ -214,7 +213,8 @@ async function runInBox(t: TestContext): Promise<void> {
   const script = join(repository, 'test/hosts/support/base-images.sh');
   await execute('bash', [script, process.execPath, directory], { env: npmEnvironment() });
   const env = { ...process.env, TEST_COMPOSE_HOME: directory };
-  await testInBox('docker', import.meta.filename, [], env);
+  // After a failure, Compose may still be waiting for the workers.
+  await testInBox('docker', import.meta.filename, ['--test-force-exit'], env);
 }
 
 if (boxEngine === undefined) {

@@ -99,6 +99,19 @@ for (const losesLeader of [false, true])
     assert.ok(pool.runOf('busy')!.modules.every(({ losses }) => losses === 0));
   });
 
+test('a hand-over continues after the permanent nodes have restarted [full]', () => {
+  const pool = new Pool(1);
+  pool.makeOnlyCopies();
+  pool.signal();
+  pool.run(1000);
+  for (const node of pool.permanent) pool.crash(node, 'process');
+  pool.run(20_000);
+  pool.setPermanentDiskSpace(1e9);
+  for (const node of pool.permanent) pool.boot(node);
+  pool.untilGone(60_000);
+  pool.assertHandedOver('make');
+});
+
 test('a second signal ends the hand-over of a temporary node [full]', () => {
   const pool = new Pool(1);
   pool.makeOnlyCopies();
