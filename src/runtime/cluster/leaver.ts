@@ -81,6 +81,7 @@ export class Leaver {
     const leavesForGood = !now && this.#context.capabilities.temporary === true;
     const { worker } = this.#parts;
     const started = this.#context.now();
+    worker.isHandingOver = leavesForGood && worker.claimsReceived > 0;
     worker.drain(now);
     this.#hasRequeued ||= now;
     let requeueAt = now ? started : started + FINISH_MS;
@@ -152,6 +153,7 @@ export class Leaver {
     if (cell === '' || node === '') return;
     this.#lastId += 1;
     this.#requestedNode = node;
+    if (!handOver) this.#parts.worker.isHandingOver = false;
     this.#hasRequestedEarly ||= !this.#parts.worker.idle;
     this.#context.sendWork(node, {
       type: 'leave',
@@ -163,6 +165,17 @@ export class Leaver {
     });
   }
 
+  /**
+   * A leader reports a complete hand-over before it ends the session. A release without that report
+   * means only that the session has expired, so a temporary node stays and opens another.
+   */
+  #updateRelease(from: NodeId, reply: Extract<WorkMessage, { type: 'leaveReply' }>): void {
+    const { worker } = this.#parts;
+    const isComplete = reply.hint.node === from && reply.lastCopies === 0 && !reply.done;
+    if (isComplete) worker.isHandingOver = false;
+    if (reply.done && !worker.isHandingOver) this.#isReleased = true;
+  }
+
   receive(from: NodeId, message: Extract<WorkMessage, { type: 'leave' | 'leaveReply' }>): void {
     if (message.type === 'leaveReply') {
       const own = message.id > this.#firstId && message.id <= this.#lastId;
@@ -172,7 +185,7 @@ export class Leaver {
       // The other side of a partition may need files about which this cell knows nothing.
       if (own && message.isHandedOver === true)
         this.#isConfirmed = this.#parts.worker.hasWorkedOnlyFor(message.hint.cell);
-      if (message.done && own && from === this.#requestedNode) this.#isReleased = true;
+      if (own && from === this.#requestedNode) this.#updateRelease(from, message);
       return;
     }
     if (message.node !== from) return;

@@ -92,6 +92,11 @@ export class Worker {
   /** The cell of all sessions so far. It is undefined before the first, and '' if they differ. */
   #onlyCell: CellId | '' | undefined;
   #session: Session = { state: 'none' };
+  /**
+   * Whether this stopping node replaces a lost session. The leader hands over the files only of
+   * nodes that have one.
+   */
+  isHandingOver = false;
   /** The member ID that the session was opened with; '' if the node stores no log. */
   #member: MemberId | '' = '';
   /** The capabilities that the session was opened with. */
@@ -455,7 +460,7 @@ export class Worker {
     if (
       this.#cell === '' ||
       this.#leader === '' ||
-      this.#executions.stopping ||
+      (this.#executions.stopping && !this.isHandingOver) ||
       member === undefined ||
       this.#isUnpacking()
     )

@@ -39,9 +39,10 @@ class Pool extends Scene {
     for (const { blobs } of this.permanent) blobs.bytesMax = bytes;
   }
 
+  /** The modules run long enough to leave logs as well as artifacts. */
   makeOnlyCopies(): void {
     this.setPermanentDiskSpace(0);
-    this.work('make', 500, { files: { inputs: [], outputs: [{ name: 'o', pattern: 'o' }] } });
+    this.work('make', 6000, { files: { inputs: [], outputs: [{ name: 'o', pattern: 'o' }] } });
     this.demandSuccess('make', 60_000);
   }
 
@@ -75,7 +76,7 @@ class Pool extends Scene {
   assertHandedOver(key: string): void {
     const run = this.runOf(key)!;
     const retained = run.modules.flatMap(({ index }) => retainedBy(run, index));
-    assert.ok(retained.length >= this.workers.length);
+    assert.ok(retained.length >= 2 * this.workers.length);
     for (const { cid } of retained) {
       const hasCopy = ({ blobs }: SimNode): boolean => blobs.whole.has(cid);
       assert.ok(this.permanent.some(hasCopy), `no permanent node has ${cid}`);
@@ -108,6 +109,22 @@ test('a hand-over continues after the permanent nodes have restarted [full]', ()
   pool.run(20_000);
   pool.setPermanentDiskSpace(1e9);
   for (const node of pool.permanent) pool.boot(node);
+  pool.untilGone(60_000);
+  pool.assertHandedOver('make');
+});
+
+test('a hand-over continues after the worker has lost its session [full]', () => {
+  const pool = new Pool(1);
+  const worker = pool.workers[0]!;
+  pool.makeOnlyCopies();
+  pool.signal();
+  pool.run(1000);
+  pool.isolate(worker);
+  const hasExpired = (): boolean => !pool.leader.replica!.state.sessionOfNode.has(worker.id);
+  pool.until('its session to expire', hasExpired, 40_000);
+  pool.healAll();
+  pool.run(20_000);
+  pool.setPermanentDiskSpace(1e9);
   pool.untilGone(60_000);
   pool.assertHandedOver('make');
 });
