@@ -32,7 +32,7 @@ function start(system: System, ...args: string[]): Started {
   const file = join(root, `${started.length}.log`);
   const log = fs.openSync(file, 'a');
   const options = { cwd: project, stdio: ['ignore' as const, log, log] };
-  const env = { PATH: process.env['PATH'], HOME: home, DOCKER_HOST: `unix://${root}/none.sock` };
+  const env = { PATH: '/usr/bin:/bin', HOME: home, DOCKER_HOST: `unix://${root}/none.sock` };
   const child =
     system === 'win32'
       ? spawn('wine', [windowsNode, `Z:${program}`, ...args], options)

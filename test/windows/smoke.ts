@@ -6,10 +6,11 @@ import assert from 'node:assert/strict';
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { replaceFile } from '../../src/io/blobs/replace-file.ts';
 
 const WAIT_MS = 60_000;
 const program = join(import.meta.dirname, '../../dist/node.js');
@@ -104,6 +105,18 @@ const checks: Readonly<Record<string, () => Promise<void>>> = {
     const { ok, text } = await run(module, '--logs', '--out', 'results');
     assert.ok(ok && text.includes('printed'), text);
     assert.equal(readFileSync(join(root, 'results/out.txt'), 'utf8'), 'a "b"\n');
+  },
+  'a stored file can be replaced while it is read-only or open': async () => {
+    const [file, target] = [join(root, 'new'), join(root, 'stored')];
+    const store = async (text: string): Promise<void> => {
+      writeFileSync(file, text, { mode: 0o400 });
+      await replaceFile(file, target);
+      assert.equal(readFileSync(target, 'utf8'), text);
+    };
+    await store('first');
+    await store('second');
+    const reader = await open(target);
+    await store('third').finally(() => reader.close());
   },
   'a failing command reports its exit code': async () => {
     const { ok, text } = await run({ run: 'exit 7' });

@@ -5,16 +5,7 @@
  */
 import { createHash, hash, webcrypto } from 'node:crypto';
 import fs from 'node:fs';
-import {
-  open,
-  readdir,
-  rename,
-  rm,
-  stat,
-  utimes,
-  writeFile,
-  type FileHandle,
-} from 'node:fs/promises';
+import { open, readdir, rm, stat, utimes, writeFile, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -37,6 +28,7 @@ import { FileHandles } from '../disk/file-handles.ts';
 import { writeWithHoles } from '../disk/sparse-files.ts';
 import { setAccessTime } from './access-time.ts';
 import { codeOf, moveTo, readAt, syncDirectory } from './file-operations.ts';
+import { replaceFile } from './replace-file.ts';
 import { syncFileSystem } from './sync-file-system.ts';
 import { SyncAhead } from './sync-ahead.ts';
 import { BlobJournal } from './journal.ts';
@@ -392,7 +384,7 @@ export class DirectoryBlobStore implements BlobStore {
       await handle.writeFile(bytes);
       if (!later && needsSyncs()) await handle.datasync();
       await handle.utimes(new Date(), later ? UNSYNCED : SEAL);
-      await rename(temporary, this.fileOf(wholeFile(cid)));
+      await replaceFile(temporary, this.fileOf(wholeFile(cid)));
       this.#whole.forget(wholeFile(cid));
       if (!later) await syncDirectory(path.join(this.path, WHOLE));
       await handle.close();
@@ -616,7 +608,7 @@ export class DirectoryBlobStore implements BlobStore {
       const temporary = this.temporary();
       try {
         await writeFile(temporary, manifest!, { mode: 0o600, flush: needsSyncs() });
-        await rename(temporary, this.fileOf(manifestFile(cid)));
+        await replaceFile(temporary, this.fileOf(manifestFile(cid)));
       } catch (error) {
         await rm(temporary, { force: true }).catch(() => undefined);
         throw error;

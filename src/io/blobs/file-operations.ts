@@ -1,10 +1,10 @@
 /** Low-level file operations for the blob directory. */
 import fs from 'node:fs';
-import { rename } from 'node:fs/promises';
 import type { BlobDone } from '../../ports/blobs.ts';
 import { needsSyncs } from '../disk/durability.ts';
 import type { FileHandles } from '../disk/file-handles.ts';
 import { SEAL } from './layout.ts';
+import { replaceFile } from './replace-file.ts';
 
 export function readAt(
   handles: FileHandles,
@@ -43,7 +43,7 @@ export async function moveTo(target: string, file: string, sealed = false): Prom
     fs.chmodSync(file, 0o400);
     if (!sealed) fs.utimesSync(file, new Date(), SEAL);
     // Only this call is worth a round trip to the thread pool, because it may delete a large file.
-    await rename(file, target);
+    await replaceFile(file, target);
   } catch (error) {
     // An earlier attempt may have moved the file and then been interrupted.
     if (codeOf(error as Error) !== 'ENOENT' || !fs.existsSync(target)) throw error;

@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { isTransientError } from '../../ports/blobs.ts';
 import { isSealed, isUnsynced, UNSYNCED } from './layout.ts';
+import { replaceFileSync } from './replace-file.ts';
 
 /**
  * The largest blob whose sync is deferred. Syncing a larger one costs little compared with
@@ -148,7 +149,7 @@ export function placeSmallFile(temporary: string, file: string, bytes: Uint8Arra
     // Either the target exists or the file system does not support hard links.
     outcome = keptAs(file, bytes);
   }
-  if (outcome === undefined) fs.renameSync(temporary, file);
+  if (outcome === undefined) replaceFileSync(temporary, file);
   else fs.unlinkSync(temporary);
   return outcome ?? 'written';
 }
