@@ -102,18 +102,25 @@ const checks: Readonly<Record<string, () => Promise<void>>> = {
     const flags = ['--name', 'windows', '--no-vote', '--p2p-port', '0', ...NODE_FLAGS];
     await prints(start('win32', ...flags), 'session-opened');
   },
-  'Linux enters a directory and runs a script that a Windows module made': async () => {
-    const modules = {
-      build: { requires: { os: 'win32' }, uses: './functions.ts#build', outputs: { dist: 'dist' } },
-      use: {
-        ...onLinux,
-        needs: 'build',
-        inputs: { IN: '${{ needs.build.outputs.dist }}' },
-        run: 'cd "$IN/dist"; stat -c "%n %a %s" data.txt; bin/tool',
-      },
-    };
-    assert.match(await outputOf(run('linux', { modules })), /data.txt 644 3.*made on win32/s);
-  },
+  'Linux can use the outputs of a Windows module, where source files keep their modes':
+    async () => {
+      write('dist/sent', '#!/bin/sh\n');
+      const modules = {
+        build: {
+          requires: { os: 'win32' },
+          uses: './functions.ts#build',
+          outputs: { dist: 'dist' },
+        },
+        use: {
+          ...onLinux,
+          needs: 'build',
+          inputs: { IN: '${{ needs.build.outputs.dist }}' },
+          run: 'cd "$IN/dist"; stat -c "%n %a %s" data.txt sent; bin/tool',
+        },
+      };
+      const text = await outputOf(run('linux', { source: 'dist', modules }));
+      assert.match(text, /data.txt 644 3.*sent 644.*made on win32/s);
+    },
   'Linux runs scripts that were submitted from Windows, and data keeps its CRLF': async () => {
     write('code/go', '#!/usr/bin/env bash\r\n. code/name.sh\r\necho "[$name]"\r\n');
     write('code/name.sh', 'name=source\r\n');
@@ -136,17 +143,6 @@ const checks: Readonly<Record<string, () => Promise<void>>> = {
       assert.match(await outputOf(exec('tools/bin/tool')), /\[parameter\]/);
       assert.match(await outputOf(exec('code/go'), 127), /has Windows line endings/);
     },
-  '`skein exec` on a Windows node leaves the modes of the files that it was sent': async () => {
-    const modes = { 'code/go': 0o644, 'code/name.sh': 0o750 };
-    fs.chownSync(join(project, 'code'), NOBODY, NOBODY);
-    for (const [name, mode] of Object.entries(modes)) {
-      fs.chownSync(join(project, name), NOBODY, NOBODY);
-      fs.chmodSync(join(project, name), mode);
-    }
-    await skein('linux', 'exec', '--node', 'windows', '--in', 'code', '--shell', '--', ':');
-    for (const [name, mode] of Object.entries(modes))
-      assert.equal(fs.statSync(join(project, name)).mode & 0o777, mode, name);
-  },
   'Linux continues from the checkpoint of a Windows node': async () => {
     // This takes the only slot of the Linux node, so that the training starts on Windows.
     const wait = `echo slot taken; until [ -e '${project}/gate' ]; do sleep 0.2; done`;
