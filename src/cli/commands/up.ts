@@ -248,7 +248,7 @@ class Stopper implements Observer {
     const mode: StopMode = this.#signals > 1 ? 'now' : 'drain';
     const message =
       mode === 'drain'
-        ? `${name === 'SIGHUP' ? 'The terminal was closed (SIGHUP)' : name}: draining; running modules will finish or be requeued, then the node stops. Press Ctrl-C or send SIGTERM to stop immediately`
+        ? `${name === 'SIGHUP' ? 'SIGHUP, as from a closed terminal' : name}: draining; running modules will finish or be requeued, then the node stops. Press Ctrl-C or send SIGTERM to stop immediately`
         : `${name} again: stopping immediately`;
     this.#observer.notify({
       level: 'info',

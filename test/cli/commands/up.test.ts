@@ -201,7 +201,7 @@ test('closing the terminal drains the node unless SIGHUP is ignored', async (t) 
   const running = bed.start([], { startNode });
   await running.saw(/node-started/);
   for (let time = 0; time < 3; time++) running.signal('SIGHUP');
-  await running.saw(/terminal was closed \(SIGHUP\): draining/);
+  await running.saw(/SIGHUP, as from a closed terminal: draining/);
   assert.deepEqual(stops, ['drain']);
   exit.resolve({ code: 0 });
   assert.equal((await running.done).code, 0);
