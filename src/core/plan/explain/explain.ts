@@ -19,7 +19,8 @@ import {
   type RunRecord,
 } from '../../cell/state/state.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
-import { shownError, shownNote, warningIn } from '../../cell/spec/sentences.ts';
+import { shownError, shownNote } from '../../cell/spec/sentences.ts';
+import { interruptionWarning } from '../../cell/rules/executions/interruptions.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import { memoryText } from '../../text/usage.ts';
@@ -245,7 +246,7 @@ export class Explainer {
       kept.push(...nodeHoldReason(this.#placements?.nodeHoldOn(module)));
     if (!isHeld && kept.length === 0) kept.push({ code: 'soon', text: 'about to be scheduled' });
     const alone = [...suspectReason(this.#state, module), ...stuckReason(this.#stuck, module)];
-    return [...kept, ...files, ...alone, ...warningReason(module)];
+    return [...kept, ...files, ...alone, ...warningReason(this.#state, module)];
   }
 
   #queued({ nodeId }: ModuleRecord): string {
@@ -430,10 +431,9 @@ function failureText({ run, outcome, note }: ModuleRecord): string {
   );
 }
 
-/** Returns the warning that a module got when it was requeued. */
-function warningReason({ phase, note }: ModuleRecord): Reason[] {
-  const warning = phase === 'ready' && note !== '' ? warningIn(note) : undefined;
-  return warning === undefined ? [] : [{ code: 'again', text: `warning: ${warning}` }];
+function warningReason(state: CellState, module: ModuleRecord): Reason[] {
+  const warning = module.phase === 'ready' ? interruptionWarning(state, module) : '';
+  return warning === '' ? [] : [{ code: 'again', text: `warning: ${warning}` }];
 }
 
 export function inOneLine(reasons: readonly Reason[]): string {

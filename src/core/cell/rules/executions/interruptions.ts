@@ -19,13 +19,19 @@ export function withInterruptionWarning(
   module: ModuleRecord,
   note: string,
 ): string {
+  const warning = interruptionWarning(state, module);
+  return warning === '' ? note : appendWarning(note, warning);
+}
+
+/** Returns the warning, or '' if the module does not need it. */
+export function interruptionWarning(state: CellState, module: ModuleRecord): string {
   const { past, checkpoint, staleFence } = module;
-  if (past.length < INTERRUPTIONS_MIN || checkpoint !== null || isForWorkers(module)) return note;
-  if (!supports(state.level, 'interruptionWarnings')) return note;
+  if (past.length < INTERRUPTIONS_MIN || checkpoint !== null || isForWorkers(module)) return '';
+  if (!supports(state.level, 'interruptionWarnings')) return '';
   const interrupted = past.filter((one) => one.fence > staleFence && wasInterrupted(one));
-  if (interrupted.length < INTERRUPTIONS_MIN) return note;
+  if (interrupted.length < INTERRUPTIONS_MIN) return '';
   const longestMs = Math.max(...interrupted.map(({ claimedAt, endedAt }) => endedAt - claimedAt));
-  return appendWarning(note, sentence('keepsRestarting', { seconds: Math.ceil(longestMs / 1000) }));
+  return sentence('keepsRestarting', { seconds: Math.ceil(longestMs / 1000) });
 }
 
 /** A stopping node reports no code for an execution that has printed nothing. */
