@@ -12,6 +12,7 @@ import { SIGNAL_SPREAD_MS } from '../../../src/records/limits.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { lacksPython, python } from '../drivers/python/support.ts';
 import { bench, bundled, command, steps, temporaryFolder, until } from '../harness.ts';
+import { heldSignalWait } from './held-signal-wait.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 const spec = { checkpoint: { folder: 'state', everyMs: 3_600_000 } };
@@ -21,7 +22,7 @@ async function begin(t: TestContext, execution: Execution, graceMs = 60_000) {
   const marks = temporaryFolder(t);
   const blobs = testBlobs(join(marks, 'blobs'));
   const files = executorFileStore(blobs.store);
-  const { executor, notes } = bench(t, { files, graceMs });
+  const { executor, notes } = bench(t, { files, graceMs, supervisorProgram: heldSignalWait(t) });
   const kept: FilesRef[] = [];
   const ended = new Promise<Outcome>((resolve) =>
     executor.start({ ...execution, env: { MARKS: marks } }, resolve, (ref) => kept.push(ref)),
@@ -192,7 +193,7 @@ test(
   'a long command frees its slot while its result waits, and a short one does not wait [full]',
   { skip },
   async (t) => {
-    const { executor } = bench(t);
+    const { executor } = bench(t, { supervisorProgram: heldSignalWait(t) });
     const signalAtExit = (): void => void process.kill(executor.supervisorPid!, 'SIGTERM');
     const run = (text: string): Promise<Outcome> =>
       new Promise((resolve) => executor.start(command(text), resolve, undefined, signalAtExit));

@@ -10,6 +10,7 @@ import { SIGNAL_SPREAD_MS } from '../../../src/records/limits.ts';
 import { SETSID } from '../../support/portable.ts';
 import { bench, bundled, command, lives, temporaryFolder, until } from '../harness.ts';
 import { HELD_TIMEOUT_MS, heldTimeouts } from '../held-timeouts.ts';
+import { heldSignalWait } from './held-signal-wait.ts';
 
 const skip = process.platform === 'win32' && 'needs POSIX signals';
 
@@ -162,15 +163,15 @@ test(
   "a service manager's stop signal requeues command modules but does not interrupt function modules [full]",
   { skip },
   async (t) => {
-    const { run, executor } = bench(t);
+    const { run, executor } = bench(t, { supervisorProgram: heldSignalWait(t) });
     const pids = pidFile(t);
     const began = `echo $$ >> ${pids};`;
     const plain = run(command(`${began} sleep 1000`));
-    const tidy = run(command(`trap 'exit 3' TERM; ${began} while true; do sleep 0.1; done`));
     const go = join(temporaryFolder(t), 'go');
-    const done = run(
-      command(`trap '' TERM; ${began} while [ ! -e ${go} ]; do sleep 0.1; done; echo through`),
-    );
+    const wait = `while [ ! -e ${go} ]; do sleep 0.1; done`;
+    // The result of a short command does not wait, so it must not exit before the last signal.
+    const tidy = run(command(`trap '${wait}; exit 3' TERM; ${began} ${wait}`));
+    const done = run(command(`trap '' TERM; ${began} ${wait}; echo through`));
     const pooled = run(
       bundled(
         `import { appendFileSync, existsSync } from 'node:fs';
@@ -187,8 +188,8 @@ test(
     for (const pid of pidsIn(pids)) process.kill(-pid, 'SIGTERM');
     process.kill(executor.supervisorPid ?? 0, 'SIGTERM');
     assert.equal((await plain).error?.code, 'NODE_STOPPING');
-    assert.equal((await tidy).error?.code, 'NODE_STOPPING');
     writeFileSync(go, '');
+    assert.equal((await tidy).error?.code, 'NODE_STOPPING');
     assert.equal((await done).tail, 'through\n');
     assert.equal((await done).error?.code, 'NODE_STOPPING');
     assert.deepEqual((await pooled).values, { through: 1 });
