@@ -73,11 +73,9 @@ async function compare(desk: HomeHost, nas: string, line: Line): Promise<void> {
   assert.match(first.stderr, says!);
   assert.notDeepEqual(first.compared, expected.compared, 'the warning was needless');
   assert.equal(expected.compared.code, 0, expected.stderr);
-  const next =
-    remedy === 'advised'
-      ? ADVISED.exec(first.stderr)?.[1]
-      : withSkein({ ...line, ...remedy.instead });
-  check(await type(desk, nas, line, next ?? assert.fail(first.stderr)), undefined);
+  const remedied = remedy === 'advised' ? line : { ...line, ...remedy.instead };
+  const next = remedy === 'advised' ? ADVISED.exec(first.stderr)?.[1] : withSkein(remedied);
+  check(await type(desk, nas, remedied, next ?? assert.fail(first.stderr)), undefined);
 }
 
 homeTest(
