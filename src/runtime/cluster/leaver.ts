@@ -120,13 +120,7 @@ export class Leaver {
         const isOutside = this.#parts.target().cell === '' || this.#context.keyWait.isWaiting;
         if (this.#isReleased || isUnanswered || at >= departAt || isOutside) {
           timer.cancel();
-          if (this.#lastCopies > 0)
-            this.#context.note(
-              'warn',
-              'copies-not-handed-over',
-              `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time`,
-              { modules: this.#lastCopies },
-            );
+          this.#warnOfLastCopies();
           done({ isReleased: this.#isReleased, lastCopies: this.#lastCopies });
           return;
         }
@@ -135,6 +129,24 @@ export class Leaver {
         this.#sendRequest(at < handOverUntil);
       },
     );
+  }
+
+  /** `lastCopies` omits a checkpoint that no node could copy, so 0 alone proves nothing. */
+  #warnOfLastCopies(): void {
+    const isTemporary = this.#context.capabilities.temporary === true;
+    if (this.#lastCopies > 0)
+      this.#context.note(
+        'warn',
+        'copies-not-handed-over',
+        `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time`,
+        { modules: this.#lastCopies },
+      );
+    else if (isTemporary && this.#parts.worker.claimsReceived > 0 && !this.isHandedOver)
+      this.#context.note(
+        'warn',
+        'hand-over-unconfirmed',
+        'this node may be leaving with the only copy of a checkpoint, artifact or log: the leader has not confirmed that other nodes have them all. If one is missing, start this node again with the same data directory',
+      );
   }
 
   /** A temporary node stays much longer, because it will not return with the files that it keeps. */

@@ -61,6 +61,8 @@ for (const hasSpace of [true, false]) {
     const key = site.submitModule(500_000, { checkpoint: { folder: 'state', everyMs: 10_000 } });
     site.run(12_000);
     assert.equal(site.handsOver(), hasSpace);
+    const trace = site.cluster.trace.last(200).join('\n');
+    assert.equal(/hand-over-unconfirmed|copies-not-handed-over/.test(trace), !hasSpace);
     const { cid } = site.runOf(key)!.modules[0]!.checkpoint!.files;
     assert.equal(
       site.permanent.some(({ blobs }) => blobs.whole.has(cid)),
