@@ -135,6 +135,9 @@ spec:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
+            # This gives a restarted node time to get its vote back. An update on Kubernetes 1.32
+            # ignores minReadySeconds for parallel pods, and stops the next one at once.
+            successThreshold: 3
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }

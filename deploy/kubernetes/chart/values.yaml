@@ -32,7 +32,8 @@ workers:
   # Further node options, such as --label=big.
   args: []
   resources:
-    requests: { cpu: '2', memory: 2Gi }
+    # If the host's disk fills up, pods that use more than they requested are evicted first.
+    requests: { cpu: '2', memory: 2Gi, ephemeral-storage: 5Gi }
     limits: { cpu: '2', memory: 2Gi }
   nodeSelector: {}
   tolerations: []
@@ -52,3 +53,6 @@ readinessProbe:
   httpGet: { path: /readyz, port: http }
   periodSeconds: 5
   timeoutSeconds: 5
+  # This gives a restarted node time to get its vote back. An update on Kubernetes 1.32
+  # ignores minReadySeconds for parallel pods, and stops the next one at once.
+  successThreshold: 3
