@@ -83,6 +83,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/core',
     'src/options',
     'src/options.ts',
+    'src/errors.ts',
     'src/version.ts',
   ],
   'src/client': [
@@ -185,6 +186,7 @@ export const exceptions = new Set([
   'src/web/logs/log-window.ts → src/core/lib/json-text.ts',
   'src/web/logs/log-window.ts → src/core/lib/terminal-text.ts',
   'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
+  'src/web/new-run/local-project.ts → src/core/lib/program-start.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
   'src/web/new-run/source-directory.ts → src/core/patterns/selection.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/files/source/ignore-patterns.ts',

@@ -12,7 +12,7 @@ import {
 } from '../../options.ts';
 import { loadConfig } from '../../options/config-file.ts';
 import { definitions, type OptionDefinition } from '../../options/definitions.ts';
-import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
+import { SIGNAL_SPREAD_MS } from '../../core/cell/spec/limits.ts';
 import type { Note, Observer } from '../../ports/observer.ts';
 import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';

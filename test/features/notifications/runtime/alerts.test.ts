@@ -9,7 +9,7 @@ import { MINUTE, Schedules } from '../../triggers/runtime/schedules.ts';
 import { leading } from './leading.ts';
 
 test('a module that must run alone is reported once if no node becomes empty', () => {
-  const clock = new Schedules();
+  const clock = new Schedules('2026-05-01T00:00');
   const { cell } = clock;
   cell.apply({ type: 'level', level: 8 });
   const value = encodeValue('receivers', {
