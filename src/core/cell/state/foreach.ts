@@ -465,12 +465,16 @@ function foreachOf(item: ModuleRecord): ForeachSpec {
 }
 
 /** Hashes what distinguishes an item from the others: its value, node or the digest of its file. */
-export function hashItem(hasher: Hasher, item: ModuleRecord): void {
+export function hashItem(
+  hasher: Hasher,
+  item: ModuleRecord,
+  normalise = <T>(data: T): T => data,
+): void {
   const { source } = foreachOf(item);
   if (source.type === 'nodes') return void hasher.word(3).text(nodeOfItem(item)!.nodeId);
   const isNoted = source.type === 'list' || (source.type === 'value' && source.noted === true);
   if (!isFiles(source)) {
-    const itself = itemSource(item);
+    const itself = normalise(itemSource(item));
     if (itself.type !== 'value') return;
     hasher.word(1).text(jsonText(itself.value) + typedNumbersText(itself.value, itself.types));
     if (isNoted && itself.written !== undefined) hasher.text(jsonText(itself.written));

@@ -1,7 +1,9 @@
 /**
  * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key therefore stays the
  * same after a takeover, and when both sides of a partition create a run for the same request.
+ * It ignores byte order marks, which a side below level 8 drops.
  */
+import { withoutLeadingMarks } from '../../../lib/byte-order-mark.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../../lib/hash.ts';
 import { jsonText } from '../../../lib/json-text.ts';
@@ -33,7 +35,7 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   // Include the item's content in the key. Two sides of a partition may have computed different
   // lists, and an external service must not mistake one item for another.
   const hasher = new Hasher().text(requestDigest(run));
-  hashItem(hasher, module);
+  hashItem(hasher, module, withoutLeadingMarks);
   // A node may have another position in the other side's list.
   return `${hasher.hex()}/${nodeOfItem(module) === undefined ? name : specOf(module).name}`;
 }
@@ -55,7 +57,8 @@ function requestDigest(run: RunRecord): string {
       const share = filesOfParam(run.spec.params, name)?.share;
       if (share !== undefined) values[name] = shareFilesText(share);
     }
-    const params = jsonText(values);
-    return new Hasher().text(run.requestKey).text(run.spec.name).text(params).hex();
+    const params = jsonText(withoutLeadingMarks(values));
+    const pipeline = withoutLeadingMarks(run.spec.name);
+    return new Hasher().text(run.requestKey).text(pipeline).text(params).hex();
   });
 }
