@@ -96,8 +96,6 @@ spec:
             - --p2p-port=9000
             - --http-host=0.0.0.0
             - --http-port=8080
-            # A pod that is cut off from the majority stays unready, so the service sends it no clients.
-            - --takeover=never
             # A pod keeps its name when it returns with another IP address.
             - --announce=$(POD_NAME).skein-peers:9000
             - --http-allow-host=skein

@@ -68,7 +68,7 @@ function nodeOptionsOf(workload: KubernetesObject, pod: string): ReturnType<type
 test("the StatefulSet's pods have valid options, list each other as peers and never take over", () => {
   const voters = readManifest()['StatefulSet/skein']!;
   const { serviceName, replicas, template } = voters.spec;
-  const { bootstrap, announce, p2pPort, httpPort, takeover } = nodeOptionsOf(voters, 'skein-1');
+  const { bootstrap, announce, p2pPort, httpPort } = nodeOptionsOf(voters, 'skein-1');
   assert.equal(bootstrap.length, replicas);
   for (const [at, address] of bootstrap.entries())
     assert.ok(address.endsWith(`/skein-${at}.${serviceName}/tcp/${p2pPort.port}`), address);
@@ -77,7 +77,7 @@ test("the StatefulSet's pods have valid options, list each other as peers and ne
     [p2pPort.port, httpPort.port],
     template.spec.containers[0].ports.map(({ containerPort }) => containerPort),
   );
-  assert.equal(takeover, 'never');
+  assert.doesNotMatch(JSON.stringify(voters), /takeover/i, 'the released default must stay');
 });
 
 test(

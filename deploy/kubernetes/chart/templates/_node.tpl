@@ -50,7 +50,6 @@ tolerations: {{- toYaml . | nindent 2 }}
 - --p2p-port=9000
 - --http-host=0.0.0.0
 - --http-port=8080
-- --takeover=never
 {{- end }}
 
 {{- define "skein.container" -}}
