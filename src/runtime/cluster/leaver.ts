@@ -55,6 +55,8 @@ export class Leaver {
   #hasRequeued = false;
   /** The number of modules whose artifacts exist only on this node. */
   #lastCopies = 0;
+  /** Whether files remained to be copied at the leader's last reply before the release. */
+  #hasFilesLeft = false;
   #isConfirmed = false;
   /** Whether a request was sent before all results were recorded, so the leader may miss files. */
   #hasRequestedEarly = false;
@@ -131,17 +133,18 @@ export class Leaver {
     );
   }
 
-  /** `lastCopies` omits a checkpoint that no node could copy, so 0 alone proves nothing. */
+  /** Once the session has ended, `lastCopies` omits checkpoints and logs, so 0 proves nothing. */
   #warnOfLastCopies(): void {
     const isTemporary = this.#context.capabilities.temporary === true;
+    const mayHaveFiles = this.#hasFilesLeft || this.#parts.worker.claimsReceived > 0;
     if (this.#lastCopies > 0)
       this.#context.note(
         'warn',
         'copies-not-handed-over',
-        `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time`,
+        `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time. To make them available, start this node again with the same data directory`,
         { modules: this.#lastCopies },
       );
-    else if (isTemporary && this.#parts.worker.claimsReceived > 0 && !this.isHandedOver)
+    else if (isTemporary && mayHaveFiles && !this.isHandedOver)
       this.#context.note(
         'warn',
         'hand-over-unconfirmed',
@@ -192,7 +195,10 @@ export class Leaver {
     if (message.type === 'leaveReply') {
       const own = message.id > this.#firstId && message.id <= this.#lastId;
       if (own) this.#lastCopies = message.lastCopies;
-      if (own && message.hint.node === from) this.#repliedAt = this.#context.now();
+      if (own && message.hint.node === from) {
+        this.#repliedAt = this.#context.now();
+        if (!message.done) this.#hasFilesLeft = message.lastCopies > 0;
+      }
       if (own && message.lastCopies > 0) this.#isConfirmed = false;
       // The other side of a partition may need files about which this cell knows nothing.
       if (own && message.isHandedOver === true)

@@ -31,6 +31,27 @@ class Site extends Scene {
     for (const { blobs } of this.permanent) blobs.bytesMax = 0;
   }
 
+  freeDisks(): void {
+    for (const { blobs } of this.permanent) blobs.bytesMax = 1e9;
+  }
+
+  /** Starts a training whose checkpoints no other node can store, and returns its run's key. */
+  trainWithFullDisks(): string {
+    this.fillDisks();
+    const key = this.submitModule(500_000, { checkpoint: { folder: 'state', everyMs: 10_000 } });
+    this.run(12_000);
+    return key;
+  }
+
+  /** Kills the temporary node, which thus leaves no log, and starts it unable to get the module. */
+  restartWithoutWork(): void {
+    this.crash(this.temporary, 'process');
+    this.run(15_000);
+    this.temporary.capabilities = { labels: {} };
+    this.boot(this.temporary);
+    this.run(3000);
+  }
+
   /** Stops the temporary node, and returns whether its hand-over was confirmed. */
   handsOver(): boolean {
     const { runtime } = this.temporary;
@@ -70,6 +91,37 @@ for (const hasSpace of [true, false]) {
     );
   });
 }
+
+test('retries the hand-over of a checkpoint until another node has space [full]', () => {
+  const site = new Site();
+  const key = site.trainWithFullDisks();
+  site.restartWithoutWork();
+  const { runtime } = site.temporary;
+  site.cluster.leaveNode(site.temporary, false);
+  site.run(20_000);
+  site.freeDisks();
+  site.until('the node has left', () => site.temporary.state === 'down', 20_000, 100);
+  const { cid } = site.runOf(key)!.modules[0]!.checkpoint!.files;
+  assert.ok(site.permanent.some(({ blobs }) => blobs.whole.has(cid)));
+  assert.ok(runtime!.isHandedOver);
+});
+
+test('a node does not wait for a checkpoint that it does not have [full]', () => {
+  const site = new Site();
+  const key = site.trainWithFullDisks();
+  site.temporary.blobs.lose(site.runOf(key)!.modules[0]!.checkpoint!.files.cid);
+  site.restartWithoutWork();
+  site.cluster.leaveNode(site.temporary, false);
+  site.until('the node has left', () => site.temporary.state === 'down', 30_000, 100);
+});
+
+test('a node that was restarted to hand over its files warns if that fails again [full]', () => {
+  const site = new Site();
+  site.trainWithFullDisks();
+  site.restartWithoutWork();
+  assert.equal(site.handsOver(), false);
+  assert.match(site.cluster.trace.last(200).join('\n'), /hand-over-unconfirmed/);
+});
 
 test('does not confirm the hand-over of a node that has lost its session [full]', () => {
   const site = new Site();

@@ -33,7 +33,7 @@ import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { Routine } from '../../routine.ts';
 import { CheckpointIntake } from '../results/checkpoint-intake.ts';
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
-import { CheckpointHandOver } from './checkpoint-hand-over.ts';
+import { CheckpointHandOver, type CheckpointHandOverInit } from './checkpoint-hand-over.ts';
 import { Confirmations } from './confirmations.ts';
 import type { CopiesInit } from './copies-init.ts';
 import type { CopyOutcome } from '../../blobs/copy-requests.ts';
@@ -54,6 +54,8 @@ import { UntrackedCopies } from './untracked-copies.ts';
 import { slowLast, totalSize } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { producersFor } from '../../../core/cell/state/lists/same-row.ts';
+
+type Init = CopiesInit & Pick<CheckpointHandOverInit, 'inventory'>;
 
 /** A module whose artifacts are under-replicated. */
 interface Short {
@@ -99,7 +101,7 @@ interface Leaving {
 
 export class Copies {
   readonly checkpoints: CheckpointIntake;
-  readonly #init: CopiesInit;
+  readonly #init: Init;
   readonly #short = new Map<ModuleRecord, Short>();
   /**
    * Nodes without disk space. They are the last choice for copies until this time (monotonic ms).
@@ -121,7 +123,7 @@ export class Copies {
   #cursor: Iterator<Short> = this.#short.values();
   #stopped = false;
 
-  constructor(init: CopiesInit) {
+  constructor(init: Init) {
     this.#init = init;
     this.checkpoints = new CheckpointIntake({
       ...init,
