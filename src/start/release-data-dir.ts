@@ -1,7 +1,7 @@
 /** Unlocks a stopped node's data directory, and deletes it if it was made only for this start. */
 import { errorMessage, tryOr } from '../errors.ts';
 import { KeptDirectories } from '../executor/workdir/kept-directories.ts';
-import { entriesToKeep, unlist } from '../io/data-dir/temporary-dirs.ts';
+import { entriesToKeep, setHandedOver, unlist } from '../io/data-dir/temporary-dirs.ts';
 import { removeTree } from '../io/disk/remove-tree.ts';
 import { readSecretFile } from '../io/key/read-secret-file.ts';
 import type { Basis } from './basis.ts';
@@ -9,6 +9,11 @@ import type { Basis } from './basis.ts';
 /** @param isHandedOver Whether the leader confirmed that the cluster needs none of its files. */
 export async function releaseDataDir(basis: Basis, isHandedOver: boolean): Promise<void> {
   const { dataDir, workDir, extras } = basis;
+  // The mark lets the next node turn to another leftover directory of this host.
+  if (dataDir.isLeftover === true) {
+    const isUnneeded = tryOr(() => reasonToKeep(basis, isHandedOver) === undefined, false);
+    setHandedOver(dataDir.path, isUnneeded);
+  }
   if (dataDir.isDisposable !== true) return dataDir.release();
   const reportKept = (reason: string): void =>
     extras.observer.notify({

@@ -35,7 +35,14 @@ import {
   usableDirs,
   type DefaultDir,
 } from './host-dirs.ts';
-import { createTemporaryDir, isListed, temporaryDirs, temporaryRoot } from './temporary-dirs.ts';
+import {
+  createTemporaryDir,
+  handedOverLast,
+  isListed,
+  setHandedOver,
+  temporaryDirs,
+  temporaryRoot,
+} from './temporary-dirs.ts';
 
 /**
  * Processes that start simultaneously can block each other from taking the lock. They keep retrying
@@ -79,6 +86,8 @@ export interface DataDir {
    * one may hold files of another cluster, about which the present leader knows nothing.
    */
   readonly isDisposable?: true;
+  /** Set if an earlier temporary node created the directory and left it behind. */
+  readonly isLeftover?: true;
   /** The socket on which the CLI reaches this node. */
   readonly socketPath: string;
   /** Warnings about other users or hosts that have access to the directory. */
@@ -166,7 +175,7 @@ async function acquireTemporary(env: Environment, host: LockHost): Promise<DataD
 
 async function acquireLeftover(env: Environment, host: LockHost): Promise<DataDir | undefined> {
   const isOwn = (path: string): boolean => otherHostOf(path, host) === undefined && isListed(path);
-  for (const path of temporaryDirs(env)) {
+  for (const path of handedOverLast(temporaryDirs(env))) {
     if (!isOwn(path)) continue;
     // The directory's node may begin to delete it at any time until this process has the lock.
     const dir = await tryAcquire(path, undefined, env, host).catch((error: unknown) => {
@@ -176,7 +185,8 @@ async function acquireLeftover(env: Environment, host: LockHost): Promise<DataDi
     if (typeof dir === 'string') continue;
     if (isOwn(path)) {
       recordHost(path, host);
-      return dir;
+      setHandedOver(path, false);
+      return { ...dir, isLeftover: true };
     }
     dir.release();
   }

@@ -3,7 +3,7 @@
  * system may start such nodes on thousands of hosts, so they stay out of the numbered directories.
  * A name is never reused, and a directory is listed only while it records its host.
  */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryOr } from '../../errors.ts';
 import { dataRoot, SOCKET_NAME } from '../paths.ts';
@@ -32,6 +32,8 @@ const DISPOSABLE: ReadonlySet<string> = new Set([
   'work',
 ]);
 const LOCK_FILE = /^lock-[0-9a-f]{16}(?:\.host)?$/;
+/** This empty file exists from a complete hand-over until the next node takes the directory. */
+const HANDED_OVER_FILE = 'handed-over';
 
 export function temporaryRoot(env: Environment): string {
   return join(dataRoot(env), 'temporary');
@@ -56,6 +58,18 @@ export function createTemporaryDir(env: Environment, { name }: LockHost): string
 
 export function isListed(dir: string): boolean {
   return existsSync(join(dir, HOST_FILE));
+}
+
+/** Puts the directories that may hold last copies first, and otherwise keeps the order. */
+export function handedOverLast(dirs: readonly string[]): string[] {
+  const handedOver = new Set(dirs.filter((dir) => existsSync(join(dir, HANDED_OVER_FILE))));
+  return [...dirs.filter((dir) => !handedOver.has(dir)), ...handedOver];
+}
+
+/** The mark affects only the order of reuse, so a failure is ignored. The caller holds the lock. */
+export function setHandedOver(dir: string, isHandedOver: boolean): void {
+  const file = join(dir, HANDED_OVER_FILE);
+  tryOr(() => (isHandedOver ? writeFileSync(file, '') : rmSync(file, { force: true })), undefined);
 }
 
 /** Keeps other nodes from taking a directory that is to be deleted. The caller holds its lock. */

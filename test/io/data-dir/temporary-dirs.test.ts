@@ -80,6 +80,23 @@ test('without a complete hand-over, the next node on that host finds the directo
   assert.ok(existsSync(dir.path), 'it may hold files of another cluster');
 });
 
+test('successive nodes use each leftover directory until it is handed over', async () => {
+  const dirs = [await start(), await start(), await start()];
+  for (const dir of dirs) dir.release();
+  const [a, b, c] = dirs.map(({ path }) => path).toSorted();
+  const used: string[] = [];
+  for (const isHandedOver of [true, false, true, true, true]) {
+    const dir = await start();
+    used.push(dir.path);
+    await stop(dir, { isHandedOver });
+  }
+  assert.deepEqual(used, [a, b, b, c, a]);
+  const [stopped, killed] = [await start(), await start()];
+  await stop(stopped);
+  killed.release();
+  assert.equal((await start()).path, killed.path);
+});
+
 test('keeps a directory that has audit entries, unknown files or a rotated key', async () => {
   for (const name of ['pending-audit.json', 'notes.txt']) {
     const dir = await start({ host: hostNamed(name) });
