@@ -468,7 +468,7 @@ function foreachOf(item: ModuleRecord): ForeachSpec {
 export function hashItem(
   hasher: Hasher,
   item: ModuleRecord,
-  normalise = <T>(data: T): T => data,
+  normalise = (content: ItemSource): ItemSource => content,
 ): void {
   const { source } = foreachOf(item);
   if (source.type === 'nodes') return void hasher.word(3).text(nodeOfItem(item)!.nodeId);

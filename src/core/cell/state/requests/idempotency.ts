@@ -1,18 +1,20 @@
 /**
  * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key therefore stays the
  * same after a takeover, and when both sides of a partition create a run for the same request.
- * It ignores byte order marks, which a side below level 8 drops.
+ * It ignores exactly those byte order marks that a side at level 7 drops.
  */
-import { withoutLeadingMarks } from '../../../lib/byte-order-mark.ts';
+import { hasLeadingMark, withoutLeadingMarks } from '../../../lib/byte-order-mark.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../../lib/hash.ts';
 import { jsonText } from '../../../lib/json-text.ts';
 import { mutant } from '../../../lib/mutants.ts';
+import { own } from '../../../lib/own.ts';
+import { isOpaque } from '../../../lib/values/opaque-json.ts';
 import { supports } from '../../spec/level.ts';
 import { shareFilesText } from '../../spec/shares/share-files.ts';
 import { moduleName, specOf } from '../accessors.ts';
 import { paramsThatCount, filesOfParam } from '../../spec/files/files.ts';
-import { hashItem } from '../foreach.ts';
+import { hashItem, producingItem } from '../foreach.ts';
 import { inputsHashOfModule } from '../inputs.ts';
 import { declaredParams } from '../../spec/files/source.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state.ts';
@@ -35,9 +37,21 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   // Include the item's content in the key. Two sides of a partition may have computed different
   // lists, and an external service must not mistake one item for another.
   const hasher = new Hasher().text(requestDigest(run));
-  hashItem(hasher, module, withoutLeadingMarks);
+  hashItem(hasher, module, (source) =>
+    hasLeadingMark(source) && !isStoredAsJsonText(module) ? withoutLeadingMarks(source) : source,
+  );
   // A node may have another position in the other side's list.
   return `${hasher.hex()}/${nodeOfItem(module) === undefined ? name : specOf(module).name}`;
+}
+
+/** Whether an item's value is stored inside JSON text, where level 7 keeps its marks too. */
+function isStoredAsJsonText(item: ModuleRecord): boolean {
+  const { source } = specOf(item).foreach!;
+  if (source.type !== 'value') return false;
+  const producer = producingItem(item);
+  if (producer !== undefined) return isOpaque(own(producer.outcome?.values, source.output));
+  const list = own(item.run.modules[source.module]!.outcome?.values, source.output);
+  return isOpaque(list) || typeof list === 'string';
 }
 
 /** Returns the idempotency key as versions before level 5 compute it. */
