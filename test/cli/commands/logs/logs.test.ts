@@ -76,6 +76,21 @@ test('`skein logs` prints notices about attempts and lost output separately from
   assert.equal((await cli.run(['logs', runId, 'split', '--attempt', '2'])).stdout, 'second\n');
 });
 
+test('announces an execution once, although a stream that resumes before its output repeats it', async (t) => {
+  const { bed: cli, api, runId } = await bed(t);
+  api.printed.set('split', [
+    ...printed(8, 1, 'node1'),
+    ...printed(8, 1, 'node1', 'first\n'),
+    ...printed(16, 1, 'node2'),
+    ...printed(16, 1, 'node2', 'requeued\n'),
+  ]);
+  api.module(runId, 'split', 'succeeded', { tail: 'requeued\n' });
+  api.finish(runId, 'succeeded');
+  const { stdout, stderr } = await cli.run(['runs', 'watch', runId, '--logs']);
+  assert.match(stdout, /first\n.*requeued\n/s);
+  assert.equal(stderr, 'split  | --- attempt 1 on node2\n');
+});
+
 test('`skein logs` marks output that is replayed from the cache', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(0, 2, 'node1', 'old\n'));
