@@ -4,14 +4,17 @@
  * as part of each line's last word. Only code is converted, never parameters or artifacts.
  */
 import { isUtf8 } from 'node:buffer';
+import {
+  FIRST_LINE_BYTES,
+  hasCrlfLines,
+  isCrlfShellScript,
+  SHELL_FILE,
+} from '../../core/lib/crlf-script.ts';
 import { tryOr } from '../../errors.ts';
-import { readFileSync } from '../disk.ts';
+import { readFileSync, readStartSync } from '../disk.ts';
 
 /** A larger script is sent unchanged, because the conversion holds it in memory. */
 const SCRIPT_BYTES_MAX = 16 * 1024 * 1024;
-
-/** Files that a shell reads need no `#!` line. */
-const SHELL_FILE = /\.(?:sh|bash)$/;
 
 interface Candidate {
   readonly file: string;
@@ -28,6 +31,22 @@ export function convertedScript({ file, size, executable }: Candidate): Uint8Arr
   // A script can end in binary data, as an installer or a Python zipapp does.
   if (bytes === undefined || bytes.includes(0) || !isUtf8(bytes)) return undefined;
   const text = bytes.toString();
-  // After a first line that ends in LF, the script works as it is, and any CR is intended.
-  return /^[^\n]*\r\n/.test(text) ? Buffer.from(text.replaceAll('\r\n', '\n')) : undefined;
+  return hasCrlfLines(text) ? Buffer.from(text.replaceAll('\r\n', '\n')) : undefined;
+}
+
+/**
+ * Whether a shell would misread a file that is sent unchanged. That needs a warning beforehand,
+ * because such a script can exit with 0.
+ */
+export function isMisreadByShell({ file, executable }: Candidate): boolean {
+  // Elsewhere, every file of a mounted drive may be executable, and reading them all is slow.
+  const isProgram = executable && process.platform === 'win32';
+  if (!isProgram && !SHELL_FILE.test(file)) return false;
+  const start = tryOr(() => Buffer.from(readStartSync(file, FIRST_LINE_BYTES)).toString(), '');
+  return isCrlfShellScript(file, start);
+}
+
+/** Returns that warning, which continues a sentence about the input that has these scripts. */
+export function misreadScriptsNotice(names: string): string {
+  return `includes shell scripts with Windows line endings (CRLF), which are sent unchanged: ${names}; to run them on Linux or macOS, save them with LF`;
 }

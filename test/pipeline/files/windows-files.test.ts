@@ -4,6 +4,8 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { localMetadata } from '../../../src/pipeline/files/local-metadata.ts';
+import { findFiles } from '../../../src/pipeline/files/params/find-files.ts';
+import { paramNotices } from '../../../src/pipeline/files/params/submit-files.ts';
 import { convertedScript } from '../../../src/pipeline/files/windows-scripts.ts';
 import { folderWith } from '../helpers.ts';
 
@@ -45,4 +47,13 @@ test('on Linux, a script keeps its mode and its line endings', async (t) => {
   const file = path.join(await folderWith(t, { 'a.sh': '#!/bin/sh\r\n' }), 'a.sh');
   const mode = statSync(file).mode & 0o777;
   assert.deepEqual(sentFrom('linux', file), { mode, converted: undefined });
+});
+
+test('warns of the shell scripts in a parameter that have CRLF line endings', async (t) => {
+  const folder = await folderWith(t, { 'a.sh': 'a=b\r\n', 'b.sh': 'a=b\n', 'c.csv': 'a\r\n' });
+  const found = await findFiles(['.'], folder, 'files');
+  const notices = paramNotices([
+    { param: 'tools', type: 'files', given: { from: 'found', found } },
+  ]);
+  assert.match(notices.join(), /^parameter `tools` includes .*\(CRLF\).*: `a\.sh`; /);
 });

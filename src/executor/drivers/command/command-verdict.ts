@@ -12,7 +12,7 @@ import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
 import type { JobHead, StagedFile } from '../../shared/messages.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
-import { hasBomBeforeShebang, isExecFailure, whyNotExecuted } from './exec-failure.ts';
+import { hasBomBeforeShebang, isExecFailure, whyMisread, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
 import { stringify } from '../../../core/lib/values/output-values.ts';
 
@@ -137,7 +137,9 @@ function lackOf({ tools, madeAt }: Circumstances): string {
 function exitMessage(code: number, { files, printed, image }: EndedCommand): string {
   if (hasBomBeforeShebang(printed()))
     return `exit code ${code}: a script has a byte order mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
-  const why = isExecFailure(code, printed()) ? whyNotExecuted(printed(), files, image) : undefined;
+  const why =
+    whyMisread(printed(), files, image) ??
+    (isExecFailure(code, printed()) ? whyNotExecuted(printed(), files, image) : undefined);
   if (why !== undefined) return `exit code ${code}: ${why}`;
   if (code === 126) return 'exit code 126: the command was found but cannot be executed';
   if (code === 127)

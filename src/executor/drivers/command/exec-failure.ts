@@ -5,6 +5,7 @@
  */
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
+import { FIRST_LINE_BYTES, isCrlfShellScript } from '../../../core/lib/crlf-script.ts';
 import { tryOr } from '../../../errors.ts';
 import { withPinned } from '../../workdir/isolation/pinned-files.ts';
 
@@ -15,6 +16,10 @@ const UNNUMBERED_COMPLAINT =
   /^\S*sh: (.+?): (?:not found|Permission denied|.*: bad interpreter: .*)$/s;
 /** Matches the error of `env` for a `#!` line with a Windows line ending: env: ‘python3\r’: … */
 const ENV_COMPLAINT = /\benv: .*(?:\\r|\r)\W/;
+/** Matches the NAME in a shell's `NAME: line 3: reason`, which is the script that it is reading. */
+const CURRENT_SCRIPT = /^([^:]+): (?:\S+ )?\d+ ?: /;
+/** Matches a shell's error for a `#!` line whose options end in a carriage return. */
+const OPTION_COMPLAINT = /^\S*sh: (?:-\r: |(?:0: )?[Ii]llegal option -\r)/m;
 /** Matches bash's message at the end of the output. After `exec`, bash adds one more line. */
 const BAD_INTERPRETER = /: bad interpreter: .*\n(?:\S*sh: .*\n)?$/;
 /**
@@ -22,8 +27,6 @@ const BAD_INTERPRETER = /: bad interpreter: .*\n(?:\S*sh: .*\n)?$/;
  * background processes can follow that error.
  */
 const LINES_MAX = 10;
-/** Linux reads at most this much of a `#!` line. */
-const FIRST_LINE_BYTES = 256;
 
 const windowsLines = 'has Windows line endings (CRLF): save it with Unix line endings (LF)';
 
@@ -38,7 +41,7 @@ export function whyNotExecuted(
   { work, script }: { readonly work: string; readonly script: string },
   image?: string,
 ): string | undefined {
-  for (const line of printed.trimEnd().split('\n').slice(-LINES_MAX).toReversed()) {
+  for (const line of lastLinesFirst(printed)) {
     if (ENV_COMPLAINT.test(line)) return `a script ${windowsLines}`;
     const name = (COMPLAINT.exec(line) ?? UNNUMBERED_COMPLAINT.exec(line))?.[1];
     if (name === undefined) continue;
@@ -49,6 +52,30 @@ export function whyNotExecuted(
     if (why !== undefined) return `${file === script ? 'the command' : name} ${why}`;
   }
   return undefined;
+}
+
+/**
+ * Returns the reason if a shell has reported an error in a script with Windows line endings, as
+ * after `sh script.sh`. The exit code can be any. The parameters are those of `whyNotExecuted`.
+ */
+export function whyMisread(
+  printed: string,
+  { work }: { readonly work: string },
+  image?: string,
+): string | undefined {
+  if (OPTION_COMPLAINT.test(printed)) return `a script ${windowsLines}`;
+  const isMisread = (name: string): boolean => {
+    const file = resolve(work, name);
+    if (image !== undefined && !file.startsWith(`${dirname(work)}/`)) return false;
+    const check = (pinned: string): boolean =>
+      statSync(pinned).isFile() && isCrlfShellScript(name, firstBytes(pinned));
+    return tryOr(() => withPinned(dirname(work), file, check), false);
+  };
+  // dash names a sourced script after the line number.
+  const script = lastLinesFirst(printed)
+    .flatMap((line) => [CURRENT_SCRIPT, COMPLAINT].flatMap((form) => form.exec(line)?.[1] ?? []))
+    .find(isMisread);
+  return script === undefined ? undefined : `${script} ${windowsLines}`;
 }
 
 /**
@@ -66,6 +93,10 @@ export function isExecFailure(code: number, printed: string): boolean {
  */
 export function hasBomBeforeShebang(printed: string): boolean {
   return printed.includes(': \ufeff#!');
+}
+
+function lastLinesFirst(printed: string): string[] {
+  return printed.trimEnd().split('\n').slice(-LINES_MAX).toReversed();
 }
 
 function diagnoseFile(file: string, image: string | undefined): string | undefined {

@@ -14,6 +14,8 @@ import {
   type GivenFiles,
 } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
+import { listOfPaths } from '../source/source-warnings.ts';
+import { isMisreadByShell, misreadScriptsNotice } from '../windows-scripts.ts';
 import {
   FilesProblem,
   findFiles,
@@ -105,7 +107,7 @@ export async function findParamFiles(
   return wanted;
 }
 
-/** Returns warnings about the system files and hidden files that these parameters leave out. */
+/** Returns warnings about the files that these parameters leave out, or that may not work. */
 export function paramNotices(wanted: readonly ParamFiles[]): string[] {
   return wanted.flatMap(({ param, given }) => {
     if (given.from !== 'found') return [];
@@ -113,7 +115,9 @@ export function paramNotices(wanted: readonly ParamFiles[]): string[] {
     const local =
       ambiguous &&
       `uploads the local ${quote(ambiguous)}, and does not use a share; write ${quote(`./${ambiguous}`)}, or rename it to use the share`;
-    return [local ?? '', skippedNotice(given.found), ...(given.found.hiddenNotices ?? [])]
+    const scripts = given.found.files.filter(isMisreadByShell).map((script) => script.path);
+    const misread = scripts.length === 0 ? '' : misreadScriptsNotice(listOfPaths(scripts));
+    return [local ?? '', misread, skippedNotice(given.found), ...(given.found.hiddenNotices ?? [])]
       .filter((notice) => notice !== '')
       .map((notice) => `parameter ${quote(param)} ${notice}`);
   });

@@ -186,3 +186,14 @@ test('a pattern with a placeholder does not examine every file for every item', 
   for (const item of items) assert.equal((await search.find('*{.}*', item, true)).length, 1);
   assert.ok(reads < 10 * items.length, `${reads} names were read`);
 });
+
+test('warns of a shell script with CRLF line endings, however it is sent', async (t) => {
+  const { cwd, look } = workspace(t);
+  writeFileSync(join(cwd, 'd/go.sh'), 'echo done > result\r\n');
+  for (const { warnings } of [
+    await look('sh d/go.sh {}', { in: ['d/go.sh'] }),
+    await look('sh {}', {}, ['d/go.sh']),
+    await look('sh {}/go.sh', {}, ['d']),
+  ])
+    assert.match(warnings.join(), /^the input includes .*\(CRLF\).*: d\/go\.sh; /);
+});

@@ -4,6 +4,10 @@
  * directories that exist here too.
  */
 import path from 'node:path';
+import {
+  isMisreadByShell,
+  misreadScriptsNotice,
+} from '../../../../pipeline/files/windows-scripts.ts';
 import type { CliIo } from '../../../io.ts';
 import type { Command } from '../batches/batch.ts';
 import { withDirectories, type LocalFiles } from '../inputs/local-files.ts';
@@ -81,6 +85,7 @@ export async function lookAhead(
       `the items do not share ${log.typed}, so what they append is not combined; let them print it, and put >> ${quoteWord(log.path)} after the quoted command`,
     ...(items.some((item) => item.file ?? item.directory) ? localEffectWarnings(calls) : []),
     ...inputWarnings(given, cwd),
+    scriptsWarning(given, cwd),
   ];
   return {
     local: withResultDirectories(mentions),
@@ -149,6 +154,16 @@ function inputWarnings({ unmatched = [], skipped = [], items }: LocalFiles, cwd:
       `{} is ${shortened.argument}, without the final /, because --in sends that directory too; list the items without it, and write {}/ where the command needs it`,
     );
   return warnings;
+}
+
+function scriptsWarning({ files, items = [] }: LocalFiles, cwd: string): string | undefined {
+  const sent = [
+    ...files,
+    ...items.flatMap(({ file }) => file ?? []),
+    ...items.flatMap(({ inputs }) => inputs?.files ?? []),
+  ];
+  const names = new Set(sent.filter(isMisreadByShell).map((file) => path.relative(cwd, file.path)));
+  return names.size === 0 ? undefined : `the input ${misreadScriptsNotice(someOf([...names]))}`;
 }
 
 function someOf(names: readonly string[]): string {
