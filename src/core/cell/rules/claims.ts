@@ -63,7 +63,7 @@ export function claimProblem(
  * not stored.
  */
 const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
-  declined: 'its node could not run it',
+  declined: 'its node was stopping or could not run it',
   released: 'its node stopped it',
   lost: 'its node became unreachable',
   timeout: 'it timed out',

@@ -112,7 +112,7 @@ export const NODE_ABI_TOOL = 'skein:node-abi';
  */
 export const NODE_TOOL = 'skein:node';
 
-/** The tool that a node with `--on-backlog` advertises. Nested Python calls then wait for new nodes. */
+/** The tool that a node with `--on-backlog` advertises. It tells others that new nodes may come. */
 export const ON_BACKLOG_TOOL = 'skein:on-backlog';
 
 /** Returns a node's version of `NODE_TOOL`. */

@@ -13,7 +13,7 @@
 export const notes = {
   declined: {
     stored: 'the node had no room for it',
-    shown: 'requeued because the node could not run it',
+    shown: 'requeued because its node was stopping or could not run it',
   },
   shareLost: {
     stored: 'its node lost a share: {why}',

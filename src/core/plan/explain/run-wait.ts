@@ -17,7 +17,7 @@ import type { NodeAssessment } from './nodes.ts';
 import type { Reason, ReasonCode } from './reason-code.ts';
 import { runWaitText } from './waits.ts';
 import { groupReason, pauseReasons } from './reasons.ts';
-import { isProgramTool } from '../../cell/spec/builtin-tools.ts';
+import { isProgramTool, ON_BACKLOG_TOOL } from '../../cell/spec/builtin-tools.ts';
 import { lacking, type Requirement } from '../../cell/spec/matching.ts';
 import { formatList } from '../../text/list.ts';
 import { mayOpen, waitOf, waitsOf } from '../../cell/waits/status.ts';
@@ -65,7 +65,7 @@ export function* runActivity(
     if (module.phase !== 'ready' && !isQueued(module)) continue;
     if (chosen?.blocked === true || explained.has(module.requirement.key)) continue;
     if (module.phase === 'ready') explained.add(module.requirement.key);
-    const wait = toolSearch(state, module, now) ?? moduleWait(module, explainer);
+    const wait = toolSearch(state, module, now) ?? moduleWait(state, module, explainer);
     if (chosen === undefined || wait.blocked) chosen = wait;
     slice.spent(EXPLAINED_STEPS);
   }
@@ -104,7 +104,7 @@ function firstWaiting(state: CellState, run: RunRecord, explainer: Explainer): R
   const module = run.modules.find(({ phase }) => phase === 'waiting');
   if (module === undefined)
     return { code: 'soon', text: 'about to continue', advice: '', blocked: false };
-  return { ...moduleWait(module, explainer), blocked: false };
+  return { ...moduleWait(state, module, explainer), blocked: false };
 }
 
 /** Nodes search for a tool only once a run requires it, so a new run's tools may still be found. */
@@ -130,10 +130,10 @@ function toolSearch(state: CellState, module: ModuleRecord, now: number): RunWai
   };
 }
 
-function moduleWait(module: ModuleRecord, explainer: Explainer): RunWait {
+function moduleWait(state: CellState, module: ModuleRecord, explainer: Explainer): RunWait {
   const reasons = explainer.reasons(module);
   const nodes = isForWorkers(module) ? [] : explainer.assessments(module);
-  const advice = reasons.map(({ code }) => moduleAdvice(code, module, nodes));
+  const advice = reasons.map(({ code }) => moduleAdvice(state, code, module, nodes));
   return {
     code: reasons[0]!.code,
     text: inOneLine(reasons),
@@ -166,7 +166,18 @@ function runAdvice(code: ReasonCode, { shortId }: RunRecord): string {
   }
 }
 
+function unfitAdvice(state: CellState, module: ModuleRecord): string {
+  if (isForWorkers(module)) return 'Start a worker that matches, or cancel the run.';
+  const addsNodes = [...state.sessions.values()].some(
+    ({ capabilities }) => capabilities.tools[ON_BACKLOG_TOOL] !== undefined,
+  );
+  return addsNodes
+    ? 'Wait for --on-backlog to add a node, or cancel the run if its nodes cannot match.'
+    : 'Start a node that matches, or cancel the run.';
+}
+
 function moduleAdvice(
+  state: CellState,
   code: ReasonCode,
   module: ModuleRecord,
   nodes: readonly NodeAssessment[],
@@ -175,7 +186,7 @@ function moduleAdvice(
   const details = `See the details: skein module explain ${target}`;
   switch (code) {
     case 'unfit':
-      return `Start a ${isForWorkers(module) ? 'worker' : 'node'} that matches, or cancel the run. ${details}`;
+      return `${unfitAdvice(state, module)} ${details}`;
     case 'drained': {
       const drained = nodes.find(({ verdict }) => verdict === 'drained');
       return drained ? `Undrain a node: skein node undrain ${shellQuote(drained.node)}` : details;

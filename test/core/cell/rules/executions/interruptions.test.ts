@@ -53,3 +53,8 @@ test('one interruption, brief ones, other causes, a checkpoint and level 7 draw 
   ])
     assert.equal(interrupted(given).warning(), undefined, JSON.stringify(given));
 });
+
+test('the note of a module that had printed nothing names a stopping node as a cause', () => {
+  const { cell, run } = interrupted({ times: 1, code: '' });
+  assert.match(shownNote(cell.module(run, 0).note), /^requeued because its node was stopping/);
+});
