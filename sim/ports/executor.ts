@@ -11,7 +11,7 @@ import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
 import type { FilesRef, LogRef, Outcome } from '../../src/core/cell/spec/types.ts';
 import type { Cid, Fence, NodeId } from '../../src/core/lib/ids.ts';
 import type { Timer } from '../../src/ports/clock.ts';
-import type { Execution, Executor, LogPiece } from '../../src/ports/executor.ts';
+import type { Execution, Executor, LogPiece, WaitingResult } from '../../src/ports/executor.ts';
 import { RECENT_TREE_CHECK_MS } from '../../src/runtime/worker/recent-trees.ts';
 import {
   behaviourText,
@@ -61,7 +61,7 @@ const TAIL_BYTES = 1024;
 const LOG_BYTES_MIN = 256;
 /** The log of a module that sets this environment variable has timestamps and a step. */
 export const INDEXED_VARIABLE = 'SIM_INDEXED';
-/** The success of a module that sets this environment variable waits for a stop signal. */
+/** The result of a module that sets this environment variable waits for a stop signal. */
 export const WAITING_VARIABLE = 'SIM_WAITING';
 /**
  * Longest time from a node's death until its last module dies. src/runtime/fencing/DESIGN.md allows
@@ -78,7 +78,7 @@ interface Running {
   readonly execution: Execution;
   readonly record: ExecutionRecord;
   readonly done: (outcome: Outcome) => void;
-  readonly exited: ((isWaiting: boolean) => void) | undefined;
+  readonly exited: ((waiting: WaitingResult) => void) | undefined;
   timer: Timer | undefined;
   /**
    * Virtual start time. For a module that was already running when the simulation began, it is
@@ -150,7 +150,7 @@ export class SimExecutor implements Executor {
     execution: Execution,
     done: (outcome: Outcome) => void,
     kept?: (checkpoint: FilesRef) => void,
-    exited?: (isWaiting: boolean) => void,
+    exited?: (waiting: WaitingResult) => void,
   ): void {
     const { spec, runId, module, fence, generation, attempt } = execution;
     if (this.#running.has(fence))
@@ -575,8 +575,9 @@ export class SimExecutor implements Executor {
       durationMs,
     });
     running.record.needsMarks = needsMarks(outcome);
-    const waits = came.ok && WAITING_VARIABLE in running.execution.spec.env;
-    if (waits) this.#kernel.after(0, this.#process, () => running.exited?.(true));
+    const waits = WAITING_VARIABLE in running.execution.spec.env;
+    if (waits)
+      this.#kernel.after(0, this.#process, () => running.exited?.(came.ok ? 'success' : 'failure'));
     // Defer the callback, because the Executor interface must never call back synchronously.
     this.#kernel.after(waits ? SIGNAL_SPREAD_MS : 0, this.#process, () => running.done(outcome));
   }

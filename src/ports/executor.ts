@@ -309,13 +309,14 @@ export interface Executor {
    * @param kept Receives each checkpoint once it is stored on this node, before `done` is called.
    * @param exited Called before `done` if the module's processes have ended, but its files or its log
    * are still being stored. The execution then uses no more CPU slots, memory or GPUs. It is also
-   * called, with `isWaiting`, when a success begins to wait for a stop signal that would undo it.
+   * called, with `waiting`, when a result begins to wait for a stop signal that would undo it. The
+   * GPUs are then still in use.
    */
   start(
     execution: Execution,
     done: (outcome: Outcome) => void,
     kept?: (checkpoint: FilesRef) => void,
-    exited?: (isWaiting?: boolean) => void,
+    exited?: (waiting?: WaitingResult) => void,
   ): void;
   /**
    * Announces an execution whose inputs are being fetched, so that the executor can get ready
@@ -384,3 +385,6 @@ export interface KeptDirectory {
   /** The time until the directory is deleted because of its age. */
   readonly leftMs: number;
 }
+
+/** How a module has ended, while its result waits for a stop signal. */
+export type WaitingResult = 'success' | 'failure';

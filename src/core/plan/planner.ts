@@ -18,7 +18,13 @@ import { noFileSources, type FileSources } from './batches/file-sources.ts';
 import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
-import { holdGpus, holdsBack, isStarving, type GpuHold } from './gpus/hold.ts';
+import {
+  holdGpus,
+  holdSlotsOfSoonFreeGpus,
+  holdsBack,
+  isStarving,
+  type GpuHold,
+} from './gpus/hold.ts';
 import { NodeRanks } from './node-ranks.ts';
 import { PendingResults } from './pending-results.ts';
 import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
@@ -586,6 +592,8 @@ export class Planner {
           this.ready.passOver(queue, now);
         else {
           fronts.pop();
+          if (module.requirement.usesGpus && state.awaitingCopies.size > 0)
+            holdSlotsOfSoonFreeGpus(choices.all(), module);
           if (!isStarving(queue) || mutant(state.hooks, 'gpus-not-held')) continue;
           const hold = holdGpus(choices.all(), module);
           if (hold !== undefined) this.holds.push(hold);

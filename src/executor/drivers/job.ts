@@ -4,12 +4,14 @@ import type { ErrorCode } from '../../errors.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { Cgroup } from '../process/cgroups/cgroup.ts';
 import type { Cgroups } from '../process/cgroups/cgroups.ts';
+import type { ChildWatch } from '../process/child-watch.ts';
 import type { MemoryWatch } from '../process/memory-watch.ts';
 import type { ModuleSpawner } from '../process/module-spawner.ts';
 import type {
   CancelMode,
   InitHead,
   JobHead,
+  ExitedHead,
   NoteHead,
   RemarkHead,
   ServiceHead,
@@ -115,8 +117,9 @@ export interface JobTools extends HookTools {
   /** Kills all jobs and makes the supervisor exit with this reason. */
   readonly onFatal: (reason: string) => void;
   readonly onEnd: JobEnd;
-  /** Reports that a job needs its slot no longer, while its success waits for a stop signal. */
-  readonly onExited?: (id: number) => void;
+  /** Reports that a job needs its slot no longer, while its result waits for a stop signal. */
+  readonly onExited?: (id: number, head: ExitedHead) => void;
+  readonly children?: ChildWatch;
   /** Reports that a job's log file was created, or that its oldest segment was deleted. */
   readonly onLive: (id: number, live: LiveLog) => void;
   readonly onService: (id: number, service: ServiceHead) => void;

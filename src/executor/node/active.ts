@@ -1,6 +1,6 @@
 /** The node's record of one execution in progress. */
 import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
-import type { Execution, Progress } from '../../ports/executor.ts';
+import type { Execution, Progress, WaitingResult } from '../../ports/executor.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
@@ -29,7 +29,7 @@ export interface ActiveExecution {
   logIndex?: string;
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
   /** See `Executor.start`. */
-  readonly exited: ((isWaiting?: boolean) => void) | undefined;
+  readonly exited: ((waiting?: WaitingResult) => void) | undefined;
   /** When the result began to wait for a stop signal, if it does. */
   waitingSince?: number;
   readonly startedWall: number;

@@ -17,6 +17,7 @@ import type {
   KeptDirectory,
   LogPiece,
   Progress,
+  WaitingResult,
 } from '../../ports/executor.ts';
 import { kindOf } from '../../records/actions.ts';
 import { forgetEngine } from '../capabilities/container-engine.ts';
@@ -114,7 +115,7 @@ class NodeExecutor implements ProcessExecutor {
     given: Execution,
     done: (outcome: Outcome) => void,
     checkpointed?: (checkpoint: FilesRef) => void,
-    exited?: (isWaiting?: boolean) => void,
+    exited?: (waiting?: WaitingResult) => void,
   ): void {
     const execution = withNodeSecrets(given, this.#init.confinement?.user);
     const mask = maskOf(execution.secrets);

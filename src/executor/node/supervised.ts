@@ -28,6 +28,7 @@ import type {
   CachedHead,
   CancelHead,
   DeadlineHead,
+  ExitedHead,
   DriverHead,
   FilesHead,
   JobHead,
@@ -358,14 +359,15 @@ export class SupervisedExecutions {
     else if (line.kind === 'summary' && this.#init.files !== undefined)
       active.summary = (JSON.parse(line.head) as SummaryHead).text;
     else if (line.kind === 'absent') active.request?.onAbsent?.();
-    else if (line.kind === 'exited') this.#onExited(active);
+    else if (line.kind === 'exited') this.#onExited(active, JSON.parse(line.head) as ExitedHead);
     else if (line.kind === 'end') this.#onEnd(active, line);
   }
 
-  #onExited(active: ActiveExecution): void {
+  #onExited(active: ActiveExecution, { hasSucceeded }: ExitedHead): void {
     active.waitingSince = this.#init.clock.now();
     // The next module would miss the caches that this one has yet to pack, and their stable path.
-    if ((active.execution.caches?.length ?? 0) === 0) active.exited?.(true);
+    if ((active.execution.caches?.length ?? 0) === 0)
+      active.exited?.(hasSucceeded ? 'success' : 'failure');
   }
 
   #onGpusFreed(id: number): void {

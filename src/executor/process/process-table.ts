@@ -196,6 +196,16 @@ export function fatalSignalOf(pid: number): number {
   }
 }
 
+/**
+ * Returns the page faults of the children that a process has waited for. Every child adds some.
+ * Throws unless /proc shows the process.
+ */
+export function childFaultsOf(pid: number): number {
+  const stat = readStat(String(pid));
+  // That is field 11. Field 3 follows the name.
+  return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[11 - 3]);
+}
+
 /** Returns the lines that `ps` prints. Throws if it fails, because they may be incomplete. */
 function runPs(...args: string[]): string[] {
   const result = runProgramSync('ps', ...args);

@@ -319,3 +319,8 @@ export interface SummaryHead {
   /** Markdown in which secrets are masked. */
   readonly text: string;
 }
+
+/** Head of the `exited` message. */
+export interface ExitedHead {
+  readonly hasSucceeded: boolean;
+}

@@ -44,6 +44,7 @@ import type {
   NoteHead,
   TakenHead,
 } from '../shared/messages.ts';
+import { ChildWatch } from '../process/child-watch.ts';
 import { PipePool } from '../process/output-pipe.ts';
 import { ProcessKiller } from '../process/process-killer.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
@@ -116,6 +117,7 @@ class Supervisor {
       jobs: this.#jobs,
       notify: (note) => this.#note(note),
       onFatal: (reason) => this.#onFatal(reason),
+      children: new ChildWatch(),
       onEnd: (...end) => this.#onEnd(...end),
       onLive: sender('log'),
       onService: sender('service'),

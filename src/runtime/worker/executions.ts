@@ -8,7 +8,13 @@ import { GRACE_MS } from '../../core/cell/spec/limits.ts';
 import { graceMsOf, isExclusive } from '../../core/cell/spec/policy.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import type { Outcome, ResultItem, RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
+import type {
+  ModuleSpec,
+  Outcome,
+  ResultItem,
+  RunningClaim,
+  RunSpec,
+} from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
 import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
@@ -529,7 +535,11 @@ export class Executions {
         this.#finished(running, namingGpus(outcome, gpus));
         this.queue.advance();
       },
-      exited: (isWaiting = false) => this.#exited(running, isWaiting),
+      exited: (waiting) => {
+        // The slot could otherwise start a module that this failure is about to cancel.
+        if (waiting === 'failure' && failsFast(module)) return;
+        this.#exited(running, waiting !== undefined);
+      },
       kept: (files) =>
         void (
           this.#running.get(item.fence) === running &&
@@ -713,6 +723,10 @@ function namingGpus(outcome: Outcome, { devices = [] }: GpuGrant): Outcome {
   if (devices.length === 0) return outcome;
   const remark = [outcome.remark ?? [], `ran on ${gpuListText(devices)}`].flat().join('; ');
   return { ...outcome, remark };
+}
+
+function failsFast({ foreach, together }: ModuleSpec): boolean {
+  return foreach?.failFast === true || together !== undefined;
 }
 
 function stopsLong({ stoppedAt }: Running, now: number): boolean {

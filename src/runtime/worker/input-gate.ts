@@ -11,7 +11,7 @@ import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { ErrorCode } from '../../errors.ts';
-import type { Execution, Executor } from '../../ports/executor.ts';
+import type { Execution, Executor, WaitingResult } from '../../ports/executor.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from '../blobs/blobs.ts';
@@ -46,7 +46,7 @@ export interface ExecutionCallbacks {
   readonly done: (outcome: Outcome) => void;
   readonly kept: (checkpoint: FilesRef) => void;
   /** Called if the processes have ended, and the outcome follows once the files are stored. */
-  readonly exited?: ((isWaiting?: boolean) => void) | undefined;
+  readonly exited?: ((waiting?: WaitingResult) => void) | undefined;
 }
 
 /** Start delays shorter than this are not reported. Most modules start immediately. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import type { FilesRef, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { killQuietly } from '../../../src/executor/process/process-killer.ts';
@@ -16,6 +17,8 @@ import { heldSignalWait } from './held-signal-wait.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 const spec = { checkpoint: { folder: 'state', everyMs: 3_600_000 } };
+/** The supervisor usually needs less than this to rule out a child process that has ended. */
+const SAMPLED_MS = 3_000;
 
 /** Starts an execution, and waits until it has created the file `$MARKS/ready`. */
 async function begin(t: TestContext, execution: Execution, graceMs = 60_000) {
@@ -144,6 +147,14 @@ for (const [name, execution] of Object.entries({
     '(marks / "ready").touch()',
     'while not (marks / "go").exists(): time.sleep(0.01)',
   ),
+  'a Python function with an unused handler': py(
+    'before = signal.signal(signal.SIGTERM, print)',
+    'assert signal.getsignal(signal.SIGTERM) is print',
+    'assert signal.signal(signal.SIGTERM, before) is print',
+    'signal.signal(signal.SIGINT, print)',
+    '(marks / "ready").touch()',
+    'while not (marks / "go").exists(): time.sleep(0.01)',
+  ),
 }))
   test(
     `${name} that completes within its grace period succeeds [full]`,
@@ -173,6 +184,77 @@ for (const [name, execution] of Object.entries({
       assert.equal(await one.checkpoint(), 'saved');
     },
   );
+
+for (const [name, execution] of Object.entries({
+  'a function': js(
+    `execFileSync('true'); mark('ready'); while (!existsSync(process.env.MARKS + '/go')) await setTimeout(10);`,
+  ),
+  'a Python function': py(
+    'subprocess.run("true"); (marks / "ready").touch()',
+    'while not (marks / "go").exists(): time.sleep(0.01)',
+  ),
+}))
+  test(
+    `${name} succeeds if its child ended well before the signal [full]`,
+    optionsFor(name),
+    async (t) => {
+      const succeedsAfter = async (delayMs: number): Promise<boolean> => {
+        const one = await begin(t, execution);
+        await setTimeout(delayMs);
+        one.signalModules();
+        await one.signalSupervisor();
+        one.mark('go');
+        return (await one.ended).ok;
+      };
+      // A busy machine samples its processes less often.
+      assert.ok((await succeedsAfter(SAMPLED_MS)) || (await succeedsAfter(5 * SAMPLED_MS)));
+    },
+  );
+
+const laterChild = `subprocess.run("true"); time.sleep(${SAMPLED_MS / 1000})`;
+const sleeper = '": > $MARKS/ready; exec sleep 60", shell=True';
+for (const [name, execution] of Object.entries({
+  'a later child': py(laterChild, `subprocess.run(${sleeper})`),
+  'a later child that it never waits for': py(
+    laterChild,
+    `global child; child = subprocess.Popen(${sleeper}, stdout=subprocess.PIPE); child.stdout.read()`,
+  ),
+  'a child long before the return': py(
+    `subprocess.run(${sleeper})`,
+    `time.sleep(${SAMPLED_MS / 1000})`,
+  ),
+  'the daemon of an earlier child': py(
+    'child = subprocess.Popen("setsid sleep 60 & echo $!", shell=True, stdout=subprocess.PIPE)',
+    `child.wait(); time.sleep(${SAMPLED_MS / 1000}); (marks / "ready").touch()`,
+    'while not (marks / "go").exists(): time.sleep(0.01)',
+    'os.kill(int(child.stdout.readline()), signal.SIGTERM); child.stdout.read()',
+  ),
+}))
+  test(
+    `a Python function is requeued if the signal ends ${name} [full]`,
+    optionsFor('Python'),
+    async (t) => {
+      const one = await begin(t, execution);
+      await one.signalSupervisor();
+      one.signalModules();
+      one.mark('go');
+      assert.equal((await one.ended).error?.code, 'NODE_STOPPING');
+    },
+  );
+
+for (const [name, execution] of Object.entries({
+  command: command('exit 1', { spec }),
+  function: js(`throw new Error('no');`),
+}))
+  test(`a failed ${name} offers its slot while its result waits [full]`, { skip }, async (t) => {
+    const files = executorFileStore(testBlobs(temporaryFolder(t)).store);
+    const { executor } = bench(t, { files });
+    const reports: unknown[] = [];
+    await new Promise((resolve) =>
+      executor.start(execution, resolve, undefined, (waiting) => reports.push(waiting)),
+    );
+    assert.equal(reports[0], 'failure');
+  });
 
 test(
   'the checkpoint of a command that the signal has killed is not saved [full]',

@@ -43,6 +43,14 @@ export class FreeGpus {
     this.#positions = this.#free.filter((at) => !taken.includes(at));
   }
 
+  /** Counts the suitable devices that are held only while a result waits for a stop signal. */
+  countSoonFreeFor(request: GpuRequest): number {
+    const positions = (this.#outlook.holders ?? [])
+      .filter(({ fence }) => this.#state.awaitingCopies.has(fence))
+      .map(({ device }) => device);
+    return largeEnough(this.#session.capabilities.gpuDevices ?? [], positions, request).length;
+  }
+
   get #free(): readonly number[] {
     return (this.#positions ??= this.#predict());
   }
@@ -61,9 +69,9 @@ export class FreeGpus {
     for (const [fence, module] of claims) {
       if (!module.requirement.usesGpus) continue;
       const held = holders.filter((holder) => holder.fence === fence);
-      if (this.#state.awaitingCopies.has(fence) || isEnding?.(module) === true)
-        for (const { device } of held) busy.delete(device);
-      else if (held.length === 0) unreported.push(module.requirement);
+      if (isEnding?.(module) === true) for (const { device } of held) busy.delete(device);
+      else if (held.length === 0 && !this.#state.awaitingCopies.has(fence))
+        unreported.push(module.requirement);
     }
     let free = smallestFirst(devices).filter((at) => !busy.has(at));
     for (const requirement of [...unreported, ...pending]) {

@@ -73,3 +73,21 @@ export function holdGpus(
   }
   return { module, session: best.record, holdsCpu };
 }
+
+/**
+ * A result that waits for a stop signal frees its slot before its GPUs. This withholds that slot from
+ * the modules that rank behind one that needs those GPUs, which would otherwise stay idle.
+ * @param rooms The nodes that meet the module's requirement.
+ */
+export function holdSlotsOfSoonFreeGpus(
+  rooms: readonly NodeCapacity[],
+  { requirement }: ModuleRecord,
+): void {
+  for (const room of rooms) {
+    const request = gpusOn(requirement, room.record.capabilities);
+    if (request === undefined) continue;
+    const modules = Math.ceil(room.gpus!.countSoonFreeFor(request) / request.count);
+    room.milliCpu -= modules * requirement.milliCpu;
+    room.memory -= modules * requirement.memory;
+  }
+}

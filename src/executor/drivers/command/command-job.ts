@@ -461,7 +461,8 @@ export class CommandJob implements Job {
     const mayBeSaving = this.#head.checkpoint !== undefined && !isAlone && process.groupLives;
     if (!mayBeSaving) {
       await this.#endLeftovers(process);
-      if (code === 0 && this.#interruption?.waits === true) this.#tools.onExited?.(this.id);
+      const hasSucceeded = code === 0 && process.failedStep === undefined;
+      if (this.#interruption?.waits === true) this.#tools.onExited?.(this.id, { hasSucceeded });
     }
     if (await this.#interruption?.hasHappened) return this.#stopInterrupted(process);
     this.#become({ name: 'settling', process }, 'exited');

@@ -117,6 +117,8 @@ export class CallJob implements Job {
   #isUntouched = false;
   /** Whether a stop signal can make the function return early. See the `interruptible` message. */
   isInterruptible = false;
+  /** When the supervisor received the first stop signal during this job. */
+  signalledAt: number | undefined;
   /** Stops a function that does not finish in time after a stop signal. */
   #interruptTimer: NodeJS.Timeout | undefined;
   #state: State = { name: 'waiting' };
@@ -241,6 +243,7 @@ export class CallJob implements Job {
   }
 
   interrupt(): void {
+    this.signalledAt ??= performance.now();
     const stop = (): void => this.cancel('grace', 'NODE_STOPPING');
     const { graceMs = this.#tools.init.graceMs } = this.head;
     const waitMs = this.head.checkpoint === undefined ? Math.max(graceMs, FINISH_MS) : graceMs;
@@ -257,7 +260,7 @@ export class CallJob implements Job {
     const isOrderly = end === 'succeeded' || end === 'exited';
     const waits = awaitsSignal({ startedAt, hasCheckpoint, wasKilled });
     this.#take();
-    if (waits && end === 'succeeded') this.#tools.onExited?.(this.id);
+    if (waits) this.#tools.onExited?.(this.id, { hasSucceeded: end === 'succeeded' });
     void this.#tools.signals
       .interrupted(startedAt, waits)
       .then((was) => (was ? this.#stopped('NODE_STOPPING', isOrderly) : conclude()));

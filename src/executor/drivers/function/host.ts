@@ -268,7 +268,8 @@ function end(
     takeOutput() +
       writtenLines(current.id) +
       (isSpent ? lineText('spent', current.id, '{}', '{}') : '') +
-      (isInterruptible(current) ? lineText('interruptible', current.id, '{}', '{}') : '') +
+      (hasHandledStop ? lineText('interruptible', current.id, '{}', '{}') : '') +
+      (hasHadChildren(current) ? lineText('children', current.id, '{}', '{}') : '') +
       lineText(kind, current.id, JSON.stringify(head), values),
   );
   current = undefined;
@@ -363,9 +364,8 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Whether a stop signal could have made the function return early. */
-function isInterruptible({ hasChildExited }: Call): boolean {
-  if (hasHandledStop || hasChildExited) return true;
+function hasHadChildren({ hasChildExited }: Call): boolean {
+  if (hasChildExited) return true;
   // The output of a killed child can end before its exit is reported.
   return process.getActiveResourcesInfo().includes('ProcessWrap');
 }

@@ -4,14 +4,14 @@
  *
  *     supervisor → host   call, abort, proceed, halt
  *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled,
- *                         interruptible
+ *                         interruptible, children
  *
  * `spent` precedes `end` if the process must not run another function. For a call with
  * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
  * process may be in it. `group` begins a `CallGroup`. Each `next` then carries a result, and is
  * answered with `proceed` or `halt`. `unhandled` carries a warning for the node's log, and may
- * arrive between calls. `interruptible` precedes `end` if a stop signal could have made the function
- * return early, through a handler of its own or by ending a child process.
+ * arrive between calls. `interruptible` precedes `end` if user code has handled a stop signal, and
+ * `children` if the call has had a child process. Either may have made the function return early.
  */
 import type { JobHead } from '../../shared/messages.ts';
 

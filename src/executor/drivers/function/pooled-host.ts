@@ -233,6 +233,7 @@ export class PooledHost implements JobHost {
     this.#childWaits.watch((message) =>
       this.#onLine({ kind: 'progress', id: job.id, head: JSON.stringify({ message }), body: '' }),
     );
+    if (this.#pid !== undefined) this.#tools.children?.begin(this.#tree, this.#pid);
     job.startOn(this, this.#meter?.begin());
     this.#writer?.send('call', job.id, job.headText, this.#contextOf(job));
   }
@@ -303,6 +304,9 @@ export class PooledHost implements JobHost {
       this.#isTouched = true;
     } else if (line.kind === 'interruptible') {
       job.isInterruptible = true;
+    } else if (line.kind === 'children') {
+      job.isInterruptible ||=
+        this.#tools.children?.endedWellBefore(this.#tree, job.signalledAt) !== true;
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {
@@ -389,6 +393,7 @@ export class PooledHost implements JobHost {
     if (this.#job !== job) return;
     this.#job = undefined;
     this.#childWaits.stop();
+    this.#tools.children?.end(this.#tree);
     this.#meter?.end(false);
     const hasInstalled = this.#overlay !== undefined && isOverlayChanged(this.#overlay);
     if (this.#spent || !job.isPooled || hasInstalled) {
@@ -434,6 +439,7 @@ export class PooledHost implements JobHost {
     if (this.#exited) return;
     this.#exited = true;
     this.#childWaits.close();
+    this.#tools.children?.end(this.#tree);
     const job = this.#job;
     // The process's last output may still be in the pipe. Waiting for `setImmediate` lets the event
     // loop read it first.

@@ -1,9 +1,10 @@
 /** Compares the executions that a worker reports with its claims in the log. */
 import type { Fence, NodeId } from '../../../core/lib/ids.ts';
-import { openNeeds, specOf } from '../../../core/cell/state/accessors.ts';
+import { childrenOf, openNeeds, specOf } from '../../../core/cell/state/accessors.ts';
 import { isLeftToOthers } from '../../../core/cell/state/lineage/remote-executions.ts';
 import { freeable } from '../../../core/cell/rules/executions/awaiting-copies.ts';
 import { copiesWanted } from '../../../core/cell/state/files/copies.ts';
+import { limitsOf } from '../../../core/cell/state/scheduling/permits.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../../core/cell/spec/types.ts';
@@ -95,17 +96,29 @@ export function waitingForCopies(
   });
   const idle = exited.filter((fence) => {
     const module = record.claims.get(fence);
-    return module !== undefined && mayFreeBeforeResult(module);
+    return (
+      module !== undefined && !keepsPermits(module) && !mayUnblockDependent(module, exited.length)
+    );
   });
   return freeable(state, record, [...waiting, ...idle]);
 }
 
+/** A `committing` command would release the permits too, before the outputs have been collected. */
+function keepsPermits(module: ModuleRecord): boolean {
+  return isExclusive(specOf(module)) && limitsOf(module).length > 0;
+}
+
 /**
- * Permits and GPUs are held until an execution has ended. A module with dependents keeps its slot
- * for them, since other work would delay the chain by far more than the wait does.
+ * Whether a dependent may wait only for results that are on their way. The slot is kept for it, since
+ * work of any priority and length could otherwise overtake each step of a chain.
+ * @param exitedCount The number of results that wait on the module's node.
  */
-function mayFreeBeforeResult(module: ModuleRecord): boolean {
-  return !isExclusive(specOf(module)) && !module.requirement.usesGpus && !hasDependents(module);
+function mayUnblockDependent(module: ModuleRecord, exitedCount: number): boolean {
+  if (!hasDependents(module)) return false;
+  const { run, template } = module;
+  return childrenOf(run, template).some(
+    (child) => openNeeds(child) <= exitedCount + run.awaitingCopies,
+  );
 }
 
 /** Returns the queued claims that a keepalive shows to have started, whose report may be lost. */

@@ -1,7 +1,8 @@
 /**
  * Handles claims whose execution succeeded and whose result is waiting for its files to be
  * replicated. Such a claim keeps its fence and session. It releases its CPU, memory, permits and
- * share of the run's parallelism, since copying needs none of them.
+ * share of the run's parallelism, since copying needs none of them. A result that waits for a stop
+ * signal is treated likewise.
  */
 import type { Fence } from '../../../lib/ids.ts';
 import type { CommandOf } from '../../spec/commands.ts';

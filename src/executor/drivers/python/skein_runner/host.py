@@ -133,6 +133,8 @@ class Host:
         elif head.get("reusesDirectory") and self._leftovers.are_in(place["workDir"]):
             self._channel.send("touched", call_id)
         if self._exposure.end_call():
+            self._channel.send("children", call_id)
+        if self._exposure.has_handled_stop:
             self._channel.send("interruptible", call_id)
         facts = self._key_facts() if is_watched else {}
         self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)

@@ -18,29 +18,48 @@ class Exposure:
     """Tracks whether a stop signal could make a call return early. Create it after `install`."""
 
     def __init__(self) -> None:
-        self._has_handler = False
+        # User code may remember the signal in later calls.
+        self.has_handled_stop = False
         self._child_faults = child_faults()
         if sys.platform == "win32":
             return
-        set_handler = signal.signal
+        set_handler, get_handler = signal.signal, signal.getsignal
         stops = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
         own = signal.getsignal(signal.SIGTERM)
 
-        # Libraries restore the previous handler at their end, so a later look would miss it.
         @functools.wraps(set_handler)
-        def watched(signalnum: int, handler: Any) -> Any:
+        def set_watched(signalnum: int, handler: Any) -> Any:
             if signalnum in stops and callable(handler) and handler is not own:
-                self._has_handler = True
-            return set_handler(signalnum, handler)
+                handler = _WatchedHandler(handler, self)
+            return _unwatched(set_handler(signalnum, handler))
 
-        vars(signal)["signal"] = watched
+        # Libraries compare the current handler with their own.
+        @functools.wraps(get_handler)
+        def get_unwatched(signalnum: int) -> Any:
+            return _unwatched(get_handler(signalnum))
+
+        vars(signal).update(signal=set_watched, getsignal=get_unwatched)
 
     def end_call(self) -> bool:
-        """Returns whether user code has set a handler, or the call has had a child process."""
+        """Returns whether the call has had a child process."""
         # A function can read the end of a killed child's output without waiting for that child.
         has_child = has_children()
         before, self._child_faults = self._child_faults, child_faults()
-        return self._has_handler or has_child or self._child_faults != before
+        return has_child or self._child_faults != before
+
+
+class _WatchedHandler:
+    def __init__(self, handler: Callable[..., object], exposure: Exposure) -> None:
+        self.handler = handler
+        self._exposure = exposure
+
+    def __call__(self, *arguments: object) -> None:
+        self._exposure.has_handled_stop = True
+        self.handler(*arguments)
+
+
+def _unwatched(handler: object) -> object:
+    return handler.handler if isinstance(handler, _WatchedHandler) else handler
 
 
 def install(on_abort: Callable[[], None], on_fork: Callable[[], None]) -> None:
