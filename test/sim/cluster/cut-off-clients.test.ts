@@ -157,3 +157,11 @@ for (const role of ['laptop', 'logless'] as const)
     office.until('the merge', () => node.runtime!.cell === office.cell, 60_000, 100);
     await submit('bill');
   });
+
+test('a temporary node that is partitioned alone does not promise to continue', () => {
+  const office = new Office();
+  office.split([office.logless]);
+  office.run(30_000);
+  const { advice } = createNodeApi(office.logless.runtime!).status();
+  assert.equal(advice, 'this node cannot reach a quorum, and waits for the other nodes');
+});

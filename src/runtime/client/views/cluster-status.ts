@@ -173,7 +173,8 @@ function safety(
     ),
     oneCopy: replica?.oneCopy,
     quorum,
-    ...takeoverDelay(runtime),
+    // A node that never votes cannot continue alone.
+    ...((quorum || context.init.vote) && takeoverDelay(runtime)),
     ...(replication && { files: replication }),
   });
   return { advice: losses, safer };
