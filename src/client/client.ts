@@ -149,6 +149,8 @@ export class Client {
   readonly #explainedWaits = new Set<WaitCause>();
   /** The endpoint that responded last, which is tried first. */
   #last: Endpoint | undefined;
+  /** When `reconnecting` first failed, unless it has succeeded since. */
+  #lostAt: number | undefined;
   /** Whether any node has ever responded. */
   hasReachedNode = false;
 
@@ -165,6 +167,35 @@ export class Client {
       response?.resume();
     }
     return this.#last?.dataDir;
+  }
+
+  /**
+   * The origin of the node that responded last, unless it is reached through its socket. Behind a
+   * published port or a tunnel, this differs from the address that the node reports.
+   */
+  get origin(): string | undefined {
+    return this.#last?.url?.origin;
+  }
+
+  /**
+   * Repeats a read while a node that has responded before is restarting. All reads share one
+   * timeout, so that a node that stays away is not awaited again for each file.
+   */
+  async reconnecting<T>(read: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    for (;;) {
+      try {
+        const result = await read();
+        this.#lostAt = undefined;
+        return result;
+      } catch (error) {
+        const isAway =
+          isSkeinError(error, 'API_UNREACHABLE') || isSkeinError(error, 'NODE_STOPPING');
+        if (!isAway || !this.hasReachedNode) throw error;
+        this.#lostAt ??= Date.now();
+        if (Date.now() - this.#lostAt > this.#reconnectMs) throw error;
+        await pause(RETRY_MS, undefined, signal === undefined ? {} : { signal });
+      }
+    }
   }
 
   /** Calls an operation of the HTTP API, such as `GET /api/v1/runs/{run}`. */
@@ -275,13 +306,15 @@ export class Client {
     path: string,
     { body, signal }: Pick<Call, 'body' | 'signal'> = {},
   ): Promise<Readable> {
-    const response = await this.#anyEndpoint(body === undefined ? 'GET' : 'POST', path, {
-      body,
-      signal,
-    });
-    if (response.statusCode !== 200) throw await failure(response);
+    const open = async (method: string): Promise<IncomingMessage> => {
+      const response = await this.#anyEndpoint(method, path, { body, signal });
+      if (response.statusCode !== 200) throw await failure(response);
+      return response;
+    };
     const bytes =
-      body === undefined ? this.#toTheEnd(path, response, signal) : untilItBreaks(response);
+      body === undefined
+        ? this.#toTheEnd(path, await this.reconnecting(() => open('GET'), signal), signal)
+        : untilItBreaks(await open('POST'));
     return Readable.from(bytes, { objectMode: false });
   }
 

@@ -33,8 +33,8 @@ export const openCommand = defineCommand({
   },
   async run({ io, client, flags }) {
     const link = await client.call('POST /api/v1/session:link');
-    // Prefer the address given with `--api`, because the node's own URLs may not work from this host.
-    const urls = flags.api?.[0] === undefined ? link.urls : [new URL(flags.api[0]).origin];
+    // Prefer the address that responded, because the node's own URLs may not work from this host.
+    const urls = client.origin === undefined ? link.urls : [client.origin];
     const [url] = urls;
     if (url === undefined)
       throw new SkeinError(

@@ -130,9 +130,11 @@ export async function downloadResults(
   client: Client,
   { run, folder, only, leftovers: action, ...known }: WantedResults,
 ): Promise<ExitCode> {
-  const view = await availableRun(client, run, { query: { consistency: 'strong' } });
+  const view = await client.reconnecting(() =>
+    availableRun(client, run, { query: { consistency: 'strong' } }),
+  );
   await known.onView?.(view);
-  const spec = known.spec ?? (await specOf(client, view));
+  const spec = known.spec ?? (await client.reconnecting(() => specOf(client, view)));
   if (view.name === 'exec') {
     const { downloadExecRun, isExecSpec } =
       await import('../commands/exec/delivery/download-run.ts');

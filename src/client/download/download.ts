@@ -37,7 +37,10 @@ export async function treeOf(
   await waitForBlobQuietly(client, cid, signal);
   if (details !== undefined) await waitForBlobQuietly(client, details.cid, signal);
   const query = { details: details?.cid };
-  return client.call('GET /api/v1/blobs/{cid}/files', { cid, query, signal });
+  return client.reconnecting(
+    () => client.call('GET /api/v1/blobs/{cid}/files', { cid, query, signal }),
+    signal,
+  );
 }
 
 export async function waitForBlobQuietly(

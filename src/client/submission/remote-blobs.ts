@@ -43,10 +43,10 @@ async function fetchBlob(
   signal?: AbortSignal,
 ): Promise<void> {
   for (;;) {
-    const { whole, bytesHere, size } = await client.call('POST /api/v1/blobs/{cid}:fetch', {
-      cid,
+    const { whole, bytesHere, size } = await client.reconnecting(
+      () => client.call('POST /api/v1/blobs/{cid}:fetch', { cid, signal }),
       signal,
-    });
+    );
     if (whole) return;
     say(
       size === 0

@@ -491,3 +491,23 @@ test('listing a share through an older node asks for an upgrade', async (t) => {
     code: 'VERSION_MISMATCH',
   });
 });
+
+test('downloads wait only once for a node that stays away, and not for one that never responded', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'] });
+  let node = dead;
+  const endpoints = t.mock.fn(() => {
+    t.mock.timers.tick(31_000);
+    return [node];
+  });
+  const client = new Client({ endpoints });
+  const countAttempts = async (): Promise<number> => {
+    endpoints.mock.resetCalls();
+    await assert.rejects(client.download('/x'), { code: 'API_UNREACHABLE' });
+    return endpoints.mock.callCount();
+  };
+  assert.equal(await countAttempts(), 1);
+  node = await serve(t, ok);
+  await client.request('GET', '/x');
+  node = dead;
+  assert.deepEqual([await countAttempts(), await countAttempts()], [2, 1]);
+});

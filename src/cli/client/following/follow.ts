@@ -454,7 +454,7 @@ class Follower {
       io.stdout,
       httpUrl === ''
         ? `view: skein runs view ${final.shortId}`
-        : `view: ${httpUrl}/runs/${final.runId}`,
+        : `view: ${this.#client.origin ?? httpUrl}/runs/${final.runId}`,
     );
   }
 }
