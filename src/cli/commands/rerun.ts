@@ -83,7 +83,7 @@ export const rerun = defineCommand({
       await (
         await import('./resume/stale.ts')
       ).warnOfStaleResults(io, client, accepted.runId, flags.module);
-    if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
+    if (flags.detach === true) return printDetached(io, client, accepted, flags);
     const ending = await followRun(client, io, accepted.runId, followOptionsOf(flags));
     return downloadAfter(io, client, ending, {
       run: accepted.runId,

@@ -158,9 +158,9 @@ async function submitAndFollow(
   for (const text of [...unplaceableLines(spec.unplaceable), ...unplaceableWarnings(spec)])
     line(io.stderr, text);
   for (const text of await nativeNodeLines(client, spec)) line(io.stderr, text);
-  if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
+  if (flags.detach === true) return printDetached(io, client, accepted, flags);
   const warnOfSameWork = async (): Promise<void> => {
-    if (isLocal || accepted.duplicate) return;
+    if (isLocal || wasSubmittedBefore(accepted, flags.requestKey)) return;
     const warn = warnerOf(io);
     for (const warning of await sameWorkWarnings(client, spec.name, accepted.runId)) warn(warning);
   };
@@ -230,6 +230,11 @@ async function submit(
         throw withAdvice(error, repeatAdvice(requestKey));
     }
   }
+}
+
+/** Without a request key from the user, a duplicate is only an automatic retry of this command. */
+function wasSubmittedBefore({ duplicate }: AcceptedJson, requestKey: string | undefined): boolean {
+  return duplicate && requestKey !== undefined;
 }
 
 async function dryRun(client: Client, io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
@@ -387,13 +392,14 @@ export async function printDetached(
   io: CliIo,
   client: Client,
   accepted: AcceptedJson,
-  format: Format,
+  flags: { readonly output: Format; readonly requestKey?: string | undefined },
 ): Promise<ExitCode> {
+  const { output: format, requestKey } = flags;
   if (format === 'json' || format === 'yaml' || format === 'jsonl') printData(io, format, accepted);
   else line(io.stdout, accepted.runId);
   if (!isHumanReadable(format)) return exitCodes.ok;
-  const { runId, duplicate } = accepted;
-  const outcome = duplicate ? 'Already submitted' : 'Submitted';
+  const { runId } = accepted;
+  const outcome = wasSubmittedBefore(accepted, requestKey) ? 'Already submitted' : 'Submitted';
   line(io.stderr, `${outcome}. Watch it: skein runs watch ${runId.split('-')[0]}`);
   const waits = await askWaits(client, [runId]);
   for (const text of waitLines(waits.get(runId))) line(io.stderr, text);

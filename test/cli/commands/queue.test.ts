@@ -50,6 +50,15 @@ test('`runs pause` and `runs resume` handle repeated calls and finished runs', a
   assert.equal((await bed.run(['runs', 'pause', 'zz'])).code, 2);
 });
 
+test('a detached run is reported as new when only an automatic retry repeated its request', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  api.finish((await api.submit(fakeSpec())).runId, 'failed');
+  const rerun = api.rerun.bind(api);
+  api.rerun = async (...request) => ({ ...(await rerun(...request)), duplicate: true });
+  assert.match((await bed.run(['runs', 'rerun', '7f01', '-d'])).stderr, /^Submitted\. /m);
+});
+
 test('`runs rerun` follows or detaches from the new run, and reports a rejected request', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();

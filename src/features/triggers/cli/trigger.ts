@@ -221,7 +221,7 @@ const run = defineCommand({
       trigger,
       body: { params, ref: flags.ref },
     });
-    if (flags.detach === true) return printDetached(io, client, accepted, flags.output);
+    if (flags.detach === true) return printDetached(io, client, accepted, flags);
     return followRun(client, io, accepted.runId, {
       ...followOptionsOf(flags),
       ...localOrigin(io, found, flags),
