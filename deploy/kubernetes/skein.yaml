@@ -9,7 +9,7 @@ metadata:
   labels: { app.kubernetes.io/name: skein }
 spec:
   clusterIP: None
-  # A pod becomes ready only after it has found the others.
+  # A restarted pod must find the others before it has a quorum and becomes ready.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: skein }
   ports:

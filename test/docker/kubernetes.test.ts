@@ -65,7 +65,7 @@ function nodeOptionsOf(workload: KubernetesObject, pod: string): ReturnType<type
   return resolveOptions(flags, {});
 }
 
-test("the StatefulSet's pods have valid options, list each other as peers and never take over", () => {
+test("the StatefulSet's pods have valid options, list each other as peers and keep the default takeover", () => {
   const voters = readManifest()['StatefulSet/skein']!;
   const { serviceName, replicas, template } = voters.spec;
   const { bootstrap, announce, p2pPort, httpPort } = nodeOptionsOf(voters, 'skein-1');
@@ -81,11 +81,13 @@ test("the StatefulSet's pods have valid options, list each other as peers and ne
 });
 
 test(
-  'by default, the chart is the plain manifest and an empty worker pool [full]',
+  'by default, the chart is the plain manifest with an empty worker pool and stricter readiness [full]',
   { skip },
   () => {
     const { 'Deployment/skein-worker': workers, ...others } = renderChart('skein');
-    assert.deepEqual(others, readManifest());
+    // The manifest may be scaled down to one node, so it cannot require a second.
+    const expected = JSON.stringify(readManifest()).replace('"/readyz"', '"/readyz?members=2"');
+    assert.deepEqual(others, JSON.parse(expected));
     assert.equal(workers?.spec.replicas, 0);
   },
 );

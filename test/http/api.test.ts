@@ -4,6 +4,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { errorCodes, SkeinError, type ErrorCode } from '../../src/errors.ts';
+import type { NodeView } from '../../src/runtime/api.ts';
 import { runListSchema, type RunListJson } from '../../src/http/views/run-lists.ts';
 import { runSpecSchema } from '../../src/http/server/schemas.ts';
 import * as queue from '../../src/http/views/queue.ts';
@@ -542,6 +543,30 @@ test('health checks return 503 with a reason when the node is not ready, while /
     3,
   );
   assert.equal((await request({ url: '/livez' })).statusCode, 200);
+});
+
+test('/readyz?members=2 refuses a new node until another member has joined it', async () => {
+  const { api, request } = testServer();
+  const self: NodeView = { ...api.members[0]!, role: 'leader', state: 'alive' };
+  const temporary = { ...self.capabilities, temporary: true } as const;
+  const cases: [string, Partial<NodeView>, number][] = [
+    ['a node that has not merged yet', { role: 'worker' }, 503],
+    ['a lost temporary node', { role: 'worker', state: 'dead', capabilities: temporary }, 503],
+    ['a standby', { role: 'standby' }, 200],
+    ['a voter', { role: 'voter' }, 200],
+    ['an offline node that has lost its vote', { role: 'worker', state: 'dead' }, 200],
+  ];
+  for (const [title, other, status] of cases) {
+    api.members = [self, { ...self, self: false, ...other }];
+    assert.equal((await request({ url: '/readyz?members=2' })).statusCode, status, title);
+  }
+  api.members = [self];
+  assert.deepEqual((await request({ url: '/readyz?members=2' })).json(), {
+    status: 'unhealthy',
+    reason: 'the cluster has fewer than 2 members',
+  });
+  assert.equal((await request({ url: '/readyz' })).statusCode, 200);
+  assert.equal((await request({ url: '/readyz?members=two' })).statusCode, 400);
 });
 
 test('maps node errors to HTTP statuses, and unexpected errors to a generic 500', async () => {

@@ -1,5 +1,5 @@
 /** Health checks. They need no token, so that load balancers and container engines can probe them. */
-import type { ClusterStatus } from '../../runtime/api.ts';
+import type { ClusterStatus, NodeView } from '../../runtime/api.ts';
 import { readyQuerySchema } from '../server/schemas.ts';
 import { healthSchema } from '../views/cluster.ts';
 import { operation, alias } from '../server/operation.ts';
@@ -11,12 +11,13 @@ const ready = operation('GET /readyz', {
   role: 'anyone',
   query: readyQuerySchema,
   answer: healthSchema,
-  handle: async ({ api, isAdmitted }, { query: { verbose }, request, reply }) => {
+  handle: async ({ api, isAdmitted }, { query: { verbose, members }, request, reply }) => {
     const cluster = api.status();
     // The advice for a damaged log contains the path of the data directory, so hide it from
     // unauthenticated clients.
     const isHidden = cluster.node.phase === 'damaged' && !(await isAdmitted(request));
     const checks = readiness(isHidden ? { ...cluster, advice: DAMAGED_LOG } : cluster);
+    if (members !== undefined) checks.push(membersCheck(api.nodes(), members));
     const failed = checks.filter((check) => !check.ok);
     reply.code(failed.length === 0 ? 200 : 503);
     const reason = failed.map((check) => check.message).join('; ');
@@ -51,6 +52,21 @@ interface Check {
   readonly name: string;
   readonly ok: boolean;
   readonly message: string;
+}
+
+/**
+ * A new node that finds no other founds a cell, which has a quorum but shares no mutexes with the
+ * others. Online nodes without a role may be in such a cell, so they do not count. Offline nodes do,
+ * so that the survivor of an established cluster stays ready.
+ */
+function membersCheck(nodes: readonly NodeView[], required: number): Check {
+  const members = nodes.filter(
+    ({ role, state, capabilities }) =>
+      capabilities.temporary !== true && (role !== 'worker' || state === 'dead'),
+  );
+  const ok = members.length >= required;
+  const message = `the cluster has ${ok ? 'at least' : 'fewer than'} ${required} members`;
+  return { name: 'members', ok, message };
 }
 
 function readiness(cluster: ClusterStatus): Check[] {

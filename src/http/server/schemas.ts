@@ -578,6 +578,10 @@ export const runEventsQuerySchema = eventsQuerySchema.extend({
 });
 export const readyQuerySchema = z.looseObject({
   verbose: z.string().optional().meta({ description: 'List the individual checks' }),
+  members: z.coerce.number().int().min(1).optional().meta({
+    description:
+      'Also require this many voters, standbys and offline nodes in total. With a majority of the nodes that you start, it keeps clients away from a new node that has not found the others yet',
+  }),
 });
 /**
  * An idempotency key. The IETF draft for this header requires surrounding quotes. Here they are
