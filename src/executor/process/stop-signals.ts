@@ -7,7 +7,7 @@ import { constants } from 'node:os';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
 
-const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Waiting for a signal would add too much to the time of work that takes at most this long. */
 const SHORT_WORK_MS = 1_000;
 
@@ -31,12 +31,12 @@ export function isLongWork(startedAt: number): boolean {
 }
 
 export class StopSignals {
-  #heardAt = Number.NEGATIVE_INFINITY;
+  readonly #receivedAt = new Map<NodeJS.Signals, number>();
 
   listen(onSignal: () => void): void {
-    for (const name of names)
+    for (const name of STOP_SIGNALS)
       process.on(name, () => {
-        this.#heardAt = performance.now();
+        this.#receivedAt.set(name, performance.now());
         onSignal();
       });
   }
@@ -49,20 +49,25 @@ export class StopSignals {
   /**
    * Resolves to whether work that has just ended was interrupted.
    * @param waits Whether to allow for the work having been signalled before the supervisor.
+   * @param names The signals that can interrupt the work. The default is all stop signals.
    */
-  async interrupted(startedAt: number, waits: boolean): Promise<boolean> {
-    if (waits && !this.receivedSince(startedAt)) await setTimeout(SIGNAL_SPREAD_MS);
+  async interrupted(
+    startedAt: number,
+    waits: boolean,
+    names?: readonly NodeJS.Signals[],
+  ): Promise<boolean> {
+    if (waits && !this.receivedSince(startedAt, names)) await setTimeout(SIGNAL_SPREAD_MS);
     // The event loop delivers a pending signal only after its timers and its other input.
     await setImmediate();
-    return this.receivedSince(startedAt);
+    return this.receivedSince(startedAt, names);
   }
 
   /**
    * Whether a stop signal has arrived since `startedAt`, so that a process started then may have
    * received it too.
    */
-  receivedSince(startedAt: number): boolean {
-    return this.#heardAt >= startedAt;
+  receivedSince(startedAt: number, names: readonly NodeJS.Signals[] = STOP_SIGNALS): boolean {
+    return names.some((name) => (this.#receivedAt.get(name) ?? -Infinity) >= startedAt);
   }
 }
 
@@ -74,5 +79,5 @@ export function endedByStopSignal(
   signal: NodeJS.Signals | null | undefined,
   code: number | null | undefined,
 ): boolean {
-  return names.some((name) => signal === name || code === 128 + constants.signals[name]);
+  return STOP_SIGNALS.some((name) => signal === name || code === 128 + constants.signals[name]);
 }

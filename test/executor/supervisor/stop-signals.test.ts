@@ -82,6 +82,9 @@ const py = (...lines: string[]): Execution =>
     'run',
     { spec },
   );
+/** Python code that installs a harmless C function as a handler, as a native library would. */
+const nativeHandler = (name: string): string =>
+  `import ctypes; libc = ctypes.CDLL(None); libc.signal(signal.${name}, libc.abs)`;
 const optionsFor = (name: string) => ({ skip: skip || (name.includes('Python') && lacksPython) });
 
 const trainings: Record<string, Execution> = {
@@ -98,6 +101,10 @@ const trainings: Record<string, Execution> = {
   ),
   'a function with a handler': js(`
     await new Promise((resolve) => { process.once('SIGTERM', resolve); mark('ready'); });
+    writeFileSync('state/n', 'saved'); mark('saved');`),
+  'a function that replaces all handlers': js(`
+    process.removeAllListeners('SIGTERM');
+    await new Promise((resolve) => { process.on('SIGTERM', resolve); mark('ready'); });
     writeFileSync('state/n', 'saved'); mark('saved');`),
   'a function with a child process': js(
     `execFileSync('sh', ['-c', ${JSON.stringify(training(0))}]);`,
@@ -144,6 +151,11 @@ for (const [name, execution] of Object.entries({
     `mark('ready'); while (!existsSync(process.env.MARKS + '/go')) await setTimeout(10);`,
   ),
   'a Python function': py(
+    '(marks / "ready").touch()',
+    'while not (marks / "go").exists(): time.sleep(0.01)',
+  ),
+  'a Python function with a native handler for another signal': py(
+    nativeHandler('SIGINT'),
     '(marks / "ready").touch()',
     'while not (marks / "go").exists(): time.sleep(0.01)',
   ),
@@ -208,6 +220,29 @@ for (const [name, execution] of Object.entries({
       };
       // A busy machine samples its processes less often.
       assert.ok((await succeedsAfter(SAMPLED_MS)) || (await succeedsAfter(5 * SAMPLED_MS)));
+    },
+  );
+
+for (const [name, cleanUp] of Object.entries({
+  'stays installed': 'pass',
+  'is reset to the default': 'libc.signal(signal.SIGTERM, None)',
+  'is replaced from Python': 'signal.signal(signal.SIGTERM, signal.getsignal(signal.SIGTERM))',
+}))
+  test(
+    `a Python function is requeued if it has a native handler that ${name} [full]`,
+    optionsFor('Python'),
+    async (t) => {
+      const execution = py(
+        nativeHandler('SIGTERM'),
+        '(marks / "ready").touch()',
+        'while not (marks / "go").exists(): time.sleep(0.01)',
+        cleanUp,
+      );
+      const one = await begin(t, execution);
+      one.signalModules();
+      await one.signalSupervisor();
+      one.mark('go');
+      assert.equal((await one.ended).error?.code, 'NODE_STOPPING');
     },
   );
 

@@ -115,8 +115,8 @@ export class CallJob implements Job {
   #printedBytes = 0;
   /** Whether the function has succeeded, and has left neither a file nor a process behind. */
   #isUntouched = false;
-  /** Whether a stop signal can make the function return early. See the `interruptible` message. */
-  isInterruptible = false;
+  /** The stop signals that may have made the function return early. See messages.ts. */
+  interruptibleBy = new Set<NodeJS.Signals>();
   /** When the supervisor received the first stop signal during this job. */
   signalledAt: number | undefined;
   /** Stops a function that does not finish in time after a stop signal. */
@@ -262,7 +262,7 @@ export class CallJob implements Job {
     this.#take();
     if (waits) this.#tools.onExited?.(this.id, { hasSucceeded: end === 'succeeded' });
     void this.#tools.signals
-      .interrupted(startedAt, waits)
+      .interrupted(startedAt, waits, end === 'succeeded' ? [...this.interruptibleBy] : undefined)
       .then((was) => (was ? this.#stopped('NODE_STOPPING', isOrderly) : conclude()));
   }
 
@@ -303,7 +303,7 @@ export class CallJob implements Job {
     // The explanation must be read before the process starts another call.
     const explained = hasSucceeded ? head : this.#withStarved(head);
     const conclude = (): void => this.#conclude(explained, values, hasSucceeded, isTouched);
-    if (hasSucceeded && !this.isInterruptible) conclude();
+    if (hasSucceeded && this.interruptibleBy.size === 0) conclude();
     else if (hasSucceeded) this.#unlessInterrupted('succeeded', conclude);
     else
       this.#unlessInterrupted(endOf(head).code === 'MODULE_THREW' ? 'threw' : 'exited', conclude);

@@ -133,7 +133,7 @@ let current: Call | undefined;
 let hasSecrets = true;
 /** Whether an uncaught exception has left the state of this process in doubt. */
 let isSpent = false;
-/** Whether user code has received a stop signal, which it may remember in later calls. */
+/** Whether user code has received a stop signal, or could unnoticed. Later calls may remember it. */
 let hasHandledStop = false;
 /** The unhandled errors between two calls, which the next call reports. */
 const unreported: { readonly warning: string; readonly report: string }[] = [];
@@ -471,10 +471,11 @@ process.on('unhandledRejection', (error) => onUnhandled(error, 'rejection'));
 process.on('exit', flushOutput);
 // A service manager may send a stop signal to all of the node's processes. Ignore it here, so that
 // running functions get their grace period.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-  process.on(signal, () => {
-    hasHandledStop ||= process.listenerCount(signal) > 1;
-  });
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+  const ignore = (): void => void (hasHandledStop ||= process.listenerCount(signal) > 1);
+  process.on(signal, ignore);
+  process.on('removeListener', (_, listener) => void (hasHandledStop ||= listener === ignore));
+}
 process.on('SIGCHLD', () => {
   if (current !== undefined) current.hasChildExited = true;
 });

@@ -4,7 +4,7 @@
  *
  *     supervisor → host   call, abort, proceed, halt
  *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled,
- *                         interruptible, children
+ *                         interruptible, children, unwatched
  *
  * `spent` precedes `end` if the process must not run another function. For a call with
  * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
@@ -12,6 +12,7 @@
  * answered with `proceed` or `halt`. `unhandled` carries a warning for the node's log, and may
  * arrive between calls. `interruptible` precedes `end` if user code has handled a stop signal, and
  * `children` if the call has had a child process. Either may have made the function return early.
+ * `unwatched` precedes `end` too, and names a stop signal that native code may have handled unnoticed.
  */
 import type { JobHead } from '../../shared/messages.ts';
 

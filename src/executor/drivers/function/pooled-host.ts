@@ -33,6 +33,7 @@ import { killGpuUsers } from '../../process/kill-gpu-users.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
+import { STOP_SIGNALS } from '../../process/stop-signals.ts';
 import { ChildWaits, WAIT_FILE_VARIABLE } from './child-waits.ts';
 import { makeModuleDirectory, removeModuleTree } from '../../workdir/isolation/hand-over.ts';
 import { isOverlayChanged } from '../../process/overlay/changes.ts';
@@ -303,10 +304,13 @@ export class PooledHost implements JobHost {
     } else if (line.kind === 'touched') {
       this.#isTouched = true;
     } else if (line.kind === 'interruptible') {
-      job.isInterruptible = true;
+      job.interruptibleBy = new Set(STOP_SIGNALS);
+    } else if (line.kind === 'unwatched') {
+      const name = STOP_SIGNALS.find((one) => JSON.stringify(one) === line.body);
+      if (name !== undefined) job.interruptibleBy.add(name);
     } else if (line.kind === 'children') {
-      job.isInterruptible ||=
-        this.#tools.children?.endedWellBefore(this.#tree, job.signalledAt) !== true;
+      if (this.#tools.children?.endedWellBefore(this.#tree, job.signalledAt) !== true)
+        job.interruptibleBy = new Set(STOP_SIGNALS);
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {

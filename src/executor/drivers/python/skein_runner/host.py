@@ -136,6 +136,8 @@ class Host:
             self._channel.send("children", call_id)
         if self._exposure.has_handled_stop:
             self._channel.send("interruptible", call_id)
+        for name in self._exposure.unwatched_signals():
+            self._channel.send("unwatched", call_id, body=json.dumps(name))
         facts = self._key_facts() if is_watched else {}
         self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)
 

@@ -21,14 +21,21 @@ class Exposure:
         # User code may remember the signal in later calls.
         self.has_handled_stop = False
         self._child_faults = child_faults()
+        self._native: set[str] = set()
+        self._stops: tuple[signal.Signals, ...] = ()
         if sys.platform == "win32":
             return
         set_handler, get_handler = signal.signal, signal.getsignal
         stops = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
         own = signal.getsignal(signal.SIGTERM)
+        self._stops = stops
+        self._address_of = _handler_address_reader()
+        # One C function of the interpreter dispatches to all Python handlers.
+        self._dispatcher = self._address_of(signal.SIGTERM)
 
         @functools.wraps(set_handler)
         def set_watched(signalnum: int, handler: Any) -> Any:
+            self._note_native_handlers()
             if signalnum in stops and callable(handler) and handler is not own:
                 handler = _WatchedHandler(handler, self)
             return _unwatched(set_handler(signalnum, handler))
@@ -46,6 +53,37 @@ class Exposure:
         has_child = has_children()
         before, self._child_faults = self._child_faults, child_faults()
         return has_child or self._child_faults != before
+
+    def unwatched_signals(self) -> list[str]:
+        """Returns the names of the stop signals that native code may have handled."""
+        self._note_native_handlers()
+        return sorted(self._native)
+
+    def _note_native_handlers(self) -> None:
+        """Notes the signals whose real handler is not the one that Python has installed."""
+        for number in self._stops:
+            address = self._address_of(number)
+            # The values of SIG_DFL and SIG_IGN are their addresses.
+            if address is None or (
+                address != self._dispatcher and address != signal.getsignal(number)
+            ):
+                self._native.add(number.name)
+
+
+def _handler_address_reader() -> Callable[[int], int | None]:
+    """Returns a function that gives the address of a signal's C handler, or None if it cannot."""
+    had_struct = "struct" in sys.modules
+    try:
+        import ctypes
+
+        prototype = ctypes.PYFUNCTYPE(ctypes.c_size_t, ctypes.c_int)
+        return prototype(("PyOS_getsig", ctypes.pythonapi))
+    except (ImportError, AttributeError, OSError):
+        return lambda _: None
+    finally:
+        # `ctypes` imports this module, which would hide a user's file of the same name.
+        if not had_struct:
+            sys.modules.pop("struct", None)
 
 
 class _WatchedHandler:
