@@ -331,6 +331,20 @@ export class Copies {
     return others.toSorted((a, b) => isFull(a) - isFull(b)).slice(0, UNABLE_MAX);
   }
 
+  /**
+   * Returns the nodes to name when a result from `node` needs another copy. `lacksCopies` demands
+   * one while any other node has a session. When the whole cluster stops, the leaving nodes keep
+   * their sessions until that result is recorded, so they are the last resort.
+   */
+  couldKeepResult(node: NodeId): NodeId[] {
+    const staying = this.couldKeep(node);
+    if (staying.length > 0) return staying;
+    const state = this.#init.state();
+    const leaving = [...state.sessionOfNode.keys()].filter((other) => other !== node);
+    const permanent = leaving.filter((other) => !isTemporary(state, other));
+    return (permanent.length > 0 ? permanent : leaving).slice(0, UNABLE_MAX);
+  }
+
   #each(visit: (module: ModuleRecord) => void): void {
     for (const run of this.#init.state().runs.values()) {
       if (isRunFinal(run.phase)) continue;
