@@ -48,6 +48,8 @@ export interface HealthFacts {
   readonly isStalled?: boolean;
   /** Whether this node runs with `--roaming`. */
   readonly isRoaming?: boolean;
+  /** Whether this node has no copy of the log, and so cannot recover the cluster. */
+  readonly lacksLog?: boolean;
   /** The names of the unreachable nodes that a key rotation left out. */
   readonly leftOut?: readonly string[];
   /** The names of the offline nodes whose address responds but rejects the handshake. */
@@ -66,6 +68,8 @@ export interface HealthFacts {
 }
 
 const NAMES_SHOWN_MAX = 3;
+const ADVICE_WITHOUT_LOG =
+  'This node has no copy of the log. If the missing nodes stay away, check the status on a voter.';
 
 export function healthOf(facts: HealthFacts): Health {
   const { damage, online, offline, problems, keyWait = '', rejecting = [], leftOut = [] } = facts;
@@ -147,7 +151,7 @@ function partitioned(facts: HealthFacts): Health | undefined {
   const { isRoaming, quorum, apart } = facts;
   if (isRoaming === true && (!quorum || apart?.yields === true)) return away(facts);
   if (!quorum) return withoutQuorum(facts);
-  return apart && (apart.yields ? cutOff(apart.names) : takenOver(facts, apart.names));
+  return apart && (apart.yields ? cutOff(facts, apart.names) : takenOver(facts, apart.names));
 }
 
 /** The named nodes are running, so the advice must not suggest confirming that they are off. */
@@ -167,13 +171,14 @@ function away({ quorum }: HealthFacts): Health {
   ]);
 }
 
-function withoutQuorum({ offline, takeover, isStalled }: HealthFacts): Health {
+function withoutQuorum({ offline, takeover, isStalled, lacksLog }: HealthFacts): Health {
   const names = offline.map(({ name }) => name);
   const lost = `Can't reach ${names.length === 0 ? 'the leader' : listed(names, 'or')}`;
+  const recovery = lacksLog === true ? ADVICE_WITHOUT_LOG : scheduleAdvice(names);
   if (takeover === undefined)
     return warning('no-quorum', lost, [
       'No new modules start until a majority of the voters has elected a leader.',
-      ...(isStalled === true ? [scheduleAdvice(names)] : []),
+      ...(isStalled === true ? [recovery] : []),
     ]);
   const wait = formatCount(Math.max(1, Math.ceil(takeover.inMs / 1000)), 'second');
   return takeover.yields
@@ -185,13 +190,16 @@ function withoutQuorum({ offline, takeover, isStalled }: HealthFacts): Health {
       ]);
 }
 
-function cutOff(names: readonly string[]): Health {
+function cutOff({ lacksLog }: HealthFacts, names: readonly string[]): Health {
   const they = names.length === 1 ? 'It' : 'They';
+  const recovery = [
+    scheduleAdvice(names),
+    `If ${names.length === 1 ? 'it is' : 'they are'} permanently lost: skein cluster recover`,
+  ];
   return error('cut-off', `This node is cut off from ${listed(names)}`, [
     `${they} may still be working. New runs start here; earlier runs wait.`,
     'Everything merges when the network is back. To check the network and the key: skein doctor',
-    scheduleAdvice(names),
-    `If ${names.length === 1 ? 'it is' : 'they are'} permanently lost: skein cluster recover`,
+    ...(lacksLog === true ? [ADVICE_WITHOUT_LOG] : recovery),
   ]);
 }
 

@@ -165,3 +165,18 @@ test('a temporary node that is partitioned alone does not promise to continue', 
   const { advice } = createNodeApi(office.logless.runtime!).status();
   assert.equal(advice, 'this node cannot reach a quorum, and waits for the other nodes');
 });
+
+test('only a node with a copy of the log suggests a recovery', () => {
+  const office = new Office();
+  const { laptop, logless } = office;
+  office.cutOff(laptop, logless);
+  assert.match(healthDetails(laptop), /cluster recover --vouch/);
+  assert.doesNotMatch(healthDetails(logless), /cluster recover/);
+  office.isolate(logless);
+  office.run(30_000);
+  assert.match(healthDetails(logless), /elected a leader\. .* on a voter/);
+});
+
+function healthDetails({ runtime }: SimNode): string {
+  return createNodeApi(runtime!).status().health!.details.join(' ');
+}

@@ -32,6 +32,7 @@ export function healthView(
     quorum,
     isStalled: node.phase === 'stalled',
     isRoaming: runtime.context.init.roaming === true,
+    lacksLog: runtime.replica === undefined && runtime.host.restorable === undefined,
     leftOut,
     rejecting,
     isLockedOut: runtime.context.ports.isLockedOut?.() === true,
