@@ -40,8 +40,9 @@ export const statusCommand = defineCommand({
     ]);
     const isVerbose = flags.verbose === true || flags.output === 'wide';
     const paint = painter(hasColour(io, io.stdout));
+    const shown = { ...status, httpUrl: client.origin ?? status.httpUrl };
     print(status, status.node.name, () =>
-      describeStatus({ status, active, ...lists }, isVerbose, io.now(), paint),
+      describeStatus({ status: shown, active, ...lists }, isVerbose, io.now(), paint),
     );
     if (checksBlocked) {
       if (active === undefined) line(io.stderr, UNCHECKED);

@@ -183,7 +183,11 @@ async function findNode(io: CliIo, named: string | undefined): Promise<[Check, L
         return [fail('node', error.message, "Check the node's log, and restart it.")];
     }
   }
-  return [skip('node', 'no node is running on this host')];
+  const detail =
+    (io.env['SKEIN_API'] ?? '') === ''
+      ? 'no node is running on this host'
+      : 'the node in SKEIN_API is not checked; run `skein doctor` as its user, on its host or in its container';
+  return [skip('node', detail)];
 }
 
 /** Returns the other nodes of the cluster, and the bootstrap addresses that are not among them. */

@@ -56,6 +56,16 @@ test('links to the web UI use the address in SKEIN_API', async (t) => {
   assert.equal(/^view: (.*)\/runs\//m.exec(run.stdout)?.[1], env.SKEIN_API);
   const { stdout } = await host.run(['open', '--print'], { env });
   assert.equal(stdout.split('/#login=')[0], env.SKEIN_API);
+  const status = await host.run(['status'], { env });
+  assert.equal(/^API: +(.*)$/m.exec(status.stdout)?.[1], env.SKEIN_API);
+});
+
+test('`skein doctor` says that it does not check the node in SKEIN_API [full]', async (t) => {
+  const { host, env } = await publishedNode(t);
+  const { stdout } = await host.run(['doctor'], {
+    env: { ...env, SKEIN_MDNS: 'false', SKEIN_P2P_PORT: '0' },
+  });
+  assert.match(stdout, /skip +node +.*SKEIN_API is not checked/);
 });
 
 for (const [step, url] of [
