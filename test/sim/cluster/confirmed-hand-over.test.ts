@@ -145,3 +145,18 @@ test('ignores a confirmation after the node has changed sides in a partition [fu
 test('a leader of level 7 confirms nothing [full]', () => {
   assert.equal(new Site(7).handsOver(), false);
 });
+
+test('hands over the last checkpoint without delay when the permanent nodes stop too [full]', () => {
+  const site = new Site();
+  const { nodes } = site.cluster;
+  const { runtime } = site.temporary;
+  const key = site.submitModule(500_000, { checkpoint: { folder: 'state', everyMs: 10_000 } });
+  site.run(12_000);
+  for (const node of nodes) site.cluster.leaveNode(node, false);
+  site.until('all have left', () => nodes.every(({ state }) => state === 'down'), 35_000, 100);
+  assert.equal(runtime!.isHandedOver, false);
+  site.bootAll(site.permanent);
+  site.run(6000);
+  const { cid } = site.runOf(key)!.modules[0]!.checkpoint!.files;
+  assert.ok(site.permanent.some(({ blobs }) => blobs.whole.has(cid)));
+});

@@ -295,7 +295,7 @@ export class Copies {
     return Math.max(last.size, leaving.checkpoints?.isCopying === true ? 1 : 0);
   }
 
-  /** Whether the node is temporary and leaving, and nodes that stay have all checkpoints. */
+  /** Whether the node is temporary and leaving, and staying or permanent nodes have all checkpoints. */
   hasHandedOverCheckpoints(node: NodeId): boolean {
     return this.#leaving.get(node)?.checkpoints?.isComplete === true;
   }
@@ -308,7 +308,7 @@ export class Copies {
     this.#stay = undefined;
     if (isTemporary(this.#init.state(), node)) {
       leaving.checkpoints = new CheckpointHandOver(
-        { ...this.#init, couldKeep: (from, order) => this.couldKeep(from, order) },
+        { ...this.#init, couldKeep: (from, order) => this.#stayingOrPermanent(from, order) },
         node,
       );
       leaving.checkpoints.start(() => !this.#stopped && this.#leaving.get(node) === leaving);
@@ -337,12 +337,21 @@ export class Copies {
    * their sessions until that result is recorded, so they are the last resort.
    */
   couldKeepResult(node: NodeId): NodeId[] {
-    const staying = this.couldKeep(node);
+    const lasting = this.#stayingOrPermanent(node);
+    return lasting.length > 0 ? lasting : this.#othersWithSession(node).slice(0, UNABLE_MAX);
+  }
+
+  /** Like `couldKeep`, but if no node stays, returns those that will come back with their files. */
+  #stayingOrPermanent(node: NodeId, order = (nodes: NodeId[]): NodeId[] => nodes): NodeId[] {
+    const staying = this.couldKeep(node, order);
     if (staying.length > 0) return staying;
     const state = this.#init.state();
-    const leaving = [...state.sessionOfNode.keys()].filter((other) => other !== node);
-    const permanent = leaving.filter((other) => !isTemporary(state, other));
-    return (permanent.length > 0 ? permanent : leaving).slice(0, UNABLE_MAX);
+    const permanent = this.#othersWithSession(node).filter((other) => !isTemporary(state, other));
+    return order(permanent).slice(0, UNABLE_MAX);
+  }
+
+  #othersWithSession(node: NodeId): NodeId[] {
+    return [...this.#init.state().sessionOfNode.keys()].filter((other) => other !== node);
   }
 
   #each(visit: (module: ModuleRecord) => void): void {
