@@ -51,6 +51,7 @@ test('the pipelines in the manual that no test runs compile [full]', async (t) =
     ...Object.fromEntries(files.map(({ name, text }) => [path.basename(name), text])),
     // The examples also refer to files that the pages do not show.
     'notes.txt': 'A source file.',
+    'names.txt': 'Anna',
     'web/package.json': '{}',
     'sizes.env': 'UNIT=kB',
     'sheet.csv': 'sample,reads,depth\n007,notes.txt,30',
