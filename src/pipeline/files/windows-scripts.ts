@@ -4,14 +4,14 @@
  * as part of each line's last word. Only code is converted, never parameters or artifacts.
  */
 import { isUtf8 } from 'node:buffer';
+import { tryOr } from '../../errors.ts';
+import { readFileSync, readStartSync } from '../disk.ts';
 import {
   FIRST_LINE_BYTES,
   hasCrlfLines,
   isCrlfShellScript,
   SHELL_FILE,
-} from '../../core/lib/crlf-script.ts';
-import { tryOr } from '../../errors.ts';
-import { readFileSync, readStartSync } from '../disk.ts';
+} from '../shell/crlf-script.ts';
 
 /** A larger script is sent unchanged, because the conversion holds it in memory. */
 const SCRIPT_BYTES_MAX = 16 * 1024 * 1024;

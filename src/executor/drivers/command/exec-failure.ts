@@ -5,8 +5,8 @@
  */
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
-import { FIRST_LINE_BYTES, isCrlfShellScript } from '../../../core/lib/crlf-script.ts';
 import { tryOr } from '../../../errors.ts';
+import { FIRST_LINE_BYTES, isCrlfShellScript } from '../../../pipeline/shell/crlf-script.ts';
 import { withPinned } from '../../workdir/isolation/pinned-files.ts';
 
 /** Matches a shell's `NAME: line 3: FILE: reason` in any locale. dash omits the word "line". */
