@@ -105,6 +105,7 @@ export class ProgressReporter {
     }
     if (items.length > 0 && cell !== '' && node !== '' && session !== 0)
       this.#context.sendWork(node, { type: 'progress', cell, session, items });
-    return running.length > 0;
+    // Nothing wakes the routine when an execution has fetched its inputs and starts to run.
+    return running.length > 0 || this.#fetching().length > 0;
   }
 }
