@@ -182,6 +182,8 @@ export class Client {
    * timeout, so that a node that stays away is not awaited again for each file.
    */
   async reconnecting<T>(read: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    // Other requests may succeed meanwhile, which must not extend this read's timeout.
+    let lostAt: number | undefined;
     for (;;) {
       try {
         const result = await read();
@@ -192,7 +194,8 @@ export class Client {
           isSkeinError(error, 'API_UNREACHABLE') || isSkeinError(error, 'NODE_STOPPING');
         if (!isAway || !this.hasReachedNode) throw error;
         this.#lostAt ??= Date.now();
-        if (Date.now() - this.#lostAt > this.#reconnectMs) throw error;
+        lostAt ??= this.#lostAt;
+        if (Date.now() - lostAt > this.#reconnectMs) throw error;
         await pause(RETRY_MS, undefined, signal === undefined ? {} : { signal });
       }
     }
@@ -451,7 +454,9 @@ export class Client {
       try {
         const response = await this.#anyEndpoint(method, path, call, unanswered);
         if ((response.statusCode ?? 0) >= 300) throw await failure(response);
-        return await readJson(response);
+        const body = await readJson(response);
+        this.#lostAt = undefined;
+        return body;
       } catch (error) {
         mayBeDelivered ||= isOutcomeUnknown(error);
         const isBusy =

@@ -506,8 +506,10 @@ test('downloads wait only once for a node that stays away, and not for one that 
     return endpoints.mock.callCount();
   };
   assert.equal(await countAttempts(), 1);
-  node = await serve(t, ok);
-  await client.request('GET', '/x');
-  node = dead;
-  assert.deepEqual([await countAttempts(), await countAttempts()], [2, 1]);
+  for (const outage of ['first outage', 'second outage']) {
+    node = await serve(t, ok);
+    await client.request('GET', '/x');
+    node = dead;
+    assert.deepEqual([await countAttempts(), await countAttempts()], [2, 1], outage);
+  }
 });

@@ -119,7 +119,7 @@ export class OrderedStdout {
     for (const ref of refs.filter((each) => isSpooled(this.#batch, each)))
       pieces.set(ref.cid, journal!.readSpool(spooled.get(ref.cid)!, ref.size));
     const cids = [...new Set(refs.map(({ cid }) => cid))].filter((cid) => !pieces.has(cid));
-    const pack = cids.length === 0 ? [] : await readPack(this.#client, cids, this.#signal);
+    const pack = cids.length === 0 ? [] : await readOutputs(this.#client, cids, this.#signal);
     for (const [at, cid] of cids.entries()) pieces.set(cid, pack[at]!);
     return Buffer.concat(refs.map(({ cid }) => pieces.get(cid)!));
   }
@@ -150,7 +150,7 @@ export async function spoolStdout(
   while (all.length > 0) {
     if (journal?.isOpen !== true || journal.spoolBytes >= SPOOL_BYTES_MAX) return;
     const cids = all.splice(0, PACKED_MAX);
-    const pack = await readPack(client, cids, signal);
+    const pack = await readOutputs(client, cids, signal);
     const offsets: Record<string, number> = {};
     let offset = journal.spoolBytes;
     for (const [at, cid] of cids.entries()) {
@@ -160,6 +160,14 @@ export async function spoolStdout(
     journal.spool(Buffer.concat(pack));
     batch.add({ type: 'spooled', offsets });
   }
+}
+
+function readOutputs(
+  client: Client,
+  cids: readonly string[],
+  signal: AbortSignal,
+): Promise<Uint8Array[]> {
+  return client.reconnecting(() => readPack(client, cids, signal), signal);
 }
 
 export function isSpooled({ journal, spooled }: Batch, { cid, size }: StdoutRef): boolean {
