@@ -209,7 +209,7 @@ export class Leaver {
     if (message.node !== from) return;
     const { leader, autopilot, cell } = this.#parts.host;
     const isLeader = leader !== undefined && autopilot !== undefined && message.cell === cell;
-    const lastCopies = isLeader ? leader.handOver(from) : 0;
+    const lastCopies = isLeader ? leader.handOver(from, autopilot.isClosing()) : 0;
     const isHandedOver = isLeader && lastCopies === 0 && leader.canConfirmHandOver(from);
     const done = isLeader && (lastCopies === 0 || !message.handOver) && autopilot.release(from);
     const { node } = this.#parts.target();

@@ -138,7 +138,7 @@ export class Autopilot {
       this.#tick();
     }
     if (this.#replica.raft.configChangePending) return false;
-    if (this.#closing()) return this.#releaseAll(node);
+    if (this.isClosing()) return this.#releaseAll(node);
     if ([...this.#configured()].some((member) => nodeOfMember(member) === node)) return false;
     // Ending the session requeues the node's remaining claims. Otherwise they would count as lost.
     this.#leader.endSession(node);
@@ -149,7 +149,7 @@ export class Autopilot {
    * Whether the whole cluster is shutting down. The Raft configuration is not changed during such a
    * shutdown.
    */
-  #closing(): boolean {
+  isClosing(): boolean {
     for (const session of this.#leader.sessions.all())
       if (this.#isPresent(session) && !session.leaving && !this.#leaves(session.node)) return false;
     return true;
@@ -203,7 +203,7 @@ export class Autopilot {
     if (!this.#replica.mayPlan()) return;
     // During a cluster shutdown, start no configuration change. A change in progress is still
     // completed, or the remaining members might be unable to elect a leader.
-    if (this.#closing() && raft.config.outgoing.length === 0) return;
+    if (this.isClosing() && raft.config.outgoing.length === 0) return;
     if (raft.configChangePending && raft.config.outgoing.length === 0) return;
     if (this.#level.look(this.#configured())) return;
     const now = this.#context.now();

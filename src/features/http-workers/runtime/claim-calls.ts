@@ -61,7 +61,7 @@ export interface ClaimCallsInit {
   /** Proposes a result. `done` receives undefined if it was not recorded. */
   record(item: ResultItem, done: (verdict: ResultVerdict | undefined) => void): void;
   /** Returns the nodes that could store a copy of files that `holder` has. */
-  couldKeep(holder: NodeId): readonly NodeId[];
+  couldKeep(holder: NodeId, item: ResultItem): readonly NodeId[];
   /** Only a cut-off node has this. Its state may lack entries, and include uncommitted ones. */
   readonly foundCell?: () => void;
 }
@@ -294,7 +294,7 @@ export class ClaimCalls {
       );
       if (verdict === undefined) return undefined;
       const [holder = this.#init.context.self] = item.holders ?? [];
-      if (verdict === 'needCopies') return { nodes: this.#init.couldKeep(holder) };
+      if (verdict === 'needCopies') return { nodes: this.#init.couldKeep(holder, item) };
     }
     const { module, fence } = named;
     return recordedResult(module, fence, ok) ?? stale(whyEnded(module, fence));

@@ -127,7 +127,7 @@ export class Copies {
     this.#init = init;
     this.checkpoints = new CheckpointIntake({
       ...init,
-      couldKeep: (node, order) => this.couldKeep(node, order),
+      couldKeep: (node, order) => this.#rankOthers(this.staying(), node, order),
     });
     this.#loose = new UntrackedCopies(init);
     this.#confirmations = new Confirmations({
@@ -308,7 +308,10 @@ export class Copies {
     this.#stay = undefined;
     if (isTemporary(this.#init.state(), node)) {
       leaving.checkpoints = new CheckpointHandOver(
-        { ...this.#init, couldKeep: (from, order) => this.#stayingOrPermanent(from, order) },
+        {
+          ...this.#init,
+          couldKeep: (from, order) => this.#rankOthers(this.keepers(), from, order),
+        },
         node,
       );
       leaving.checkpoints.start(() => !this.#stopped && this.#leaving.get(node) === leaving);
@@ -318,40 +321,30 @@ export class Copies {
   }
 
   /**
-   * Returns the nodes other than `node` that could store a copy. They are sorted by `order`, except
-   * that nodes with full disks come last.
+   * Returns the nodes to name when results from `node` need another copy. `lacksCopies` demands one
+   * until every node with a session has failed to make it, so leaving nodes are the last resort.
    */
-  couldKeep(node: NodeId, order = (nodes: NodeId[]): NodeId[] => nodes): NodeId[] {
+  couldKeepResults(node: NodeId, items: readonly ResultItem[]): NodeId[] {
+    const keepers = this.#rankOthers(this.keepers(node), node);
+    const haveAllFailed = ({ unable = [] }: ResultItem): boolean =>
+      keepers.every((keeper) => unable.includes(keeper));
+    if (!items.some(haveAllFailed)) return keepers;
+    return this.#rankOthers(this.#init.state().sessionOfNode.keys(), node);
+  }
+
+  /** Sorts the candidates other than `source` by `order`, but with full disks last. */
+  #rankOthers(
+    candidates: Iterable<NodeId>,
+    source: NodeId,
+    order = (nodes: NodeId[]): NodeId[] => nodes,
+  ): NodeId[] {
     const now = this.#init.context.now();
     const others = temporaryLast(
       this.#init.state(),
-      order([...this.staying()].filter((other) => other !== node)),
+      order([...candidates].filter((other) => other !== source)),
     );
     const isFull = (other: NodeId): number => ((this.#fullUntil.get(other) ?? 0) > now ? 1 : 0);
     return others.toSorted((a, b) => isFull(a) - isFull(b)).slice(0, UNABLE_MAX);
-  }
-
-  /**
-   * Returns the nodes to name when a result from `node` needs another copy. `lacksCopies` demands
-   * one while any other node has a session. When the whole cluster stops, the leaving nodes keep
-   * their sessions until that result is recorded, so they are the last resort.
-   */
-  couldKeepResult(node: NodeId): NodeId[] {
-    const lasting = this.#stayingOrPermanent(node);
-    return lasting.length > 0 ? lasting : this.#othersWithSession(node).slice(0, UNABLE_MAX);
-  }
-
-  /** Like `couldKeep`, but if no node stays, returns those that will come back with their files. */
-  #stayingOrPermanent(node: NodeId, order = (nodes: NodeId[]): NodeId[] => nodes): NodeId[] {
-    const staying = this.couldKeep(node, order);
-    if (staying.length > 0) return staying;
-    const state = this.#init.state();
-    const permanent = this.#othersWithSession(node).filter((other) => !isTemporary(state, other));
-    return order(permanent).slice(0, UNABLE_MAX);
-  }
-
-  #othersWithSession(node: NodeId): NodeId[] {
-    return [...this.#init.state().sessionOfNode.keys()].filter((other) => other !== node);
   }
 
   #each(visit: (module: ModuleRecord) => void): void {
@@ -402,6 +395,19 @@ export class Copies {
       [...this.#init.state().sessionOfNode.keys()].filter((node) => !this.#leaving.has(node)),
     );
     return this.#stay;
+  }
+
+  /**
+   * Returns the nodes on which a copy lasts: those that stay, or if none does, the permanent ones,
+   * which will come back with their files.
+   * @param source A node that does not count as staying, because the copy is made from it.
+   */
+  keepers(source?: NodeId): ReadonlySet<NodeId> {
+    const staying = this.staying();
+    for (const node of staying) if (node !== source) return staying;
+    const state = this.#init.state();
+    const nodes = [...state.sessionOfNode.keys()];
+    return new Set(nodes.filter((node) => !isTemporary(state, node)));
   }
 
   #isHandedOver(module: ModuleRecord): boolean {

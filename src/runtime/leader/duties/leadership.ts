@@ -39,7 +39,7 @@ export interface Leadership {
   /** Proposes a result. `done` receives undefined if it was not recorded. */
   readonly record: (item: ResultItem, done: (verdict: ResultVerdict | undefined) => void) => void;
   /** Returns the nodes that could store a copy of files that `holder` has. */
-  readonly couldKeep: (holder: NodeId) => readonly NodeId[];
+  readonly couldKeep: (holder: NodeId, item: ResultItem) => readonly NodeId[];
   /**
    * Copies the files that only this node has. Returns true once there is certainly none left.
    * @param since When the node stopped taking work, in monotonic ms.

@@ -30,7 +30,7 @@ export interface AuditInit {
   readonly context: NodeContext;
   readonly inventory: Pick<InventoryRequests, 'ask' | 'canAsk'>;
   readonly state: () => CellState;
-  /** Returns the nodes that may receive copies, which are those that are not leaving. */
+  /** Returns the nodes that may receive copies. See `Copies.keepers`. */
   readonly targets: () => ReadonlySet<NodeId>;
   /** Returns how long ago the run finished, in milliseconds; 0 for an unfinished run. */
   readonly ageOf: (run: RunRecord) => number;
@@ -197,12 +197,12 @@ export class Audit {
     this.#init.incomplete();
   }
 
-  /** Whether a blob has too few copies, or has them only on leaving nodes while others stay. */
+  /** Whether a blob has too few copies, or none on a node where it lasts. */
   #isShort(item: Item, blob: CountedRoot): boolean {
     const holders = holdersOf(item, blob);
     if (holders.length < COPIES) return true;
-    const staying = this.#init.targets();
-    return staying.size > 0 && !holders.some((node) => staying.has(node));
+    const targets = this.#init.targets();
+    return targets.size > 0 && !holders.some((node) => targets.has(node));
   }
 
   #count(item: Item, blob: CountedRoot): void {

@@ -93,8 +93,8 @@ export class Repair implements Duty {
   /** The blobs of the triggers at the last tick. */
   #triggerBlobs: ReturnType<typeof triggerBlobs>;
   #keepChanges: number;
-  /** The temporary nodes that have asked to leave, in that order. */
-  readonly #leavingForGood = new Set<NodeId>();
+  /** The temporary nodes that have asked to leave, in that order, and when, in monotonic ms. */
+  readonly #leavingForGood = new Map<NodeId, number>();
   #stopped = false;
 
   constructor(init: RepairInit) {
@@ -205,11 +205,15 @@ export class Repair implements Duty {
 
   /**
    * Immediately copies the blobs that exist only on a leaving node.
+   * @param isClosing Whether the whole cluster is shutting down.
    * @returns How many blobs the node should wait for; 0 if they cannot be copied anywhere.
    */
-  handOver(node: NodeId): number {
-    if (this.#isActive && isTemporary(this.#init.state(), node)) return this.#handOverForGood(node);
-    const isHopeless = this.#init.targets().size === 0 || (this.#lastRound?.left ?? 0) > 0;
+  handOver(node: NodeId, isClosing = false): number {
+    if (this.#isActive && isTemporary(this.#init.state(), node))
+      return this.#handOverForGood(node, isClosing);
+    const targets = this.#init.targets();
+    // A leaving node is a target only if no node stays.
+    const isHopeless = targets.size === 0 || targets.has(node) || (this.#lastRound?.left ?? 0) > 0;
     if (!isHopeless && this.#hasUncountedInputs(node)) return 1;
     const count = isHopeless ? 0 : this.#shortfall.countOn(node);
     if (count > 0) this.#roundAt = this.#graceUntil = 0;
@@ -228,15 +232,18 @@ export class Repair implements Duty {
 
   /**
    * A temporary node will not return, so it waits for a fresh audit that it has answered, and also
-   * while no other node can take a copy. Such nodes leave one at a time.
+   * while no other node can take a copy. Such nodes leave one at a time, unless the whole cluster
+   * is shutting down: then no session ends until all nodes are ready.
    */
-  #handOverForGood(node: NodeId): number {
+  #handOverForGood(node: NodeId, isClosing: boolean): number {
     if (!this.#leavingForGood.has(node)) {
-      this.#leavingForGood.add(node);
+      this.#leavingForGood.set(node, this.#init.context.now());
       if (this.#leavingForGood.size === 1) this.#upset();
     }
-    const [first] = this.#leavingForGood;
-    if (first !== node || this.#upsetsAudited < this.#upsets) return 1;
+    const [first] = this.#leavingForGood.keys();
+    const askedAt = this.#leavingForGood.get(node)!;
+    const hasTurn = first === node || (isClosing && this.#ensureAuditSince(askedAt));
+    if (!hasTurn || this.#upsetsAudited < this.#upsets) return 1;
     if (!this.#audit.hasAnswered(node)) return 1;
     const count = this.#shortfall.countOn(node);
     if (count === 0) return 0;
@@ -252,9 +259,14 @@ export class Repair implements Duty {
    * @param since The audit must begin after this time, in monotonic ms. If none has, one is started.
    */
   hasCopiedAllOf(node: NodeId, since: number): boolean {
-    if (this.#auditBeganAt <= since) this.#auditAt = 0;
-    const isAudited = this.#auditedAsOf > since && this.#audit.hasAnswered(node);
+    const isAudited = this.#ensureAuditSince(since) && this.#audit.hasAnswered(node);
     return isAudited && this.replication?.checking === false && this.#shortfall.countOn(node) === 0;
+  }
+
+  /** Schedules a full audit unless one has begun after `since`. Returns whether it has ended. */
+  #ensureAuditSince(since: number): boolean {
+    if (this.#auditBeganAt <= since) this.#auditAt = 0;
+    return this.#auditedAsOf > since;
   }
 
   /** Starts the work that is due. */
