@@ -178,8 +178,8 @@ export class Client {
   }
 
   /**
-   * Repeats a read while a node that has responded before is restarting. All reads share one
-   * timeout, so that a node that stays away is not awaited again for each file.
+   * Repeats a read while a node that has responded before is restarting. Until it responds, all
+   * reads share one timeout, so that a node that stays away is not awaited again for each file.
    */
   async reconnecting<T>(read: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     // Other requests may succeed meanwhile, which must not extend this read's timeout.

@@ -204,6 +204,15 @@ export class Repair implements Duty {
   }
 
   /**
+   * Handles a leave request from a node that counted as staying, as it does again after a pause.
+   * Temporary nodes that leave together must not rely on an audit that counted on its copies.
+   */
+  beganLeaving(node: NodeId, isClosing: boolean): void {
+    const waiting = this.#leavingForGood;
+    if (waiting.has(node) || (isClosing && waiting.size > 0)) this.#upset();
+  }
+
+  /**
    * Immediately copies the blobs that exist only on a leaving node.
    * @param isClosing Whether the whole cluster is shutting down.
    * @returns How many blobs the node should wait for; 0 if they cannot be copied anywhere.

@@ -125,6 +125,26 @@ test('two nodes that leave at the same time copy their files to a remaining node
   assert.ok(bench.holders.has(server));
 });
 
+test('a temporary node needs a new audit after it has paused and counted as staying', () => {
+  const bench = new Bench(runner, desk);
+  bench.staying.delete(desk);
+  assert.ok(!bench.mayGo(runner));
+  bench.staying.add(runner);
+  bench.comes(() => false);
+  bench.repair.beganLeaving(runner, false);
+  assert.ok(bench.comes(() => bench.mayGo(runner)));
+  assert.ok(bench.holders.has(server));
+});
+
+test('in a shutdown, a temporary node needs a new audit when another node begins to leave', () => {
+  const bench = new Bench(runner, desk);
+  assert.ok(bench.comes(() => bench.mayGo(runner)));
+  bench.staying.delete(desk);
+  bench.repair.beganLeaving(desk, true);
+  assert.ok(bench.comes(() => bench.mayGo(runner)));
+  assert.ok(bench.holders.has(server));
+});
+
 test('an idle node may sleep while other nodes keep producing module logs', () => {
   const bench = new Bench(server, desk);
   const maySleep = (): boolean => {
