@@ -127,7 +127,7 @@
  *    - The assignments of a written table's rows have `booleanColumns`.
  *    - Progress has `isPreparing`, and the query `dryRun` has `solves` and `unsolved`.
  *    - The command `runProgress`. Repositories have `passFiltered`, and `build` has `isPassed`.
- * 8: Version 0.5.0.
+ * 8: Commit fa4cb333, version 0.5.0.
  *    - The address book, in `peers.json`.
  *    - The warning `unhandledError` in a result's remark.
  *    - The lists of an upload have `early`.
@@ -144,8 +144,9 @@
  *      beacons. Runs have `oneCopy` and `watched`.
  *    - Modules have `requires.programs`, and nodes advertise the tools `skein:without:NAME`.
  *    - Assignments have `isFirstExecution`, and keepalive replies have `disturbedAt`.
+ * 9: Version 0.6.0.
  */
-export const LEVEL = 8;
+export const LEVEL = 9;
 
 /** The level that introduced each feature. */
 export const featureLevels = {
