@@ -44,7 +44,7 @@ export class BatchCluster implements BatchRunner {
   ): { key: string; list: SimBlob; beganAt: number } {
     const { scene } = this;
     const { nodes, kernel } = scene.cluster;
-    const home = nodes[0]!;
+    const origin = nodes[0]!;
     if (this.#blobs > 0) this.#awaitIdleLinks();
     const files = items.map(({ bytes }) => this.#newBlob(bytes));
     const list = listOf(files);
@@ -54,18 +54,21 @@ export class BatchCluster implements BatchRunner {
     }));
     for (const { incarnation } of nodes)
       incarnation!.executor.job = ({ module }) => jobs[module - 1]!;
-    for (const blob of [...files, list]) uploadBlob(home, blob);
+    for (const blob of [...files, list]) uploadBlob(origin, blob);
     const beganAt = kernel.now;
-    const key = scene.submitRun({ ...batchSpec(list, items, home.id), ...change }, { node: home });
+    const key = scene.submitRun(
+      { ...batchSpec(list, items, origin.id), ...change },
+      { node: origin },
+    );
     return { key, list, beganAt };
   }
 
   run(items: readonly BatchItem[]): BatchResult {
     const { scene } = this;
     const { nodes, kernel } = scene.cluster;
-    const home = nodes[0]!;
+    const origin = nodes[0]!;
     const { key, list, beganAt } = this.submit(items);
-    const hasSucceeded = (): boolean => scene.runOf(key, home)?.phase === 'succeeded';
+    const hasSucceeded = (): boolean => scene.runOf(key, origin)?.phase === 'succeeded';
     if (!scene.cluster.runUntil(hasSucceeded, BATCH_MS_MAX, STEP_MS))
       throw new Error(scene.cluster.violation?.message ?? 'the batch did not succeed');
     forgetList(list.cid);

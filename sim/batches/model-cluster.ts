@@ -55,7 +55,7 @@ export class ModelCluster implements BatchRunner {
   readonly #kernel = new Kernel();
   readonly #state = createCell(withoutParts);
   readonly #hosts: readonly ModelHost[];
-  readonly #home: ModelHost;
+  readonly #origin: ModelHost;
   readonly #planner: Planner;
   readonly #jobs = new Map<ModuleRecord, Job>();
   #items: readonly BatchItem[] = [];
@@ -69,9 +69,9 @@ export class ModelCluster implements BatchRunner {
     this.#hosts = hosts.map(
       (setup, at) => new ModelHost(nodeId(`n${at}`), setup, this.#kernel, links),
     );
-    this.#home = this.#hosts[0]!;
+    this.#origin = this.#hosts[0]!;
     this.#planner = new Planner(Infinity, {
-      originOf: () => this.#home.id,
+      originOf: () => this.#origin.id,
       ratesOf: (node) => {
         const { sent, received } = this.#hostOf(node);
         return { send: coarse(sent.bytesPerSecond), receive: coarse(received.bytesPerSecond) };
@@ -85,7 +85,7 @@ export class ModelCluster implements BatchRunner {
       cellId: cellId('0'.repeat(32)),
       clusterName: 'model',
       createdAt: now,
-      founder: this.#home.id,
+      founder: this.#origin.id,
     });
     this.#enter({ type: 'level', now, level: LEVEL });
     for (const { id, setup } of this.#hosts) {
@@ -108,7 +108,7 @@ export class ModelCluster implements BatchRunner {
     this.#items = items;
     this.#timeline = [];
     this.#beganAt = this.#kernel.now;
-    const spec = { ...batchSpec(anyBlob, items, this.#home.id), ...options };
+    const spec = { ...batchSpec(anyBlob, items, this.#origin.id), ...options };
     const reply = this.#enter({
       type: 'submit',
       now: this.#now,
@@ -175,7 +175,7 @@ export class ModelCluster implements BatchRunner {
         module,
         host,
         phase: isAhead ? 'queued' : 'fetching',
-        hasInput: host === this.#home,
+        hasInput: host === this.#origin,
       };
       this.#jobs.set(module, job);
       if (job.hasInput) continue;
@@ -184,7 +184,7 @@ export class ModelCluster implements BatchRunner {
         this.#advance();
       };
       const { bytes } = this.#items[module.item]!;
-      job.stopFetching = this.#home.send(host, bytes, arrived, () => job.phase !== 'queued');
+      job.stopFetching = this.#origin.send(host, bytes, arrived, () => job.phase !== 'queued');
     }
   }
 
@@ -247,7 +247,7 @@ export class ModelCluster implements BatchRunner {
     const nearest = this.#hosts
       .slice(1)
       .reduce((a, b) => (b.setup.downMbit > a.setup.downMbit ? b : a));
-    const keeper = host === this.#home ? nearest : this.#home;
+    const keeper = host === this.#origin ? nearest : this.#origin;
     const size = this.#items[module.item]!.resultBytes;
     const files = {
       result: { kind: 'file', cid: anyBlob.cid, name: 'result', size, count: 1 },
@@ -268,7 +268,7 @@ export class ModelCluster implements BatchRunner {
       },
       holders: [host.id, keeper.id],
     };
-    const isSent = host !== this.#home || module.run.spec.oneCopy !== true;
+    const isSent = host !== this.#origin || module.run.spec.oneCopy !== true;
     host.send(keeper, isSent ? size : 0, () =>
       this.#enter({ type: 'results', now: this.#now, jitter: 0, items: [result] }),
     );

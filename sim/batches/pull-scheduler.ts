@@ -18,21 +18,21 @@ export function pullSchedulerMs({ hosts: given, items }: BatchCase): number {
     up: { bytesPerMs: host.upMbit * MBIT },
     down: { bytesPerMs: host.downMbit * MBIT },
   }));
-  const home = hosts[0]!;
+  const origin = hosts[0]!;
   const keeper = hosts.slice(1).reduce((a, b) => (b.downMbit > a.downMbit ? b : a));
   const waiting = [...items];
   let endMs = 0;
-  const pull = (host: typeof home): void => {
+  const pull = (host: typeof origin): void => {
     const item = waiting.shift();
     if (item === undefined) return;
     const finish = (): void => {
-      const route = [host.up, (host === home ? keeper : home).down];
+      const route = [host.up, (host === origin ? keeper : origin).down];
       links.send(host.up, route, item.resultBytes, () => void (endMs = kernel.now));
       pull(host);
     };
     const work = (): void => void kernel.after(item.workMs * host.slowness, undefined, finish);
-    if (host === home) work();
-    else links.send(host.down, [home.up, host.down], item.bytes, work);
+    if (host === origin) work();
+    else links.send(host.down, [origin.up, host.down], item.bytes, work);
   };
   for (const host of hosts) for (let slot = 0; slot < host.slots; slot++) pull(host);
   kernel.run(DAY_MS);

@@ -10,7 +10,7 @@ import type { NodeCapacity } from './placement.ts';
 export interface Demand {
   readonly now: number;
   readonly links: LinkQueues;
-  readonly places: InputLocations;
+  readonly locations: InputLocations;
   /** The node that is expected to send the missing inputs. */
   readonly sender: NodeId | undefined;
   /** The duration on the fastest nodes. */
@@ -23,15 +23,15 @@ export interface Demand {
   readonly isCopied: boolean;
 }
 
-export function estimateOn(demand: Demand, room: NodeCapacity, waitMs = 0): Estimate {
-  const { now, links, places, sender, workMs, speeds, resultBytes } = demand;
-  const { nodeId } = room.record;
-  const bytes = missingBytes(places, nodeId);
+export function estimateOn(demand: Demand, capacity: NodeCapacity, waitMs = 0): Estimate {
+  const { now, links, locations, sender, workMs, speeds, resultBytes } = demand;
+  const { nodeId } = capacity.record;
+  const bytes = missingBytes(locations, nodeId);
   const isSent = sender !== undefined && sender !== nodeId && bytes > 0;
   const sendRate = isSent ? links.of(sender).up.bytesPerMs * 1000 : Infinity;
-  const bytesPerSecond = Math.min(room.bytesPerSecond, sendRate);
+  const bytesPerSecond = Math.min(capacity.bytesPerSecond, sendRate);
   const moveMs = Math.max(
-    moveTimeMs(places, nodeId, bytesPerSecond, now),
+    moveTimeMs(locations, nodeId, bytesPerSecond, now),
     isSent ? links.fetchMs(sender, nodeId, bytes) - waitMs : 0,
   );
   const slowness = speeds?.slownessOf(nodeId) ?? 1;

@@ -1,6 +1,7 @@
 /**
- * The estimate of when a module's result would be home from a node: after waiting for capacity, fetching
- * the missing inputs, the work itself, and sending the result to its reader or its second copy.
+ * The estimate of when a module's result would be delivered from a node: after waiting for
+ * capacity, fetching the missing inputs, the work itself, and sending the result to its reader or
+ * its second copy.
  */
 import { BYTES_PER_SECOND_UNKNOWN } from './limits.ts';
 
@@ -17,7 +18,7 @@ export interface Estimate {
   readonly predictedMs: number;
   /** How many times as long as the fastest nodes this one takes for such modules. */
   readonly slowness: number;
-  /** Time from the end of the module until its result is home. */
+  /** Time from the end of the module until its result is delivered. */
   readonly returnMs: number;
   readonly sumMs: number;
 }

@@ -118,14 +118,14 @@ export function missingBytes(
  * missing bytes.
  */
 export function moveTimeMs(
-  places: InputLocations,
+  locations: InputLocations,
   node: NodeId,
   bytesPerSecond: number,
   now: number,
 ): number {
   return (
-    Math.max(0, (places.thereAt.get(node) ?? 0) - now) +
-    (missingBytes(places, node) / bytesPerSecond) * 1000
+    Math.max(0, (locations.thereAt.get(node) ?? 0) - now) +
+    (missingBytes(locations, node) / bytesPerSecond) * 1000
   );
 }
 

@@ -24,9 +24,9 @@ export class NodeRanks {
   }
 
   /** Records that the node got a module. */
-  placed(policy: PlacementPolicy, room: NodeCapacity): void {
+  placed(policy: PlacementPolicy, capacity: NodeCapacity): void {
     if (policy !== 'round-robin') return;
-    room.rank = ++this.turn;
-    this.turns.set(room.record, room.rank);
+    capacity.rank = ++this.turn;
+    this.turns.set(capacity.record, capacity.rank);
   }
 }

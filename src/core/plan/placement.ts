@@ -106,20 +106,20 @@ export function capacityOf(
 }
 
 /** Prevents further placements on this node during the current planner call. */
-export function closeCapacity(room: NodeCapacity): void {
-  room.milliCpu = -Infinity;
+export function closeCapacity(capacity: NodeCapacity): void {
+  capacity.milliCpu = -Infinity;
 }
 
-export function isOpen(room: NodeCapacity): boolean {
-  return room.milliCpu !== -Infinity;
+export function isOpen(capacity: NodeCapacity): boolean {
+  return capacity.milliCpu !== -Infinity;
 }
 
-export function hasCapacity(room: NodeCapacity, requirement: Requirement): boolean {
+export function hasCapacity(capacity: NodeCapacity, requirement: Requirement): boolean {
   const { milliCpu, memory, usesGpus } = requirement;
   return (
-    milliCpu <= room.milliCpu &&
-    (memory === 0 || memory <= room.memory) &&
-    (!usesGpus || hasFreeGpus(room, requirement))
+    milliCpu <= capacity.milliCpu &&
+    (memory === 0 || memory <= capacity.memory) &&
+    (!usesGpus || hasFreeGpus(capacity, requirement))
   );
 }
 
@@ -144,21 +144,21 @@ function isCalmer(a: NodeCapacity, b: NodeCapacity): boolean {
 
 /** A candidate node and the time until the module could start there. */
 export interface Offer {
-  readonly room: NodeCapacity;
+  readonly capacity: NodeCapacity;
   readonly startsInMs: number;
 }
 
 /** The per-node costs of placing one module. */
 export interface PlacementCosts {
   /** Returns how many executions of the module failed or were lost on the node. */
-  failures(room: NodeCapacity): number;
+  failures(capacity: NodeCapacity): number;
   /** Returns the time that the node would need to fetch the module's inputs. */
-  ms(room: NodeCapacity): number;
-  bytes(room: NodeCapacity): number;
+  ms(capacity: NodeCapacity): number;
+  bytes(capacity: NodeCapacity): number;
 }
 
 interface Choice {
-  readonly room: NodeCapacity;
+  readonly capacity: NodeCapacity;
   /** The heap key: the node's rank and free CPU when this entry was last positioned in the heap. */
   rank: number;
   milliCpu: number;
@@ -170,8 +170,8 @@ interface Choice {
  */
 function firstChoice(a: Choice, b: Choice): boolean {
   if (a.rank !== b.rank) return a.rank < b.rank;
-  const difference = a.milliCpu * b.room.totalMilliCpu - b.milliCpu * a.room.totalMilliCpu;
-  return difference === 0 ? isCalmer(a.room, b.room) : difference > 0;
+  const difference = a.milliCpu * b.capacity.totalMilliCpu - b.milliCpu * a.capacity.totalMilliCpu;
+  return difference === 0 ? isCalmer(a.capacity, b.capacity) : difference > 0;
 }
 
 function isNearer(a: NodeCapacity, b: NodeCapacity, moves: PlacementCosts): boolean {
@@ -181,7 +181,7 @@ function isNearer(a: NodeCapacity, b: NodeCapacity, moves: PlacementCosts): bool
 
 /** The nodes that meet one requirement, best first. Valid for one planner call. */
 export class Choices {
-  private readonly rooms: readonly NodeCapacity[];
+  private readonly capacities: readonly NodeCapacity[];
   /** The nodes that had capacity when this object was created. */
   private readonly open: readonly NodeCapacity[];
   /** The cached result of `all()`. */
@@ -193,26 +193,33 @@ export class Choices {
    * @param isAvoided Identifies nodes that are used only if no other node meets the requirement.
    */
   constructor(
-    rooms: readonly NodeCapacity[],
+    capacities: readonly NodeCapacity[],
     requirement: Requirement,
-    isAvoided: (room: NodeCapacity) => boolean = (room) => room.isAvoided,
+    isAvoided: (capacity: NodeCapacity) => boolean = (capacity) => capacity.isAvoided,
   ) {
     this.requirement = requirement;
-    const isUsable = (room: NodeCapacity): boolean =>
-      !isAvoided(room) && sessionFits(room.record, requirement);
-    this.rooms = rooms.some(isAvoided) && rooms.some(isUsable) ? rooms.filter(isUsable) : rooms;
-    this.open = this.rooms.filter(
-      (room) => hasCapacity(room, requirement) && sessionFits(room.record, requirement),
+    const isUsable = (capacity: NodeCapacity): boolean =>
+      !isAvoided(capacity) && sessionFits(capacity.record, requirement);
+    this.capacities =
+      capacities.some(isAvoided) && capacities.some(isUsable)
+        ? capacities.filter(isUsable)
+        : capacities;
+    this.open = this.capacities.filter(
+      (capacity) => hasCapacity(capacity, requirement) && sessionFits(capacity.record, requirement),
     );
     this.heap = new Heap(
       firstChoice,
-      this.open.map((room): Choice => ({ room, rank: room.rank, milliCpu: room.milliCpu })),
+      this.open.map((capacity): Choice => ({
+        capacity,
+        rank: capacity.rank,
+        milliCpu: capacity.milliCpu,
+      })),
     );
   }
 
   /** Returns the nodes that meet the requirement, whether or not they have capacity. */
   all(): readonly NodeCapacity[] {
-    return (this.fitting ??= this.rooms.filter(({ record }) =>
+    return (this.fitting ??= this.capacities.filter(({ record }) =>
       sessionFits(record, this.requirement),
     ));
   }
@@ -225,22 +232,22 @@ export class Choices {
     let best: NodeCapacity | undefined;
     let failures = Infinity;
     let startsInMs = Infinity;
-    for (const room of this.open) {
-      if (!hasCapacity(room, this.requirement)) continue;
-      const failed = moves.failures(room);
+    for (const capacity of this.open) {
+      if (!hasCapacity(capacity, this.requirement)) continue;
+      const failed = moves.failures(capacity);
       if (failed > failures) continue;
-      const moveMs = moves.ms(room);
+      const moveMs = moves.ms(capacity);
       if (
         failed === failures &&
         (moveMs > startsInMs ||
-          (moveMs === startsInMs && best !== undefined && !isNearer(room, best, moves)))
+          (moveMs === startsInMs && best !== undefined && !isNearer(capacity, best, moves)))
       )
         continue;
-      best = room;
+      best = capacity;
       failures = failed;
       startsInMs = moveMs;
     }
-    return best === undefined ? undefined : { room: best, startsInMs };
+    return best === undefined ? undefined : { capacity: best, startsInMs };
   }
 
   /**
@@ -252,24 +259,24 @@ export class Choices {
   nearestFull(
     moves: PlacementCosts,
     beforeMs: number,
-    waitMs: (room: NodeCapacity) => number,
+    waitMs: (capacity: NodeCapacity) => number,
   ): Offer | undefined {
     let best: NodeCapacity | undefined;
     let startsInMs = beforeMs;
-    for (const room of this.all()) {
-      const moveMs = moves.ms(room);
+    for (const capacity of this.all()) {
+      const moveMs = moves.ms(capacity);
       // Computing the wait is expensive, so skip nodes that cannot win.
-      if (moveMs > startsInMs || hasCapacity(room, this.requirement)) continue;
-      const sumMs = waitMs(room) + moveMs;
+      if (moveMs > startsInMs || hasCapacity(capacity, this.requirement)) continue;
+      const sumMs = waitMs(capacity) + moveMs;
       if (
         sumMs > startsInMs ||
-        (sumMs === startsInMs && (best === undefined || best.record.id < room.record.id))
+        (sumMs === startsInMs && (best === undefined || best.record.id < capacity.record.id))
       )
         continue;
-      best = room;
+      best = capacity;
       startsInMs = sumMs;
     }
-    return best === undefined ? undefined : { room: best, startsInMs };
+    return best === undefined ? undefined : { capacity: best, startsInMs };
   }
 
   /**
@@ -277,21 +284,21 @@ export class Choices {
    * capacity. Once it returns undefined, it does so until this planner call ends.
    */
   take(): NodeCapacity | undefined {
-    const room = this.best();
-    return room && this.use(room);
+    const capacity = this.best();
+    return capacity && this.use(capacity);
   }
 
   /** Returns the node that `take` would choose, without reserving capacity. */
   best(): NodeCapacity | undefined {
     for (let top = this.heap.peek(); top !== undefined; top = this.heap.peek()) {
-      const { room } = top;
+      const { capacity } = top;
       // Capacity only decreases during a planner call, so a full node can be dropped from the heap
       // permanently.
-      if (!hasCapacity(room, this.requirement)) this.heap.pop();
-      else if (top.milliCpu === room.milliCpu && top.rank === room.rank) return room;
+      if (!hasCapacity(capacity, this.requirement)) this.heap.pop();
+      else if (top.milliCpu === capacity.milliCpu && top.rank === capacity.rank) return capacity;
       else {
-        top.rank = room.rank;
-        top.milliCpu = room.milliCpu;
+        top.rank = capacity.rank;
+        top.milliCpu = capacity.milliCpu;
         this.heap.topChanged();
       }
     }
@@ -300,19 +307,20 @@ export class Choices {
 
   /** Returns the node if it has capacity, and is neither ranked lower nor fuller than `other`. */
   ifAsFree(node: NodeId, other: NodeCapacity): NodeCapacity | undefined {
-    const room = this.open.find(({ record }) => record.nodeId === node);
-    if (room === undefined || !hasCapacity(room, this.requirement)) return undefined;
-    const isFuller = room.milliCpu * other.totalMilliCpu < other.milliCpu * room.totalMilliCpu;
-    return isFuller || room.rank > other.rank ? undefined : room;
+    const capacity = this.open.find(({ record }) => record.nodeId === node);
+    if (capacity === undefined || !hasCapacity(capacity, this.requirement)) return undefined;
+    const isFuller =
+      capacity.milliCpu * other.totalMilliCpu < other.milliCpu * capacity.totalMilliCpu;
+    return isFuller || capacity.rank > other.rank ? undefined : capacity;
   }
 
   /** Reserves capacity for one module on this node. */
-  use(room: NodeCapacity): NodeCapacity {
-    room.milliCpu -= this.requirement.milliCpu;
-    room.memory -= this.requirement.memory;
-    const request = gpusOn(this.requirement, room.record.capabilities);
-    if (request !== undefined) room.gpus?.take(request);
-    return room;
+  use(capacity: NodeCapacity): NodeCapacity {
+    capacity.milliCpu -= this.requirement.milliCpu;
+    capacity.memory -= this.requirement.memory;
+    const request = gpusOn(this.requirement, capacity.record.capabilities);
+    if (request !== undefined) capacity.gpus?.take(request);
+    return capacity;
   }
 }
 

@@ -95,14 +95,14 @@ export interface Placement {
   readonly policy: PlacementPolicy;
   /** The candidate nodes, sorted by total estimated time. Large clusters list only a subset. */
   readonly nodes: readonly NodeEstimate[];
-  /** For an item, the forecast time until the results of all waiting items are home. */
+  /** For an item, the forecast time until the results of all waiting items are delivered. */
   readonly batchEndMs?: number | undefined;
   /** Set if the module has `affinity`. */
   readonly affinity?: (Preference & { readonly verdict: AffinityVerdict }) | undefined;
 }
 
 interface Decision {
-  readonly room: NodeCapacity;
+  readonly capacity: NodeCapacity;
   readonly waits: boolean;
   readonly hasFailed: boolean;
   readonly affinity?: Placement['affinity'];
@@ -111,7 +111,7 @@ interface Decision {
 
 interface Wait {
   readonly since: number;
-  places: InputLocations;
+  locations: InputLocations;
   lookedAt: number;
 }
 
@@ -127,18 +127,18 @@ export class Placer {
   private readonly placements = new Map<ModuleRecord, Placement>();
   private waits = new WeakMap<ModuleRecord, Wait>();
   private readonly proposals: Proposals;
-  private readonly foresight: PendingResults;
+  private readonly pendingResults: PendingResults;
   private readonly spreads: Spreads;
 
   constructor(
     proposals: Proposals,
     ready: ReadyModules,
-    foresight: PendingResults,
+    pendingResults: PendingResults,
     spreads: Spreads,
     sources: FileSources,
   ) {
     this.proposals = proposals;
-    this.foresight = foresight;
+    this.pendingResults = pendingResults;
     this.spreads = spreads;
     this.batches = new Batches(sources);
     const { batches, arriving, fetched } = this;
@@ -147,7 +147,7 @@ export class Placer {
       batches,
       ready,
       proposals,
-      foresight,
+      pendingResults,
       arriving,
       fetched,
     });
@@ -185,55 +185,58 @@ export class Placer {
    * undefined if no node has capacity.
    */
   chooseNode(
-    look: PlanContext,
+    context: PlanContext,
     choices: Choices,
     queue: Queue,
   ): NodeCapacity | 'wait' | 'skip' | undefined {
     const module = queue.modules.peek()!;
     const best = choices.best();
     if (best === undefined) return undefined;
-    if (this.awaitsSizes(look, module)) return 'skip';
-    const places = this.placesOf(look, module);
-    const compared = this.isCompared(look, module, places) || specOf(module).affinity !== undefined;
+    if (this.awaitsSizes(context, module)) return 'skip';
+    const locations = this.locationsOf(context, module);
+    const compared =
+      this.isCompared(context, module, locations) || specOf(module).affinity !== undefined;
     const spread = this.spreads.ofItem(module);
-    const orKeeper = (room: NodeCapacity): NodeCapacity =>
-      spread === undefined ? room : preferKeeper(spread, module, places, choices, room);
-    if (!compared && failuresOf(look, module)(best) === 0) return choices.use(orKeeper(best));
-    const decision = this.decide(look, choices, module, places);
+    const orKeeper = (capacity: NodeCapacity): NodeCapacity =>
+      spread === undefined ? capacity : preferKeeper(spread, module, locations, choices, capacity);
+    if (!compared && failuresOf(context, module)(best) === 0) return choices.use(orKeeper(best));
+    const decision = this.decide(context, choices, module, locations);
     if (decision === undefined) return undefined;
-    if (decision.waits && decision.judged !== undefined) return this.stall(look, queue);
+    if (decision.waits && decision.judged !== undefined) return this.stall(context, queue);
     if (decision.waits) {
-      this.wait(look, module, places, decision.room);
+      this.wait(context, module, locations, decision.capacity);
       const holdsBackOthers =
-        module.item !== -1 && keepsOrder(module) && this.isInterchangeable(look, module, places);
+        module.item !== -1 &&
+        keepsOrder(module) &&
+        this.isInterchangeable(context, module, locations);
       return holdsBackOthers ? 'skip' : 'wait';
     }
-    const keeper = orKeeper(decision.room);
-    const room =
-      decision.judged?.verdicts.get(keeper)?.objection === undefined ? keeper : decision.room;
-    if (!compared) return choices.use(room);
+    const keeper = orKeeper(decision.capacity);
+    const capacity =
+      decision.judged?.verdicts.get(keeper)?.objection === undefined ? keeper : decision.capacity;
+    if (!compared) return choices.use(capacity);
     this.placements.set(
       module,
-      this.compared(look, choices, module, places, { ...decision, room }),
+      this.compared(context, choices, module, locations, { ...decision, capacity }),
     );
     trimOldest(this.placements, PLACEMENTS_MAX);
-    return choices.use(room);
+    return choices.use(capacity);
   }
 
   /**
    * Returns the module that gets the capacity reserved for the queue's first: that one, or a later
    * item whose file the node keeps. Pass it to `ReadyModules.take`.
    */
-  chooseModule(look: PlanContext, queue: Queue, room: NodeCapacity): ModuleRecord {
-    const { state, now } = look;
+  chooseModule(context: PlanContext, queue: Queue, capacity: NodeCapacity): ModuleRecord {
+    const { state, now } = context;
     const first = queue.modules.peek()!;
     const spread = this.spreads.ofItem(first);
     if (spread === undefined) return first;
     const suitsNode = (item: ModuleRecord): boolean =>
       !this.placements.has(first) ||
-      this.judge(look, item, this.placesOf(look, item))?.verdicts.get(room)?.objection ===
-        undefined;
-    const local = pullLocalItem(state, now, spread, queue, room.record.nodeId, suitsNode);
+      this.judge(context, item, this.locationsOf(context, item))?.verdicts.get(capacity)
+        ?.objection === undefined;
+    const local = pullLocalItem(state, now, spread, queue, capacity.record.nodeId, suitsNode);
     if (local === undefined) return first;
     const placement = this.placements.get(first);
     this.placements.delete(first);
@@ -242,23 +245,25 @@ export class Placer {
   }
 
   /** Updates the node's backlog and fetched files after a module was placed on it. */
-  placed(look: PlanContext, module: ModuleRecord, room: NodeCapacity): void {
-    if (look.lastJudged !== undefined) look.lastJudged = undefined;
-    look.backlogs.get(room)?.begin(module.requirement, this.lastsMs(look, module, room));
+  placed(context: PlanContext, module: ModuleRecord, capacity: NodeCapacity): void {
+    if (context.lastJudged !== undefined) context.lastJudged = undefined;
+    context.backlogs
+      .get(capacity)
+      ?.begin(module.requirement, this.lastsMs(context, module, capacity));
     const batch = this.batches.of(module);
     if (batch !== undefined) {
-      batch.firstClaimAt ??= look.now;
+      batch.firstClaimAt ??= context.now;
       batch.stalledSince = undefined;
     }
     const isCompared = this.placements.has(module);
     // A file that seems too small to matter may be on a link that turns out to be slow.
     if (isCompared || this.batches.bytesOf(module) >= FETCHED_BYTES_MIN)
-      this.estimator.placed(look, module, room);
+      this.estimator.placed(context, module, capacity);
     if (!isCompared) return;
     this.fetched.add(
       module,
-      room.record.nodeId,
-      look.now + this.movesMs(module, room),
+      capacity.record.nodeId,
+      context.now + this.movesMs(module, capacity),
       this.arriving,
     );
   }
@@ -267,55 +272,58 @@ export class Placer {
    * Returns a module's placement for display. For a running module, this is the decision recorded
    * when it was claimed. Otherwise it is the decision that would be made now.
    */
-  placement(look: PlanContext, module: ModuleRecord): Placement | undefined {
+  placement(context: PlanContext, module: ModuleRecord): Placement | undefined {
     if (module.phase === 'claimed') return this.placements.get(module);
-    const places = this.placesOf(look, module);
-    const choices = choicesFor(look, module);
+    const locations = this.locationsOf(context, module);
+    const choices = choicesFor(context, module);
     return this.compared(
-      look,
+      context,
       choices,
       module,
-      places,
-      this.expected(look, choices, module, places),
+      locations,
+      this.expected(context, choices, module, locations),
     );
   }
 
   /** Decides whether a module may wait in the queue of a full node, and records why if it may. */
-  admitAhead(look: PlanContext, module: ModuleRecord, room: NodeCapacity): boolean {
-    if (this.awaitsSizes(look, module)) return false;
-    const places = this.placesOf(look, module);
-    if (look.rooms.length < 2 || !this.isCompared(look, module, places)) return true;
-    const judged = this.judge(look, module, places);
+  admitAhead(context: PlanContext, module: ModuleRecord, capacity: NodeCapacity): boolean {
+    if (this.awaitsSizes(context, module)) return false;
+    const locations = this.locationsOf(context, module);
+    if (context.capacities.length < 2 || !this.isCompared(context, module, locations)) return true;
+    const judged = this.judge(context, module, locations);
     if (judged === undefined) {
-      const own = places.here.get(room.record.nodeId) ?? 0;
+      const own = locations.here.get(capacity.record.nodeId) ?? 0;
       const isSlow =
-        look.policy === 'least-loaded' && this.batches.slownessOf(module, room.record.nodeId) > 1;
-      return !isSlow && [...places.here.values()].every((bytes) => bytes - own < look.bytesMin);
+        context.policy === 'least-loaded' &&
+        this.batches.slownessOf(module, capacity.record.nodeId) > 1;
+      return (
+        !isSlow && [...locations.here.values()].every((bytes) => bytes - own < context.bytesMin)
+      );
     }
-    if (judged.verdicts.get(room)?.objection !== undefined) return false;
+    if (judged.verdicts.get(capacity)?.objection !== undefined) return false;
     // While the links are busy anyway, a later plan decides with better knowledge and loses nothing.
-    const { links, sender } = this.estimator.demand(look, module, places);
-    const { nodeId } = room.record;
-    const fetches = sender !== undefined && missingBytes(places, nodeId) > 0;
+    const { links, sender } = this.estimator.demand(context, module, locations);
+    const { nodeId } = capacity.record;
+    const fetches = sender !== undefined && missingBytes(locations, nodeId) > 0;
     if (fetches && links.fetchMs(sender, nodeId, 0) > AHEAD_MS) return false;
-    const decision = { room, waits: false, hasFailed: false, judged };
+    const decision = { capacity, waits: false, hasFailed: false, judged };
     this.placements.set(
       module,
-      this.compared(look, choicesFor(look, module), module, places, decision),
+      this.compared(context, choicesFor(context, module), module, locations, decision),
     );
     trimOldest(this.placements, PLACEMENTS_MAX);
     return true;
   }
 
-  /** Returns a test of whether an idle node would bring a queued module's result home sooner. */
-  soonerThanQueued(look: PlanContext, module: ModuleRecord): (idle: NodeCapacity) => boolean {
-    const judged = this.judge(look, module, this.placesOf(look, module));
+  /** Returns a test of whether an idle node would deliver a queued module's result sooner. */
+  soonerThanQueued(context: PlanContext, module: ModuleRecord): (idle: NodeCapacity) => boolean {
+    const judged = this.judge(context, module, this.locationsOf(context, module));
     if (judged === undefined) return () => true;
     const queuedMs = judged.forecast.claimsMs.get(module) ?? Infinity;
     const sooner = [...judged.verdicts].filter(
       ([, { objection, costMs }]) => objection === undefined && costMs < queuedMs,
     );
-    return ({ record }) => sooner.some(([room]) => room.record === record);
+    return ({ record }) => sooner.some(([capacity]) => capacity.record === record);
   }
 
   /** Whether the module is waiting, or has waited, for a better node. */
@@ -327,44 +335,52 @@ export class Placer {
     return now < (this.batches.of(module)?.heldUntil ?? 0);
   }
 
-  private isCompared(look: PlanContext, module: ModuleRecord, places: InputLocations): boolean {
+  private isCompared(
+    context: PlanContext,
+    module: ModuleRecord,
+    locations: InputLocations,
+  ): boolean {
     return (
-      this.estimator.hasLargeInputs(look, places) || this.estimator.hasUnequalNodes(look, module)
+      this.estimator.hasLargeInputs(context, locations) ||
+      this.estimator.hasUnequalNodes(context, module)
     );
   }
 
   /** Applies the forecast of its batch to an item. Other modules are placed one by one. */
   private judge(
-    look: PlanContext,
+    context: PlanContext,
     module: ModuleRecord,
-    places: InputLocations,
+    locations: InputLocations,
   ): Judged | undefined {
-    if (look.lastJudged?.item === module) return look.lastJudged;
+    if (context.lastJudged?.item === module) return context.lastJudged;
     const batch = this.batches.of(module);
-    if (batch === undefined || look.policy !== 'least-loaded' || look.rooms.length < 2)
+    if (batch === undefined || context.policy !== 'least-loaded' || context.capacities.length < 2)
       return undefined;
-    if (!this.isCompared(look, module, places) || !this.isInterchangeable(look, module, places))
+    if (
+      !this.isCompared(context, module, locations) ||
+      !this.isInterchangeable(context, module, locations)
+    )
       return undefined;
-    const forecasts = (look.forecasts ??= new Map<Batch, Forecast>());
+    const forecasts = (context.forecasts ??= new Map<Batch, Forecast>());
     const affordable = Math.min(
       FORECASTS_MAX,
-      (FORECAST_SLOTS_MAX * MILLI) / totalMilliCpuOf(look),
+      (FORECAST_SLOTS_MAX * MILLI) / totalMilliCpuOf(context),
     );
     if (!forecasts.has(batch) && forecasts.size + 1 > affordable) return undefined;
     const forecast = getOrCreate(forecasts, batch, () =>
-      this.estimator.forecast(look, module, choicesFor(look, module).all().filter(isOpen)),
+      this.estimator.forecast(context, module, choicesFor(context, module).all().filter(isOpen)),
     );
-    const stalledMs = look.now - (batch.stalledSince ?? look.now);
-    const verdicts = forecast.judge(this.estimator.demand(look, module, places), stalledMs);
-    look.lastJudged = { item: module, forecast, verdicts };
-    return look.lastJudged;
+    const stalledMs = context.now - (batch.stalledSince ?? context.now);
+    const verdicts = forecast.judge(this.estimator.demand(context, module, locations), stalledMs);
+    context.lastJudged = { item: module, forecast, verdicts };
+    return context.lastJudged;
   }
 
   /** Whether the nodes that suit this item suit the others too. Large artifacts tie it to their holders. */
   private isInterchangeable(
-    look: PlanContext,
+    context: PlanContext,
     item: ModuleRecord,
-    places: InputLocations,
+    locations: InputLocations,
   ): boolean {
     const { foreach, files } = specOf(item);
     const readsArtifacts =
@@ -372,49 +388,54 @@ export class Placer {
     return (
       runsAnywhere(item) &&
       item.requirement === item.run.modules[item.template]!.requirement &&
-      !(readsArtifacts && this.estimator.hasLargeInputs(look, places))
+      !(readsArtifacts && this.estimator.hasLargeInputs(context, locations))
     );
   }
 
   /** Lets a batch pass over the free nodes. Other modules in its queue may still want them. */
-  private stall(look: PlanContext, { modules }: Queue): 'wait' | 'skip' {
+  private stall(context: PlanContext, { modules }: Queue): 'wait' | 'skip' {
     const item = modules.peek()!;
-    this.batches.of(item)!.stalledSince ??= look.now;
+    this.batches.of(item)!.stalledSince ??= context.now;
     const { open, claimed } = expansionOf(item);
-    const hasOthers = modules.size + look.waits > open - claimed;
-    if (!hasOthers || keepsOrder(item) || look.waits >= HOLDER_WAITS_MAX) return 'skip';
-    look.waits++;
+    const hasOthers = modules.size + context.waits > open - claimed;
+    if (!hasOthers || keepsOrder(item) || context.waits >= HOLDER_WAITS_MAX) return 'skip';
+    context.waits++;
     return 'wait';
   }
 
   /** Returns the costs of a module on each node, beyond the work that it is on any of them. */
-  private costsOn(look: PlanContext, module: ModuleRecord, places: InputLocations): PlacementCosts {
-    const failures = failuresOf(look, module);
-    if (!this.isCompared(look, module, places)) return { failures, ms: () => 0, bytes: () => 0 };
-    const demand = this.estimator.demand(look, module, places);
+  private costsOn(
+    context: PlanContext,
+    module: ModuleRecord,
+    locations: InputLocations,
+  ): PlacementCosts {
+    const failures = failuresOf(context, module);
+    if (!this.isCompared(context, module, locations))
+      return { failures, ms: () => 0, bytes: () => 0 };
+    const demand = this.estimator.demand(context, module, locations);
     return {
       failures,
-      ms: (room) => {
-        const { moveMs, predictedMs, returnMs } = estimateOn(demand, room);
+      ms: (capacity) => {
+        const { moveMs, predictedMs, returnMs } = estimateOn(demand, capacity);
         return moveMs + (predictedMs - demand.workMs) + returnMs;
       },
-      bytes: ({ record }) => missingBytes(places, record.nodeId),
+      bytes: ({ record }) => missingBytes(locations, record.nodeId),
     };
   }
 
   private expected(
-    look: PlanContext,
+    context: PlanContext,
     choices: Choices,
     module: ModuleRecord,
-    places: InputLocations,
+    locations: InputLocations,
   ): Decision | undefined {
-    const decision = this.decide(look, choices, module, places);
+    const decision = this.decide(context, choices, module, locations);
     if (decision !== undefined) return decision;
-    const moves = this.costsOn(look, module, places);
+    const moves = this.costsOn(context, module, locations);
     const first = choices.nearestFull(moves, Infinity, (full) =>
-      this.waitMs(look, full, module),
-    )?.room;
-    return first && { room: first, waits: false, hasFailed: false };
+      this.waitMs(context, full, module),
+    )?.capacity;
+    return first && { capacity: first, waits: false, hasFailed: false };
   }
 
   /**
@@ -422,36 +443,44 @@ export class Placer {
    * capacity.
    */
   private decide(
-    look: PlanContext,
+    context: PlanContext,
     choices: Choices,
     module: ModuleRecord,
-    places: InputLocations,
+    locations: InputLocations,
   ): Decision | undefined {
-    const judged = choices.best() && this.judge(look, module, places);
+    const judged = choices.best() && this.judge(context, module, locations);
     if (judged !== undefined) return decideByForecast(choices, judged);
-    const moves = this.costsOn(look, module, places);
+    const moves = this.costsOn(context, module, locations);
     const open = choices.nearest(moves);
     if (open === undefined) return undefined;
-    const waitedMs = look.now - (this.waits.get(module)?.since ?? look.now);
+    const waitedMs = context.now - (this.waits.get(module)?.since ?? context.now);
     const preference = preferenceOf(module);
-    if (preference === undefined) return this.soonest(look, choices, module, moves, open, waitedMs);
-    const { verdict, room } = this.preferred(look, choices, module, moves, preference, waitedMs);
+    if (preference === undefined)
+      return this.soonest(context, choices, module, moves, open, waitedMs);
+    const { verdict, capacity } = this.preferred(
+      context,
+      choices,
+      module,
+      moves,
+      preference,
+      waitedMs,
+    );
     const decision =
-      room === undefined
-        ? this.soonest(look, choices, module, moves, open, waitedMs)
-        : { room, waits: verdict === 'waits', hasFailed: false };
+      capacity === undefined
+        ? this.soonest(context, choices, module, moves, open, waitedMs)
+        : { capacity, waits: verdict === 'waits', hasFailed: false };
     return { ...decision, affinity: { ...preference, verdict } };
   }
 
   /** Chooses among the nodes that the module's `affinity` prefers, or says why none is chosen. */
   private preferred(
-    look: PlanContext,
+    context: PlanContext,
     choices: Choices,
     module: ModuleRecord,
     moves: PlacementCosts,
     { nodes, waitMs }: Preference,
     waitedMs: number,
-  ): { readonly verdict: AffinityVerdict; readonly room?: NodeCapacity } {
+  ): { readonly verdict: AffinityVerdict; readonly capacity?: NodeCapacity } {
     if (nodes.size === 0) return { verdict: 'not-run' };
     const suitable = choices
       .all()
@@ -460,58 +489,63 @@ export class Placer {
           nodes.has(record.nodeId) && totalMilliCpu >= module.requirement.milliCpu,
       );
     if (suitable.length === 0) return { verdict: 'unavailable' };
-    const untried = suitable.filter((room) => moves.failures(room) === 0);
+    const untried = suitable.filter((capacity) => moves.failures(capacity) === 0);
     if (untried.length === 0) return { verdict: 'failed' };
     const preferred = new Choices(untried, module.requirement);
     const open = preferred.nearest(moves);
-    if (open !== undefined) return { verdict: 'met', room: open.room };
-    if (waitedMs >= waitMs || look.waits >= HOLDER_WAITS_MAX) return { verdict: 'busy' };
+    if (open !== undefined) return { verdict: 'met', capacity: open.capacity };
+    if (waitedMs >= waitMs || context.waits >= HOLDER_WAITS_MAX) return { verdict: 'busy' };
     // There is no estimate for a node that the first claims of a new run have reserved.
-    const full = preferred.nearestFull(moves, Infinity, (room) => this.waitMs(look, room, module));
-    return { verdict: 'waits', room: full?.room ?? untried[0]! };
+    const full = preferred.nearestFull(moves, Infinity, (capacity) =>
+      this.waitMs(context, capacity, module),
+    );
+    return { verdict: 'waits', capacity: full?.capacity ?? untried[0]! };
   }
 
   /** Decides between the best free node, `open`, and a full one where the module starts sooner. */
   private soonest(
-    look: PlanContext,
+    context: PlanContext,
     choices: Choices,
     module: ModuleRecord,
     moves: PlacementCosts,
     open: Offer,
     waitedMs: number,
   ): Decision {
-    const hasFailed = moves.failures(open.room) > 0;
+    const hasFailed = moves.failures(open.capacity) > 0;
     const patienceMs = (hasFailed ? ELSEWHERE_WAIT_MS_MAX : HOLDER_WAIT_MS_MAX) - waitedMs;
-    const waitMs = (room: NodeCapacity): number => {
-      if (moves.failures(room) > 0) return Infinity;
-      const ms = this.waitMs(look, room, module);
+    const waitMs = (capacity: NodeCapacity): number => {
+      if (moves.failures(capacity) > 0) return Infinity;
+      const ms = this.waitMs(context, capacity, module);
       return hasFailed && ms > patienceMs ? Infinity : ms;
     };
     const mayWait =
-      (hasFailed || open.startsInMs > 0) && look.waits < HOLDER_WAITS_MAX && patienceMs > 0;
+      (hasFailed || open.startsInMs > 0) && context.waits < HOLDER_WAITS_MAX && patienceMs > 0;
     const full = mayWait
       ? choices.nearestFull(moves, hasFailed ? Infinity : open.startsInMs, waitMs)
       : undefined;
     return full === undefined
-      ? { room: open.room, waits: false, hasFailed }
-      : { room: full.room, waits: true, hasFailed };
+      ? { capacity: open.capacity, waits: false, hasFailed }
+      : { capacity: full.capacity, waits: true, hasFailed };
   }
 
   private wait(
-    look: PlanContext,
+    context: PlanContext,
     module: ModuleRecord,
-    places: InputLocations,
-    room: NodeCapacity,
+    locations: InputLocations,
+    capacity: NodeCapacity,
   ): void {
     if (!this.waits.has(module))
-      this.waits.set(module, { since: look.now, places, lookedAt: look.now });
-    look.waits++;
-    const backlog = this.backlogOf(look, room);
-    const { moveMs, predictedMs } = estimateOn(this.estimator.demand(look, module, places), room);
+      this.waits.set(module, { since: context.now, locations, lookedAt: context.now });
+    context.waits++;
+    const backlog = this.backlogOf(context, capacity);
+    const { moveMs, predictedMs } = estimateOn(
+      this.estimator.demand(context, module, locations),
+      capacity,
+    );
     backlog.queue(
       module.requirement,
-      this.waitMs(look, room, module),
-      (this.isCompared(look, module, places) ? moveMs : 0) + predictedMs,
+      this.waitMs(context, capacity, module),
+      (this.isCompared(context, module, locations) ? moveMs : 0) + predictedMs,
     );
   }
 
@@ -519,105 +553,117 @@ export class Placer {
    * Locates the inputs of a module. The result is cached briefly for a waiting module, because the
    * module may have many inputs and every planner call looks them up.
    */
-  private placesOf(look: PlanContext, module: ModuleRecord): InputLocations {
-    const { now } = look;
+  private locationsOf(context: PlanContext, module: ModuleRecord): InputLocations {
+    const { now } = context;
     const wait = this.waits.get(module);
-    if (wait !== undefined && now - wait.lookedAt < HOLDER_RECHECK_MS) return wait.places;
-    const places = this.estimator.locate(look, module);
-    if (wait !== undefined) Object.assign(wait, { places, lookedAt: now });
-    return places;
+    if (wait !== undefined && now - wait.lookedAt < HOLDER_RECHECK_MS) return wait.locations;
+    const locations = this.estimator.locate(context, module);
+    if (wait !== undefined) Object.assign(wait, { locations, lookedAt: now });
+    return locations;
   }
 
   /** Estimates the time until a full node has capacity for the module. */
-  private waitMs(look: PlanContext, room: NodeCapacity, { requirement }: ModuleRecord): number {
-    const waitMs = this.backlogOf(look, room).waitMs(requirement);
-    if (!requirement.usesGpus || hasFreeGpus(room, requirement)) return waitMs;
-    const { capabilities } = room.record;
+  private waitMs(
+    context: PlanContext,
+    capacity: NodeCapacity,
+    { requirement }: ModuleRecord,
+  ): number {
+    const waitMs = this.backlogOf(context, capacity).waitMs(requirement);
+    if (!requirement.usesGpus || hasFreeGpus(capacity, requirement)) return waitMs;
+    const { capabilities } = capacity.record;
     const request = gpusOn(requirement, capabilities)!;
-    const lacking = request.count - (room.gpus?.countFor(request) ?? 0);
-    return Math.max(waitMs, gpusReleasedMs(this.releasesOf(look, room), lacking));
+    const lacking = request.count - (capacity.gpus?.countFor(request) ?? 0);
+    return Math.max(waitMs, gpusReleasedMs(this.releasesOf(context, capacity), lacking));
   }
 
-  private backlogOf(look: PlanContext, room: NodeCapacity): Backlog {
-    let backlog = look.backlogs.get(room);
+  private backlogOf(context: PlanContext, capacity: NodeCapacity): Backlog {
+    let backlog = context.backlogs.get(capacity);
     if (backlog === undefined)
-      look.backlogs.set(room, (backlog = new Backlog(room, this.releasesOf(look, room))));
+      context.backlogs.set(
+        capacity,
+        (backlog = new Backlog(capacity, this.releasesOf(context, capacity))),
+      );
     return backlog;
   }
 
   /** Lists the expected capacity releases on a node, for both applied and proposed claims. */
-  private releasesOf(look: PlanContext, room: NodeCapacity): Release[] {
+  private releasesOf(context: PlanContext, capacity: NodeCapacity): Release[] {
     const releases: Release[] = [];
-    const { capabilities } = room.record;
-    for (const [fence, module] of room.record.claims) {
+    const { capabilities } = capacity.record;
+    for (const [fence, module] of capacity.record.claims) {
       const { milliCpu, memory } = module.requirement;
       // Skip claims that have finished. Their capacity is already counted as free.
-      if (this.foresight.isEnding(module) || look.state.awaitingCopies.has(fence)) continue;
+      if (this.pendingResults.isEnding(module) || context.state.awaitingCopies.has(fence)) continue;
       const claim = module.hedge?.fence === fence ? module.hedge : module;
-      const startedAt = isQueued(module) ? look.now : claim.startedAt;
+      const startedAt = isQueued(module) ? context.now : claim.startedAt;
       releases.push({
-        inMs: remainingMs(look.now, startedAt, this.lastsMs(look, module, room)),
+        inMs: remainingMs(context.now, startedAt, this.lastsMs(context, module, capacity)),
         milliCpu,
         memory,
         gpus: gpusOn(module.requirement, capabilities)?.count,
       });
     }
-    for (const { module, holding } of this.proposals.ofSession(room.record.id)) {
+    for (const { module, holding } of this.proposals.ofSession(capacity.record.id)) {
       const { milliCpu, memory } = holding.requirement;
       const gpus = gpusOn(holding.requirement, capabilities)?.count;
-      releases.push({ inMs: this.lastsMs(look, module, room), milliCpu, memory, gpus });
+      releases.push({ inMs: this.lastsMs(context, module, capacity), milliCpu, memory, gpus });
     }
     return releases;
   }
 
   /** Estimates the time from claim to completion, including fetching the inputs. */
-  private lastsMs(look: PlanContext, module: ModuleRecord, room: NodeCapacity): number {
-    return this.movesMs(module, room) + this.estimator.durationMs(look, module, room);
+  private lastsMs(context: PlanContext, module: ModuleRecord, capacity: NodeCapacity): number {
+    return this.movesMs(module, capacity) + this.estimator.durationMs(context, module, capacity);
   }
 
   /** Returns the fetch time that was estimated when the module was placed on this node. */
-  private movesMs(module: ModuleRecord, room: NodeCapacity): number {
+  private movesMs(module: ModuleRecord, capacity: NodeCapacity): number {
     return (
-      this.placements.get(module)?.nodes.find(({ nodeId }) => nodeId === room.record.nodeId)
+      this.placements.get(module)?.nodes.find(({ nodeId }) => nodeId === capacity.record.nodeId)
         ?.moveMs ?? 0
     );
   }
 
   private compared(
-    look: PlanContext,
+    context: PlanContext,
     choices: Choices,
     module: ModuleRecord,
-    places: InputLocations,
+    locations: InputLocations,
     decision: Decision | undefined,
   ): Placement {
     const { requirement } = module;
-    const demand = this.estimator.demand(look, module, places);
-    const isMany = look.rooms.length > PLACEMENT_NODES_MAX;
+    const demand = this.estimator.demand(context, module, locations);
+    const isMany = context.capacities.length > PLACEMENT_NODES_MAX;
     const nodes: NodeEstimate[] = [];
-    for (const room of choices.all()) {
-      const { nodeId, name: node } = room.record;
-      const isFree = hasCapacity(room, requirement);
-      const verdict = decision?.judged?.verdicts.get(room);
+    for (const capacity of choices.all()) {
+      const { nodeId, name: node } = capacity.record;
+      const isFree = hasCapacity(capacity, requirement);
+      const verdict = decision?.judged?.verdicts.get(capacity);
       const objection = isFree ? verdict?.objection : undefined;
-      const isNotable = places.here.has(nodeId) || objection !== undefined;
-      if (isMany && room !== decision?.room && (nodes.length >= PLACEMENT_NODES_MAX || !isNotable))
+      const isNotable = locations.here.has(nodeId) || objection !== undefined;
+      if (
+        isMany &&
+        capacity !== decision?.capacity &&
+        (nodes.length >= PLACEMENT_NODES_MAX || !isNotable)
+      )
         continue;
       const estimate =
-        verdict?.estimate ?? estimateOn(demand, room, isFree ? 0 : this.waitMs(look, room, module));
+        verdict?.estimate ??
+        estimateOn(demand, capacity, isFree ? 0 : this.waitMs(context, capacity, module));
       nodes.push({ node, nodeId, objection, ...estimate });
     }
     nodes.sort((a, b) => a.sumMs - b.sumMs);
     const since = this.waits.get(module)?.since;
     return {
-      at: look.now,
-      nodeId: decision?.room.record.nodeId ?? '',
+      at: context.now,
+      nodeId: decision?.capacity.record.nodeId ?? '',
       waits: decision?.waits ?? false,
       hasFailed: decision?.hasFailed ?? false,
-      waitedMs: since === undefined ? 0 : look.now - since,
-      inputBytes: places.totalBytes,
-      isCompared: this.isCompared(look, module, places),
+      waitedMs: since === undefined ? 0 : context.now - since,
+      inputBytes: locations.totalBytes,
+      isCompared: this.isCompared(context, module, locations),
       batchEndMs: decision?.judged?.forecast.endMs,
-      policy: look.policy,
+      policy: context.policy,
       nodes,
       affinity: decision?.affinity,
     };
@@ -626,8 +672,8 @@ export class Placer {
 
 /** Chooses the best free node that the forecast allows, or else the best one to wait for. */
 function decideByForecast(choices: Choices, judged: Judged): Decision | undefined {
-  const ms = (room: NodeCapacity): number => {
-    const verdict = judged.verdicts.get(room);
+  const ms = (capacity: NodeCapacity): number => {
+    const verdict = judged.verdicts.get(capacity);
     return verdict === undefined || verdict.objection !== undefined ? Infinity : verdict.costMs;
   };
   const costs = { failures: () => 0, bytes: () => 0, ms };
@@ -635,7 +681,7 @@ function decideByForecast(choices: Choices, judged: Judged): Decision | undefine
   if (open === undefined) return undefined;
   const full =
     open.startsInMs === Infinity ? choices.nearestFull(costs, Infinity, () => 0) : undefined;
-  return { room: (full ?? open).room, waits: full !== undefined, hasFailed: false, judged };
+  return { capacity: (full ?? open).capacity, waits: full !== undefined, hasFailed: false, judged };
 }
 
 function failuresOf({ state }: PlanContext, module: ModuleRecord): PlacementCosts['failures'] {

@@ -15,7 +15,7 @@ export interface PlanContext {
   readonly state: CellState;
   readonly now: number;
   readonly policy: PlacementPolicy;
-  readonly rooms: readonly NodeCapacity[];
+  readonly capacities: readonly NodeCapacity[];
   readonly failing: FailingNodes;
   /**
    * `avoiding` names the pipelines that keep failing on some node. `narrowed` caches the nodes that
@@ -43,10 +43,10 @@ export interface PlanContext {
 export function newPlanContext(
   state: CellState,
   now: number,
-  rooms: readonly NodeCapacity[],
+  capacities: readonly NodeCapacity[],
   failing: FailingNodes,
 ): PlanContext {
-  const slowest = rooms.reduce(
+  const slowest = capacities.reduce(
     (least, { bytesPerSecond }) => Math.min(least, bytesPerSecond),
     Infinity,
   );
@@ -54,7 +54,7 @@ export function newPlanContext(
     state,
     now,
     policy: placementPolicyOf(state),
-    rooms,
+    capacities,
     failing,
     avoiding: failing.avoiding(now),
     narrowed: new Map(),
@@ -64,8 +64,11 @@ export function newPlanContext(
   };
 }
 
-export function totalMilliCpuOf(look: PlanContext): number {
-  return (look.totalMilliCpu ??= look.rooms.reduce((sum, room) => sum + room.totalMilliCpu, 0));
+export function totalMilliCpuOf(context: PlanContext): number {
+  return (context.totalMilliCpu ??= context.capacities.reduce(
+    (sum, capacity) => sum + capacity.totalMilliCpu,
+    0,
+  ));
 }
 
 /**
@@ -74,13 +77,13 @@ export function totalMilliCpuOf(look: PlanContext): number {
  * requirements.
  */
 export function onlyAvoided(
-  { rooms, failing, now }: PlanContext,
+  { capacities, failing, now }: PlanContext,
   { requirement, run }: ModuleRecord,
 ): readonly string[] {
-  const fitting = rooms.filter(({ record }) => sessionFits(record, requirement));
-  const isAvoided = (room: NodeCapacity): boolean =>
-    room.isAvoided || failing.avoids(room.record.nodeId, run.spec.name, now);
-  const open = fitting.filter((room) => hasCapacity(room, requirement));
+  const fitting = capacities.filter(({ record }) => sessionFits(record, requirement));
+  const isAvoided = (capacity: NodeCapacity): boolean =>
+    capacity.isAvoided || failing.avoids(capacity.record.nodeId, run.spec.name, now);
+  const open = fitting.filter((capacity) => hasCapacity(capacity, requirement));
   return open.every(isAvoided) && !fitting.every(isAvoided)
     ? open.map(({ record }) => record.name)
     : [];
@@ -90,11 +93,14 @@ export function onlyAvoided(
  * Returns the candidate nodes for a module. Nodes where its pipeline keeps failing are excluded,
  * unless no other node can run the module.
  */
-export function choicesFor({ rooms, failing, now }: PlanContext, module: ModuleRecord): Choices {
+export function choicesFor(
+  { capacities, failing, now }: PlanContext,
+  module: ModuleRecord,
+): Choices {
   const { name } = module.run.spec;
   return new Choices(
-    rooms,
+    capacities,
     module.requirement,
-    (room) => room.isAvoided || failing.avoids(room.record.nodeId, name, now),
+    (capacity) => capacity.isAvoided || failing.avoids(capacity.record.nodeId, name, now),
   );
 }

@@ -57,7 +57,7 @@ export type { PlannableSession } from './placement.ts';
 /** Planner knowledge that is not in the replicated state. */
 interface SharedState {
   readonly unapplied: Unapplied;
-  readonly foresight: PendingResults;
+  readonly pendingResults: PendingResults;
   readonly failing: FailingNodes;
   readonly ranks: NodeRanks;
 }
@@ -65,8 +65,8 @@ interface SharedState {
 /** The next queue to serve, and the node chosen for its first module. */
 interface Choice {
   readonly queue: Queue;
-  readonly room: NodeCapacity;
-  readonly seen: PlanContext;
+  readonly capacity: NodeCapacity;
+  readonly context: PlanContext;
 }
 
 /** `choices` holds the candidate nodes of the bucket, and is computed lazily. */
@@ -76,7 +76,7 @@ function newSharedState(): SharedState {
   const unapplied = new Unapplied();
   return {
     unapplied,
-    foresight: new PendingResults(unapplied),
+    pendingResults: new PendingResults(unapplied),
     failing: new FailingNodes(),
     ranks: new NodeRanks(),
   };
@@ -86,7 +86,7 @@ export class Planner {
   /** The leader notes here where it has sent the files of items. */
   readonly spreads = new Spreads();
   private readonly unapplied: Unapplied;
-  private readonly foresight: PendingResults;
+  private readonly pendingResults: PendingResults;
   private readonly failing: FailingNodes;
   private readonly ranks: NodeRanks;
   private readonly ready: ReadyModules;
@@ -107,29 +107,35 @@ export class Planner {
 
   /**
    * @param stepsPerSlice The work budget of one `advance` call. Tests use a smaller budget.
-   * @param sight Pending claims, pending results and failing nodes. `planFirst` passes them to its
+   * @param shared Pending claims, pending results and failing nodes. `planFirst` passes them to its
    * temporary planner.
    */
   constructor(
     stepsPerSlice = STEPS_PER_SLICE,
     sources = noFileSources,
-    sight: SharedState = newSharedState(),
+    shared: SharedState = newSharedState(),
   ) {
     this.sources = sources;
-    this.unapplied = sight.unapplied;
-    this.foresight = sight.foresight;
-    this.failing = sight.failing;
-    this.ranks = sight.ranks;
-    this.ready = new ReadyModules(this.unapplied, this.foresight);
-    this.placer = new Placer(this.proposals, this.ready, this.foresight, this.spreads, sources);
+    this.unapplied = shared.unapplied;
+    this.pendingResults = shared.pendingResults;
+    this.failing = shared.failing;
+    this.ranks = shared.ranks;
+    this.ready = new ReadyModules(this.unapplied, this.pendingResults);
+    this.placer = new Placer(
+      this.proposals,
+      this.ready,
+      this.pendingResults,
+      this.spreads,
+      sources,
+    );
     this.arrivals = new Arrivals(this.ready, this.placer, stepsPerSlice);
     this.first = new FirstClaims(this.unapplied);
-    this.stragglers = new Stragglers(this.unapplied, this.foresight);
+    this.stragglers = new Stragglers(this.unapplied, this.pendingResults);
     this.suspects = new SuspectNodes(this.unapplied);
     this.ahead = new ClaimsAhead({
       ready: this.ready,
       placer: this.placer,
-      isEnding: (module) => this.foresight.isEnding(module),
+      isEnding: (module) => this.pendingResults.isEnding(module),
     });
   }
 
@@ -139,7 +145,7 @@ export class Planner {
     this.arrivals.clear();
     this.proposals.clear();
     this.unapplied.clear();
-    this.foresight.clear();
+    this.pendingResults.clear();
     this.failing.clear();
     this.placer.clear();
     this.first.clear();
@@ -189,7 +195,7 @@ export class Planner {
           break;
         case 'awaitingCopies': {
           const module = moduleAt(state, event.run, event.module);
-          if (module !== undefined) this.foresight.freed(module);
+          if (module !== undefined) this.pendingResults.freed(module);
           this.ready.touch(state, event.run);
           break;
         }
@@ -261,7 +267,7 @@ export class Planner {
         continue;
       if (item.outcome.ok && item.outcome.files !== undefined)
         this.placer.arriving.set(module, item);
-      for (const child of this.foresight.add(
+      for (const child of this.pendingResults.add(
         module,
         item.outcome.ok,
         !state.awaitingCopies.has(item.fence),
@@ -277,7 +283,7 @@ export class Planner {
       const module = moduleAt(state, item.run, item.module);
       if (module !== undefined) this.placer.arriving.delete(module);
       if (module === undefined || mutant(state.hooks, 'foresight-kept')) continue;
-      this.foresight.drop(module);
+      this.pendingResults.drop(module);
       this.ready.touch(state, item.run);
     }
   }
@@ -301,8 +307,13 @@ export class Planner {
     if (run === undefined || this.othersCouldBegin(state, submit.now, sessions)) return [];
     // The temporary planner would not know about held capacity.
     if (this.holds.length > 0 || this.suspects.hasHolds) return [];
-    const { unapplied, foresight, failing, ranks } = this;
-    const scratch = new Planner(Infinity, this.sources, { unapplied, foresight, failing, ranks });
+    const { unapplied, pendingResults, failing, ranks } = this;
+    const scratch = new Planner(Infinity, this.sources, {
+      unapplied,
+      pendingResults,
+      failing,
+      ranks,
+    });
     scratch.arrivals.add(state, run);
     const items = scratch.plan(state, submit.now, sessions, max);
     scratch.ready.drop(state, run.number);
@@ -318,7 +329,7 @@ export class Planner {
 
   /** Number of results passed to `resultsProposed` that are still pending. */
   get pendingResultCount(): number {
-    return this.foresight.size;
+    return this.pendingResults.size;
   }
 
   /**
@@ -339,8 +350,8 @@ export class Planner {
     this.ready.wake(now);
     const items: ClaimItem[] = [];
     if (max <= 0) return items;
-    for (const { queue, room, seen } of this.choose(state, now, sessions)) {
-      items.push(this.place(seen, queue, room));
+    for (const { queue, capacity, context } of this.choose(state, now, sessions)) {
+      items.push(this.place(context, queue, capacity));
       if (items.length >= max) break;
     }
     return items;
@@ -360,13 +371,13 @@ export class Planner {
     for (const { holding } of this.stragglers.proposals.takePlanned())
       this.unapplied.unclaim(holding);
     if (this.busy || queueIsPaused(state) || !this.stragglers.areLate(now)) return [];
-    const rooms = this.rooms(state, now, sessions).filter(
+    const capacities = this.capacities(state, now, sessions).filter(
       ({ isAvoided, record }) =>
         !isAvoided && !this.holds.some(({ session }) => session === record),
     );
     return this.stragglers.plan(
       state,
-      rooms,
+      capacities,
       (node, pipeline) => this.failing.avoids(node, pipeline, now),
       max,
     );
@@ -391,9 +402,10 @@ export class Planner {
       state,
       now,
       buckets: [...this.ready.buckets(state, now)].filter(isOpen),
-      look: () => newPlanContext(state, now, this.rooms(state, now, sessions), this.failing),
+      context: () =>
+        newPlanContext(state, now, this.capacities(state, now, sessions), this.failing),
       isOpen,
-      claim: (seen, queue, room) => claims.push(this.place(seen, queue, room)) < max,
+      claim: (context, queue, capacity) => claims.push(this.place(context, queue, capacity)) < max,
       mayAdd: isSettled && !queueIsPaused(state) && sessions.some(takesQueue),
     });
     return { claims, recalls };
@@ -483,14 +495,19 @@ export class Planner {
         const key = `${module.run.spec.name}\n${module.requirement.key}`;
         let names = avoided.get(key);
         if (names === undefined) {
-          const seen = newPlanContext(state, now, this.rooms(state, now, sessions), this.failing);
-          avoided.set(key, (names = onlyAvoided(seen, module)));
+          const context = newPlanContext(
+            state,
+            now,
+            this.capacities(state, now, sessions),
+            this.failing,
+          );
+          avoided.set(key, (names = onlyAvoided(context, module)));
         }
         return names;
       },
       of: (module) =>
         this.placer.placement(
-          newPlanContext(state, now, this.rooms(state, now, sessions), this.failing),
+          newPlanContext(state, now, this.capacities(state, now, sessions), this.failing),
           module,
         ),
       holdOn: (module) => this.holds.find((hold) => holdsBack(hold, module)),
@@ -517,7 +534,7 @@ export class Planner {
     if (isOnNode && event.phase === 'succeeded')
       this.placer.batches.succeeded(module, module.nodeId, state.now);
     this.ahead.onModule(state, module);
-    if (!mutant(state.hooks, 'foresight-kept')) this.foresight.drop(module);
+    if (!mutant(state.hooks, 'foresight-kept')) this.pendingResults.drop(module);
     this.placer.arriving.delete(module);
     this.ready.touch(state, event.run);
     if (event.phase !== 'claimed') this.placer.ended(module);
@@ -554,9 +571,9 @@ export class Planner {
     this.suspects.releaseHolds();
     if (queueIsPaused(state) || sessions.length === 0) return;
     const fronts = this.fronts(state, now);
-    const rooms = fronts.peek() === undefined ? [] : this.rooms(state, now, sessions);
-    if (rooms.length === 0) return;
-    const seen = newPlanContext(state, now, rooms, this.failing);
+    const capacities = fronts.peek() === undefined ? [] : this.capacities(state, now, sessions);
+    if (capacities.length === 0) return;
+    const context = newPlanContext(state, now, capacities, this.failing);
     const asides: DeferredModule[] = [];
     let passedOver = 0;
     try {
@@ -573,18 +590,18 @@ export class Planner {
         const module = queue.modules.peek()!;
         const isAlone = mustRunAlone(state, module);
         const narrowed = isAlone
-          ? this.suspects.emptyNodesFor(seen, module)
-          : this.narrowed(seen, queue);
-        const choices = narrowed ?? (front.choices ??= new Choices(rooms, bucket.requirement));
-        const room = this.placer.chooseNode(seen, choices, queue);
-        if (room === 'wait') asides.push(this.ready.setAside(queue, now));
-        else if (room === 'skip') {
+          ? this.suspects.emptyNodesFor(context, module)
+          : this.narrowed(context, queue);
+        const choices = narrowed ?? (front.choices ??= new Choices(capacities, bucket.requirement));
+        const capacity = this.placer.chooseNode(context, choices, queue);
+        if (capacity === 'wait') asides.push(this.ready.setAside(queue, now));
+        else if (capacity === 'skip') {
           this.areStalled = true;
           this.ready.passOver(queue, now);
-        } else if (room !== undefined) yield { queue, room, seen };
+        } else if (capacity !== undefined) yield { queue, capacity, context };
         else if (isAlone) {
           fronts.pop();
-          this.suspects.hold(seen, module);
+          this.suspects.hold(context, module);
         }
         // Only this pipeline avoids the free nodes. Skip its queue, because other runs in the
         // bucket can still use them.
@@ -609,27 +626,27 @@ export class Planner {
    * Returns the candidate nodes for the queue's first module, without the nodes where its pipeline
    * keeps failing. Returns undefined if the pipeline avoids no node.
    */
-  private narrowed(seen: PlanContext, { run, modules }: Queue): Choices | undefined {
+  private narrowed(context: PlanContext, { run, modules }: Queue): Choices | undefined {
     const { name } = run.record.spec;
-    if (!seen.avoiding.has(name)) return undefined;
+    if (!context.avoiding.has(name)) return undefined;
     const module = modules.peek()!;
     const key = `${name}\n${module.requirement.key}`;
-    let choices = seen.narrowed.get(key);
-    if (choices === undefined) seen.narrowed.set(key, (choices = choicesFor(seen, module)));
+    let choices = context.narrowed.get(key);
+    if (choices === undefined) context.narrowed.set(key, (choices = choicesFor(context, module)));
     return choices;
   }
 
-  private rooms(
+  private capacities(
     state: CellState,
     now: number,
     sessions: readonly PlannableSession[],
   ): NodeCapacity[] {
-    const rooms: NodeCapacity[] = [];
+    const capacities: NodeCapacity[] = [];
     const policy = placementPolicyOf(state);
     const isAvoided = (node: NodeId): boolean => this.failing.avoidsAll(node, now);
-    const isEnding = (module: ModuleRecord): boolean => this.foresight.isEnding(module);
+    const isEnding = (module: ModuleRecord): boolean => this.pendingResults.isEnding(module);
     for (const session of sessions) {
-      const room = capacityOf(
+      const capacity = capacityOf(
         state,
         session,
         isAvoided,
@@ -638,12 +655,12 @@ export class Planner {
         isEnding,
       );
       // A queue takes its node below zero, but the node is still one that modules can wait for.
-      if (room === undefined || (room.milliCpu < 0 && !room.hasQueue)) continue;
-      room.rank = this.ranks.of(policy, room);
-      if (this.suspects.isClosed(state, room.record)) closeCapacity(room);
-      rooms.push(room);
+      if (capacity === undefined || (capacity.milliCpu < 0 && !capacity.hasQueue)) continue;
+      capacity.rank = this.ranks.of(policy, capacity);
+      if (this.suspects.isClosed(state, capacity.record)) closeCapacity(capacity);
+      capacities.push(capacity);
     }
-    return rooms;
+    return capacities;
   }
 
   /** Returns a heap with one entry per bucket that has a claimable module, best first. */
@@ -678,21 +695,21 @@ export class Planner {
     return first.done !== true;
   }
 
-  private place(seen: PlanContext, queue: Queue, room: NodeCapacity): ClaimItem {
-    const { state, now } = seen;
-    const module = this.placer.chooseModule(seen, queue, room);
-    const session = room.record.id;
+  private place(context: PlanContext, queue: Queue, capacity: NodeCapacity): ClaimItem {
+    const { state, now } = context;
+    const module = this.placer.chooseModule(context, queue, capacity);
+    const session = capacity.record.id;
     const item: ClaimItem = { run: module.run.number, module: module.index, session };
-    this.placer.placed(seen, module, room);
-    this.ranks.placed(seen.policy, room);
-    const tried = this.failing.placed(room.record.nodeId, module.run.spec.name, now);
-    if (tried === 'all' || mustRunAlone(state, module)) closeCapacity(room);
+    this.placer.placed(context, module, capacity);
+    this.ranks.placed(context.policy, capacity);
+    const tried = this.failing.placed(capacity.record.nodeId, module.run.spec.name, now);
+    if (tried === 'all' || mustRunAlone(state, module)) closeCapacity(capacity);
     if (tried !== undefined) {
-      seen.avoiding.add(module.run.spec.name);
-      seen.narrowed.clear();
+      context.avoiding.add(module.run.spec.name);
+      context.narrowed.clear();
     }
     this.proposals.plan({ module, item, holding: this.unapplied.claim(module, session) });
-    this.ready.take(state, queue, room.record, now, module);
+    this.ready.take(state, queue, capacity.record, now, module);
     return item;
   }
 

@@ -54,7 +54,7 @@ export interface Queue extends Positioned {
 
 /** The sort keys of a user's queues against those of other users. */
 export interface UserRank {
-  /** Whether the slot limit of the user's token leaves no room for a module of the bucket. */
+  /** Whether the slot limit of the user's token leaves no capacity for a module of the bucket. */
   readonly isCapped: boolean;
   /** The highest priority of the queues, after aging. */
   readonly level: number;

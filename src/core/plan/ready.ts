@@ -74,13 +74,13 @@ export class ReadyModules {
   /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
   private readonly touched = new Set<PlannedRun>();
   private readonly unapplied: Unapplied;
-  private readonly foresight: PendingResults;
+  private readonly pendingResults: PendingResults;
   private agedAt = -Infinity;
   private observedAt = -Infinity;
 
-  constructor(unapplied: Unapplied, foresight: PendingResults) {
+  constructor(unapplied: Unapplied, pendingResults: PendingResults) {
     this.unapplied = unapplied;
-    this.foresight = foresight;
+    this.pendingResults = pendingResults;
     this.users = new PlannedUsers(unapplied);
   }
 
@@ -440,7 +440,7 @@ export class ReadyModules {
   }
 
   private isReady(module: ModuleRecord): boolean {
-    return module.phase === 'ready' || this.foresight.isReady(module);
+    return module.phase === 'ready' || this.pendingResults.isReady(module);
   }
 
   private forget(run: PlannedRun, module: ModuleRecord): void {

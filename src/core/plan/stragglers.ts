@@ -56,7 +56,7 @@ type Avoided = (node: NodeId, pipeline: string) => boolean;
 export class Stragglers {
   readonly proposals = new Proposals();
   private readonly unapplied: Unapplied;
-  private readonly foresight: PendingResults;
+  private readonly pendingResults: PendingResults;
   private watched = newWatch();
   /**
    * When `watched` reaches this size, finished executions are purged from it. They would otherwise
@@ -69,9 +69,9 @@ export class Stragglers {
    */
   private readonly late = new Map<ModuleRecord, Fence>();
 
-  constructor(unapplied: Unapplied, foresight: PendingResults) {
+  constructor(unapplied: Unapplied, pendingResults: PendingResults) {
     this.unapplied = unapplied;
-    this.foresight = foresight;
+    this.pendingResults = pendingResults;
   }
 
   /** Number of watched executions, which may include finished ones. */
@@ -131,25 +131,25 @@ export class Stragglers {
    */
   plan(
     state: CellState,
-    rooms: readonly NodeCapacity[],
+    capacities: readonly NodeCapacity[],
     isAvoided: Avoided,
     max: number,
   ): ClaimItem[] {
     const items: ClaimItem[] = [];
-    let looks = Math.min(this.late.size, STRAGGLER_CHECKS_MAX);
+    let checks = Math.min(this.late.size, STRAGGLER_CHECKS_MAX);
     for (const [module, fence] of this.late) {
-      if (items.length >= max || looks-- === 0) break;
+      if (items.length >= max || checks-- === 0) break;
       this.late.delete(module);
       if (!isAlone(module, fence)) continue;
-      const room = this.roomFor(state, module, rooms, isAvoided);
-      if (room === undefined) {
+      const capacity = this.capacityFor(state, module, capacities, isAvoided);
+      if (capacity === undefined) {
         this.late.set(module, fence);
         continue;
       }
       const item: ClaimItem = {
         run: module.run.number,
         module: module.index,
-        session: room.record.id,
+        session: capacity.record.id,
       };
       this.proposals.plan({ module, item, holding: this.unapplied.claim(module, item.session) });
       items.push(item);
@@ -157,19 +157,19 @@ export class Stragglers {
     return items;
   }
 
-  private roomFor(
+  private capacityFor(
     state: CellState,
     module: ModuleRecord,
-    rooms: readonly NodeCapacity[],
+    capacities: readonly NodeCapacity[],
     isAvoided: Avoided,
   ): NodeCapacity | undefined {
     if (
-      this.foresight.isEnding(module) ||
+      this.pendingResults.isEnding(module) ||
       isOverSlotLimit(state, module, this.unapplied.pendingMilliCpu(module.run.user)) ||
       runProblem(state, module.run, this.unapplied.pendingClaims(module.run.number)) !== ''
     )
       return undefined;
-    const others = rooms.filter(
+    const others = capacities.filter(
       ({ record }) =>
         !isAvoided(record.nodeId, module.run.spec.name) &&
         hedgeProblem(state, module, record) === '',

@@ -10,7 +10,7 @@ import { frontOf, userOrder, type Front } from './users/fronts.ts';
 const SKIPPED_MAX = 1000;
 
 export interface WorkerOffer {
-  /** Whether the worker meets a requirement, and has room for it. */
+  /** Whether the worker meets a requirement, and has capacity for it. */
   readonly fits: (requirement: Requirement) => boolean;
   /** Whether the worker must not get this particular module. */
   readonly isBarred: (module: ModuleRecord) => boolean;

@@ -49,7 +49,7 @@ test('the transfer estimate accounts for missing bytes, bandwidth and transfers 
     NodeId,
     NodeId,
   ];
-  const places: InputLocations = {
+  const locations: InputLocations = {
     totalBytes: 3_000,
     here: new Map([
       [near, 3_000],
@@ -58,14 +58,14 @@ test('the transfer estimate accounts for missing bytes, bandwidth and transfers 
     thereAt: new Map([[soon, 50_500]]),
   };
   assert.deepEqual(
-    [near, far, soon].map((node) => missingBytes(places, node)),
+    [near, far, soon].map((node) => missingBytes(locations, node)),
     [0, 3_000, 1_000],
   );
   assert.deepEqual(
-    [near, far, soon].map((node) => moveTimeMs(places, node, 1_000, 50_000)),
+    [near, far, soon].map((node) => moveTimeMs(locations, node, 1_000, 50_000)),
     [0, 3_000, 1_500],
   );
-  assert.equal(moveTimeMs(places, soon, 1_000, 60_000), 1_000, 'it is there by now');
+  assert.equal(moveTimeMs(locations, soon, 1_000, 60_000), 1_000, 'it is there by now');
   assert.deepEqual([0, 5].map(knownSpeed), [BYTES_PER_SECOND_UNKNOWN, 5]);
 });
 

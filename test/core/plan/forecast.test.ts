@@ -8,7 +8,7 @@ import type { Demand } from '../../../src/core/plan/demand.ts';
 /** A node that finishes a typical item every second, and needs `sumMs` for the judged one. */
 function nodeWith(nodeId: string, sumMs: number, returnMs: number): NodeForecast {
   return {
-    room: { record: { nodeId } },
+    capacity: { record: { nodeId } },
     resultBytes: 0,
     estimate: () => ({ sumMs, moveMs: 0, returnMs }),
     counter: () => (byMs: number) => Math.floor(byMs / 1000),

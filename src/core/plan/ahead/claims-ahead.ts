@@ -40,11 +40,11 @@ export interface AheadCall {
   /** The buckets whose modules wait for the capacity of a node. */
   readonly buckets: readonly Bucket[];
   /** Computes the capacity of the nodes, which most calls do not need. */
-  readonly look: () => PlanContext;
+  readonly context: () => PlanContext;
   /** Whether the bucket's limits admit another claim. */
   readonly isOpen: (bucket: Bucket) => boolean;
   /** Claims the first module of the queue, and returns whether the plan may have more claims. */
-  readonly claim: (seen: PlanContext, queue: Queue, room: NodeCapacity) => boolean;
+  readonly claim: (context: PlanContext, queue: Queue, capacity: NodeCapacity) => boolean;
   /** Whether to add claims. Recalls are computed in any case. */
   readonly mayAdd: boolean;
 }
@@ -115,12 +115,12 @@ export class ClaimsAhead {
     const checks = this.queued.size > 0 && now >= this.checkAt;
     this.isCheckOwed = this.queued.size > 0 && !checks;
     if (!adds && !checks) return [];
-    const seen = call.look();
+    const context = call.context();
     const queues = new NodeQueues({ state, now, short: this.short, isEnding });
     queues.waiters.push(...this.waiters(state, heads), ...buckets.flatMap(leadingUsers));
     if (checks) this.checkAt = now + Math.floor(this.queued.size / RECALL_CHECKS_PER_MS);
-    const recalls = checks ? this.recalls(seen, queues) : [];
-    if (adds && recalls.length === 0) this.add(call, seen, queues, heads);
+    const recalls = checks ? this.recalls(context, queues) : [];
+    if (adds && recalls.length === 0) this.add(call, context, queues, heads);
     return recalls;
   }
 
@@ -148,15 +148,15 @@ export class ClaimsAhead {
   }
 
   /** Serves the queues in the planner's order, each module from the node with the shortest queue. */
-  private add(call: AheadCall, seen: PlanContext, queues: NodeQueues, heads: Queue[]): void {
-    const { state, now } = seen;
+  private add(call: AheadCall, context: PlanContext, queues: NodeQueues, heads: Queue[]): void {
+    const { state, now } = context;
     for (const [node, until] of this.restsUntil) if (until <= now) this.restsUntil.delete(node);
-    const rooms = seen.rooms.filter(
+    const capacities = context.capacities.filter(
       ({ hasQueue, isAvoided, record }) =>
         hasQueue && !isAvoided && !this.restsUntil.has(record.nodeId),
     );
     const all = heads.map(frontOf);
-    const fronts = new Heap<Front & { rooms?: Heap<NodeCapacity> }>(
+    const fronts = new Heap<Front & { capacities?: Heap<NodeCapacity> }>(
       userOrder(all, queueBefore),
       all,
     );
@@ -178,45 +178,47 @@ export class ClaimsAhead {
         fronts.pop();
         continue;
       }
-      front.rooms ??= new Heap(
+      front.capacities ??= new Heap(
         isEmptier,
-        rooms.filter(({ record }) => sessionFits(record, bucket.requirement)),
+        capacities.filter(({ record }) => sessionFits(record, bucket.requirement)),
       );
-      const room = this.roomFor(seen, queues, queue, front.rooms);
-      if (room === undefined) {
+      const capacity = this.capacityFor(context, queues, queue, front.capacities);
+      if (capacity === undefined) {
         fronts.pop();
         continue;
       }
-      reserve(room, queue.modules.peek()!);
-      front.rooms.topChanged();
-      if (!call.claim(seen, queue, room)) return;
+      reserve(capacity, queue.modules.peek()!);
+      front.capacities.topChanged();
+      if (!call.claim(context, queue, capacity)) return;
     }
   }
 
-  /** Returns the first of `rooms` that can queue the first module, and drops those before it. */
-  private roomFor(
-    seen: PlanContext,
+  /**
+   * Returns the first of `capacities` that can queue the first module, and drops those before it.
+   */
+  private capacityFor(
+    context: PlanContext,
     queues: NodeQueues,
     { modules, priority }: Queue,
-    rooms: Heap<NodeCapacity>,
+    capacities: Heap<NodeCapacity>,
   ): NodeCapacity | undefined {
     const module = modules.peek()!;
-    const durationMs = this.short.durationMs(seen.state, module)!;
-    for (let room = rooms.peek(); room !== undefined; room = rooms.peek()) {
+    const durationMs = this.short.durationMs(context.state, module)!;
+    for (let capacity = capacities.peek(); capacity !== undefined; capacity = capacities.peek()) {
       if (
-        queues.hasSpace(room, module.requirement, durationMs) &&
-        queues.delayedBy(room, priority, module.run).length === 0 &&
-        !avoids(seen, room, module) &&
-        this.init.placer.admitAhead(seen, module, room)
+        queues.hasSpace(capacity, module.requirement, durationMs) &&
+        queues.delayedBy(capacity, priority, module.run).length === 0 &&
+        !avoids(context, capacity, module) &&
+        this.init.placer.admitAhead(context, module, capacity)
       )
-        return room;
-      rooms.pop();
+        return capacity;
+      capacities.pop();
     }
     return undefined;
   }
 
-  private recalls(seen: PlanContext, queues: NodeQueues): ModuleRecord[] {
-    const { state, rooms } = seen;
+  private recalls(context: PlanContext, queues: NodeQueues): ModuleRecord[] {
+    const { state, capacities } = context;
     for (const module of this.queued)
       if (
         !isQueued(module) ||
@@ -226,52 +228,56 @@ export class ClaimsAhead {
     const isPaused = queueIsPaused(state) && !mutant(state.hooks, 'queue-kept-in-pause');
     // The copies keep the changes below away from the claims that this call adds.
     const copies = new Map<SessionId, NodeCapacity>(
-      rooms.map((room) => [room.record.id, { ...room }]),
+      capacities.map((capacity) => [capacity.record.id, { ...capacity }]),
     );
-    const idle = [...copies.values()].filter((room) => room.milliCpu > 0 && !room.isAvoided);
+    const idle = [...copies.values()].filter(
+      (capacity) => capacity.milliCpu > 0 && !capacity.isAvoided,
+    );
     const takers: Takers = { idle, exhausted: new Set(), settled: new Set() };
     const recalls: ModuleRecord[] = [];
     for (const module of [...this.queued].toReversed()) {
-      const room = copies.get(module.session);
+      const capacity = copies.get(module.session);
       const isRecalled =
-        room === undefined ||
+        capacity === undefined ||
         isPaused ||
-        this.mustYield(seen, queues, room, module) ||
-        this.isTakenOver(seen, takers, room, module);
+        this.mustYield(context, queues, capacity, module) ||
+        this.isTakenOver(context, takers, capacity, module);
       if (isRecalled) recalls.push(module);
     }
     return recalls;
   }
 
   private mustYield(
-    seen: PlanContext,
+    context: PlanContext,
     queues: NodeQueues,
-    room: NodeCapacity,
+    capacity: NodeCapacity,
     module: ModuleRecord,
   ): boolean {
     const { run, requirement } = module;
     const priority = modulePolicy(specOf(module)).priority || runPolicy(run.spec).priority;
     // The claim itself counts towards `max-parallel`, so that limit is no reason to recall it.
-    const isHeld = runProblem(seen.state, run, -Infinity) !== '';
+    const isHeld = runProblem(context.state, run, -Infinity) !== '';
     return (
-      (isHeld && !mutant(seen.state.hooks, 'queue-kept-in-pause')) ||
-      avoids(seen, room, module) ||
-      queues.isStuck(room, requirement) ||
+      (isHeld && !mutant(context.state.hooks, 'queue-kept-in-pause')) ||
+      avoids(context, capacity, module) ||
+      queues.isStuck(capacity, requirement) ||
       // Within a run and a priority, the queued modules were first in the planner's order.
-      queues.delayedBy(room, priority, run).some((one) => one.run !== run || one.level > priority)
+      queues
+        .delayedBy(capacity, priority, run)
+        .some((one) => one.run !== run || one.level > priority)
     );
   }
 
   /** Reserves an idle node for a claim that its own node cannot start yet, if there is one. */
   private isTakenOver(
-    seen: PlanContext,
+    context: PlanContext,
     { idle, exhausted, settled }: Takers,
-    room: NodeCapacity,
+    capacity: NodeCapacity,
     module: ModuleRecord,
   ): boolean {
     const { requirement } = module;
-    const waits = room.milliCpu < 0 || (requirement.memory > 0 && room.memory < 0);
-    if (!waits || mutant(seen.state.hooks, 'queue-not-taken-over')) return false;
+    const waits = capacity.milliCpu < 0 || (requirement.memory > 0 && capacity.memory < 0);
+    if (!waits || mutant(context.state.hooks, 'queue-not-taken-over')) return false;
     const key = `${module.run.spec.name}\n${requirement.key}`;
     if (exhausted.has(key)) return false;
     const place = `${module.run.number} ${module.session}`;
@@ -280,19 +286,19 @@ export class ClaimsAhead {
       (other) =>
         hasCapacity(other, requirement) &&
         sessionFits(other.record, requirement) &&
-        !avoids(seen, other, module),
+        !avoids(context, other, module),
     );
     if (able.length === 0) {
       exhausted.add(key);
       return false;
     }
-    const taker = able.find(this.init.placer.soonerThanQueued(seen, module));
+    const taker = able.find(this.init.placer.soonerThanQueued(context, module));
     if (taker === undefined) {
       settled.add(place);
       return false;
     }
     reserve(taker, module);
-    reserve(room, module, -1);
+    reserve(capacity, module, -1);
     return true;
   }
 }
@@ -317,12 +323,16 @@ function isEmptier(a: NodeCapacity, b: NodeCapacity): boolean {
   return difference === 0 ? a.record.id < b.record.id : difference > 0;
 }
 
-function reserve(room: NodeCapacity, { requirement }: ModuleRecord, by: 1 | -1 = 1): void {
-  room.milliCpu -= by * requirement.milliCpu;
-  room.memory -= by * requirement.memory;
+function reserve(capacity: NodeCapacity, { requirement }: ModuleRecord, by: 1 | -1 = 1): void {
+  capacity.milliCpu -= by * requirement.milliCpu;
+  capacity.memory -= by * requirement.memory;
 }
 
 /** Whether modules, or those of this module's pipeline, keep failing on the node. */
-function avoids({ failing, now }: PlanContext, room: NodeCapacity, { run }: ModuleRecord): boolean {
-  return room.isAvoided || failing.avoids(room.record.nodeId, run.spec.name, now);
+function avoids(
+  { failing, now }: PlanContext,
+  capacity: NodeCapacity,
+  { run }: ModuleRecord,
+): boolean {
+  return capacity.isAvoided || failing.avoids(capacity.record.nodeId, run.spec.name, now);
 }

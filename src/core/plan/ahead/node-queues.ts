@@ -56,26 +56,26 @@ export class NodeQueues {
   }
 
   /** Whether the node's queue has space for one more module of this size and duration. */
-  hasSpace(room: NodeCapacity, requirement: Requirement, durationMs: number): boolean {
+  hasSpace(capacity: NodeCapacity, requirement: Requirement, durationMs: number): boolean {
     const { milliCpu } = requirement;
     const depth = Math.min(QUEUED_PER_SLOT_MAX, Math.ceil(AHEAD_MS / Math.max(1, durationMs)));
-    const excess = milliCpu - room.milliCpu;
+    const excess = milliCpu - capacity.milliCpu;
     // These bounds spare the scan of the node's claims while its queue is full.
-    if (excess > room.totalMilliCpu * depth || excess > QUEUED_PER_NODE_MAX * milliCpu)
+    if (excess > capacity.totalMilliCpu * depth || excess > QUEUED_PER_NODE_MAX * milliCpu)
       return false;
-    const held = this.heldOn(room);
-    const wanted = room.totalMilliCpu - held.milliCpu + excess;
-    const serving = this.servingCpu(room, requirement);
+    const held = this.heldOn(capacity);
+    const wanted = capacity.totalMilliCpu - held.milliCpu + excess;
+    const serving = this.servingCpu(capacity, requirement);
     return !held.awaitsDependents && wanted <= serving + (serving - held.busyMilliCpu) * depth;
   }
 
   /** Whether long modules leave the node no capacity for queued modules of this size. */
-  isStuck(room: NodeCapacity, requirement: Requirement): boolean {
-    return this.servingCpu(room, requirement) === 0;
+  isStuck(capacity: NodeCapacity, requirement: Requirement): boolean {
+    return this.servingCpu(capacity, requirement) === 0;
   }
 
   /** Returns the waiters that a module of this priority and run would delay on the node. */
-  delayedBy(room: NodeCapacity, priority: number, run: RunRecord): Waiter[] {
+  delayedBy(capacity: NodeCapacity, priority: number, run: RunRecord): Waiter[] {
     const { hooks } = this.init.state;
     if (mutant(hooks, 'queue-ignores-priority')) return [];
     const isOther = (user: string): boolean =>
@@ -83,25 +83,25 @@ export class NodeQueues {
     return this.waiters.filter(
       ({ requirement, level, needsSlot, user }) =>
         (level > priority || (level === priority && (needsSlot || isOther(user)))) &&
-        sessionFits(room.record, requirement) &&
-        (!requirement.usesGpus || hasFreeGpus(room, requirement)),
+        sessionFits(capacity.record, requirement) &&
+        (!requirement.usesGpus || hasFreeGpus(capacity, requirement)),
     );
   }
 
   /** Returns the CPU that modules of this size can use at once beside the node's long modules. */
-  private servingCpu(room: NodeCapacity, { milliCpu, memory }: Requirement): number {
-    const held = this.heldOn(room);
-    const byCpu = (room.totalMilliCpu - held.milliCpu) / milliCpu;
+  private servingCpu(capacity: NodeCapacity, { milliCpu, memory }: Requirement): number {
+    const held = this.heldOn(capacity);
+    const byCpu = (capacity.totalMilliCpu - held.milliCpu) / milliCpu;
     const byMemory =
-      memory === 0 ? Infinity : (room.record.capabilities.memory - held.memory) / memory;
+      memory === 0 ? Infinity : (capacity.record.capabilities.memory - held.memory) / memory;
     return Math.max(0, Math.floor(Math.min(byCpu, byMemory))) * milliCpu;
   }
 
-  private heldOn(room: NodeCapacity): Held {
-    return getOrCreate(this.held, room, () => {
+  private heldOn(capacity: NodeCapacity): Held {
+    return getOrCreate(this.held, capacity, () => {
       const { state, now, short, isEnding } = this.init;
       const held: Held = { milliCpu: 0, memory: 0, busyMilliCpu: 0, awaitsDependents: false };
-      for (const [fence, module] of room.record.claims) {
+      for (const [fence, module] of capacity.record.claims) {
         if (isQueued(module) || isEnding(module) || state.awaitingCopies.has(fence)) continue;
         const ageMs = now - module.startedAt;
         const isRecent = ageMs <= shortMsMax(module);

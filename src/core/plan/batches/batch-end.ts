@@ -1,4 +1,6 @@
-/** Finds the earliest time by which the results of all waiting items of a batch can be home. */
+/**
+ * Finds the earliest time by which the results of all waiting items of a batch can be delivered.
+ */
 import { returnBytesPerMs, type Demand } from '../demand.ts';
 import type { NodeForecast } from './node-forecast.ts';
 
@@ -23,15 +25,17 @@ export interface BatchEnd {
 
 export function batchEnd(nodes: readonly NodeForecast[], waiting: WaitingItems): BatchEnd {
   const { count, typical, fileBytes } = waiting;
-  const home = nodes.find(({ room }) => room.record.nodeId === (typical.sender ?? typical.reader));
-  const others = nodes.filter((node) => node !== home);
-  const countAtHome = home?.counter(typical, 0) ?? (() => 0);
+  const origin = nodes.find(
+    ({ capacity }) => capacity.record.nodeId === (typical.sender ?? typical.reader),
+  );
+  const others = nodes.filter((node) => node !== origin);
+  const countAtOrigin = origin?.counter(typical, 0) ?? (() => 0);
   const counters = others.map((node) => node.counter(typical, fileBytes));
-  const loads = sharedLoads(home, others, waiting);
+  const loads = sharedLoads(origin, others, waiting);
   const fits = (byMs: number): boolean => {
     const { min, max } = awayRange(loads, byMs);
     const elsewhere = counters.reduce((sum, counter) => sum + counter(byMs), 0);
-    return Math.max(min, count - countAtHome(byMs)) <= Math.min(max, count, elsewhere);
+    return Math.max(min, count - countAtOrigin(byMs)) <= Math.min(max, count, elsewhere);
   };
   let earlyMs = 1;
   let endMs = earlyMs;
@@ -44,7 +48,10 @@ export function batchEnd(nodes: readonly NodeForecast[], waiting: WaitingItems):
   return { endMs, awayMax: awayRange(loads, endMs).max };
 }
 
-/** A link is busy for `baseMs` if all items run at home, and `perItemMs` more for each that does not. */
+/**
+ * A link is busy for `baseMs` if all items run at the origin, and `perItemMs` more for each that
+ * does not.
+ */
 interface Load {
   readonly baseMs: number;
   readonly perItemMs: number;
@@ -52,7 +59,7 @@ interface Load {
 
 /** Returns the loads of the links that all nodes share: the sender's uplink and the reader's downlink. */
 function sharedLoads(
-  home: NodeForecast | undefined,
+  origin: NodeForecast | undefined,
   others: readonly NodeForecast[],
   { count, typical, fileBytes }: WaitingItems,
 ): Load[] {
@@ -60,9 +67,9 @@ function sharedLoads(
   const loads: Load[] = [];
   if (sender !== undefined) {
     const { busyMs, bytesPerMs } = links.of(sender).up;
-    // An item that runs at home uses the uplink too, for the second copy of its result.
+    // An item that runs at the origin uses the uplink too, for the second copy of its result.
     const copies = returnBytesPerMs(typical, sender) === Infinity ? 0 : 1;
-    const copiedBytes = copies * ((home?.resultBytes ?? 0) + count * resultBytes);
+    const copiedBytes = copies * ((origin?.resultBytes ?? 0) + count * resultBytes);
     const perItemMs = (fileBytes - copies * resultBytes) / bytesPerMs;
     loads.push({ baseMs: busyMs + copiedBytes / bytesPerMs, perItemMs });
   }
@@ -74,7 +81,10 @@ function sharedLoads(
   return loads;
 }
 
-/** Returns how many items must and may run away from home if the links are to be done by a time. */
+/**
+ * Returns how many items must and may run away from the origin if the links are to be done by a
+ * time.
+ */
 function awayRange(loads: readonly Load[], byMs: number): { min: number; max: number } {
   const range = { min: 0, max: Infinity };
   for (const { baseMs, perItemMs } of loads) {

@@ -44,7 +44,7 @@ export interface EstimatorInit {
   readonly batches: Batches;
   readonly ready: ReadyModules;
   readonly proposals: Proposals;
-  readonly foresight: PendingResults;
+  readonly pendingResults: PendingResults;
   readonly arriving: Arriving;
   readonly fetched: FetchedFiles;
 }
@@ -65,9 +65,9 @@ export class Estimator {
   }
 
   /** An explicit placement policy is not overruled by the node at which a run was submitted. */
-  locate(look: PlanContext, module: ModuleRecord, fileBytes?: number): InputLocations {
+  locate(context: PlanContext, module: ModuleRecord, fileBytes?: number): InputLocations {
     const { sources, batches, arriving, fetched } = this.init;
-    const submitted = look.policy === 'least-loaded' ? sources : undefined;
+    const submitted = context.policy === 'least-loaded' ? sources : undefined;
     const bytes = fileBytes ?? batches.of(module)?.sizes?.[module.item];
     return inputLocations(module, arriving, fetched, submitted, bytes);
   }
@@ -84,44 +84,44 @@ export class Estimator {
   }
 
   /** Whether the speeds of the nodes or the size of the result affect an item's placement. */
-  hasUnequalNodes(look: PlanContext, module: ModuleRecord): boolean {
+  hasUnequalNodes(context: PlanContext, module: ModuleRecord): boolean {
     const { batches, sources } = this.init;
     const speeds = batches.of(module)?.speeds;
-    if (speeds === undefined || look.policy !== 'least-loaded') return false;
+    if (speeds === undefined || context.policy !== 'least-loaded') return false;
     const { slownessMax } = speeds;
     if (
       slownessMax > 1 &&
-      !hidesSlowNodes(look, module, slownessMax * batches.relativeSize(module))
+      !hidesSlowNodes(context, module, slownessMax * batches.relativeSize(module))
     )
       return true;
     if (specOf(module).files === undefined) return false;
-    look.resultBytesMin ??= look.rooms.reduce(
+    context.resultBytesMin ??= context.capacities.reduce(
       (least, { record }) =>
         Math.min(least, (knownSpeed(sources.ratesOf(record.nodeId)?.send) * MOVE_MS_MIN) / 1000),
-      look.bytesMin,
+      context.bytesMin,
     );
-    return speeds.resultBytes(batches.bytesOf(module)) >= look.resultBytesMin;
+    return speeds.resultBytes(batches.bytesOf(module)) >= context.resultBytesMin;
   }
 
   demand(
-    look: PlanContext,
+    context: PlanContext,
     module: ModuleRecord,
-    places: InputLocations,
+    locations: InputLocations,
     fileBytes = this.init.batches.bytesOf(module),
   ): Demand {
     const { sources, batches } = this.init;
     const { spec } = module.run;
-    const links = (look.links ??= new LinkQueues(sources, this.transfers, look.now));
-    const speeds = look.policy === 'least-loaded' ? batches.of(module)?.speeds : undefined;
+    const links = (context.links ??= new LinkQueues(sources, this.transfers, context.now));
+    const speeds = context.policy === 'least-loaded' ? batches.of(module)?.speeds : undefined;
     const named = spec.readerNode as NodeId | undefined;
     const reader = named !== undefined && sources.ratesOf(named) !== undefined ? named : undefined;
     const resultBytes = speeds?.resultBytes(fileBytes) ?? 0;
     return {
-      now: look.now,
+      now: context.now,
       links,
-      places,
-      sender: this.senderOf(links, places),
-      workMs: this.workMs(look, module, fileBytes),
+      locations,
+      sender: this.senderOf(links, locations),
+      workMs: this.workMs(context, module, fileBytes),
       speeds,
       resultBytes,
       reader,
@@ -130,70 +130,74 @@ export class Estimator {
   }
 
   /** Returns the expected duration on a node. It does not grow, so a module can become overdue. */
-  durationMs(look: PlanContext, module: ModuleRecord, { record }: NodeCapacity): number {
+  durationMs(context: PlanContext, module: ModuleRecord, { record }: NodeCapacity): number {
     const { batches } = this.init;
     const slowness = batches.slownessOf(module, record.nodeId);
-    return slowness * this.expectedMs(look, module, batches.bytesOf(module));
+    return slowness * this.expectedMs(context, module, batches.bytesOf(module));
   }
 
   /** Adds a module to the queues of the links, and to the forecast of its batch. */
-  placed(look: PlanContext, module: ModuleRecord, room: NodeCapacity): void {
-    const demand = this.demand(look, module, this.locate(look, module));
-    const { links, sender, places } = demand;
-    const { nodeId } = room.record;
-    const bytes = missingBytes(places, nodeId);
+  placed(context: PlanContext, module: ModuleRecord, capacity: NodeCapacity): void {
+    const demand = this.demand(context, module, this.locate(context, module));
+    const { links, sender, locations } = demand;
+    const { nodeId } = capacity.record;
+    const bytes = missingBytes(locations, nodeId);
     if (sender !== undefined && sender !== nodeId && bytes > 0)
       links.add(module, sender, nodeId, bytes);
     trimOldest(this.transfers, PLACEMENTS_MAX);
     const batch = this.init.batches.of(module);
     if (batch !== undefined)
-      look.forecasts?.get(batch)?.placed(demand, room, links.arrivalMs(module));
+      context.forecasts?.get(batch)?.placed(demand, capacity, links.arrivalMs(module));
   }
 
   /** Forecasts the batch of an item on the nodes that can run it. */
-  forecast(look: PlanContext, item: ModuleRecord, rooms: readonly NodeCapacity[]): Forecast {
+  forecast(
+    context: PlanContext,
+    item: ModuleRecord,
+    capacities: readonly NodeCapacity[],
+  ): Forecast {
     const { batches } = this.init;
     const batch = batches.of(item)!;
     const { speeds } = batch;
-    const waiting = this.waitingItems(look, item);
+    const waiting = this.waitingItems(context, item);
     const { typical } = waiting;
     const isOwn = ({ module }: Claim): boolean => batches.of(module) === batch;
     const claimsMs = new Map<ModuleRecord, number>();
-    const nodes = rooms.map((room) => {
-      const claims = this.claimsOn(look, room);
+    const nodes = capacities.map((capacity) => {
+      const claims = this.claimsOn(context, capacity);
       const lanesMs = this.lanesBeside(
-        look,
-        room,
+        context,
+        capacity,
         item,
         claims.filter((claim) => !isOwn(claim)),
         claims.filter((claim) => isOwn(claim) && claim.slot !== 'released').length,
       );
       const node = new NodeForecast(
-        room,
+        capacity,
         lanesMs,
-        room.hasQueue && typical.workMs <= shortMsMax(item),
+        capacity.hasQueue && typical.workMs <= shortMsMax(item),
       );
       for (const { module, slot } of claims.filter(isOwn)) {
         const bytes = batches.bytesOf(module);
-        const homeMs = node.add(typical, {
+        const deliveredMs = node.add(typical, {
           slot,
           arrivalMs: typical.links.arrivalMs(module),
-          workMs: this.workMs(look, module, bytes),
+          workMs: this.workMs(context, module, bytes),
           resultBytes: speeds.resultBytes(bytes),
         });
-        claimsMs.set(module, homeMs);
+        claimsMs.set(module, deliveredMs);
       }
       return node;
     });
     return new Forecast({ nodes, waiting, claimsMs, isWorkKnown: speeds.workMs !== undefined });
   }
 
-  private workMs(look: PlanContext, module: ModuleRecord, fileBytes: number): number {
+  private workMs(context: PlanContext, module: ModuleRecord, fileBytes: number): number {
     const batch = this.init.batches.of(module);
-    const expectedMs = this.expectedMs(look, module, fileBytes);
+    const expectedMs = this.expectedMs(context, module, fileBytes);
     if (batch?.firstClaimAt === undefined || batch.speeds.workMs !== undefined) return expectedMs;
     // No item has ended yet, so they take at least as long as the first has run.
-    return Math.max(expectedMs, look.now - batch.firstClaimAt);
+    return Math.max(expectedMs, context.now - batch.firstClaimAt);
   }
 
   private expectedMs({ state }: PlanContext, module: ModuleRecord, fileBytes: number): number {
@@ -219,7 +223,7 @@ export class Estimator {
     return best?.node;
   }
 
-  private waitingItems(look: PlanContext, item: ModuleRecord): WaitingItems {
+  private waitingItems(context: PlanContext, item: ModuleRecord): WaitingItems {
     const { batches, ready } = this.init;
     const { first, count } = expansionOf(item);
     const sizes = item.run.modules
@@ -228,20 +232,22 @@ export class Estimator {
       .concat(item)
       .map((other) => batches.bytesOf(other));
     const bytes = sizes.reduce((sum, size) => sum + size) / sizes.length;
-    const typical = this.demand(look, item, this.locate(look, item, bytes), bytes);
+    const typical = this.demand(context, item, this.locate(context, item, bytes), bytes);
     return {
       count: Math.max(1, ready.countCompeting(item)),
       typical,
-      fileBytes: Math.min(bytes, typical.places.totalBytes),
+      fileBytes: Math.min(bytes, typical.locations.totalBytes),
     };
   }
 
-  /** Lists the claims of a node whose results are not home yet, in the order of their progress. */
+  /**
+   * Lists the claims of a node whose results are not delivered yet, in the order of their progress.
+   */
   private claimsOn({ state, now }: PlanContext, { record }: NodeCapacity): Claim[] {
     const started: Claim[] = [];
     const queued: Claim[] = [];
     for (const [fence, module] of record.claims) {
-      if (this.init.foresight.isEnding(module)) continue;
+      if (this.init.pendingResults.isEnding(module)) continue;
       const { startedAt } = module.hedge?.fence === fence ? module.hedge : module;
       if (state.awaitingCopies.has(fence)) started.unshift({ module, slot: 'released' });
       else if (isQueued(module)) queued.push({ module, slot: 'queued' });
@@ -254,14 +260,14 @@ export class Estimator {
 
   /** Returns the times from which other claims leave a node capacity for one item, two, and so on. */
   private lanesBeside(
-    look: PlanContext,
-    room: NodeCapacity,
+    context: PlanContext,
+    capacity: NodeCapacity,
     { requirement }: ModuleRecord,
     others: readonly Claim[],
     ownClaims: number,
   ): number[] {
-    const { capabilities } = room.record;
-    const free = { milliCpu: room.totalMilliCpu, memory: capabilities.memory };
+    const { capabilities } = capacity.record;
+    const free = { milliCpu: capacity.totalMilliCpu, memory: capabilities.memory };
     const releases: Release[] = [];
     for (const { module, slot } of others) {
       if (slot === 'released') continue;
@@ -269,7 +275,7 @@ export class Estimator {
       const inMs = remainingMs(
         0,
         slot === 'queued' ? 0 : slot,
-        this.durationMs(look, module, room),
+        this.durationMs(context, module, capacity),
       );
       const gpus = gpusOn(module.requirement, capabilities)?.count;
       releases.push({ inMs, milliCpu, memory, gpus });
@@ -287,7 +293,7 @@ export class Estimator {
       const lackingGpus =
         request === undefined
           ? 0
-          : (lanes - ownClaims) * request.count - (room.gpus?.countFor(request) ?? 0);
+          : (lanes - ownClaims) * request.count - (capacity.gpus?.countFor(request) ?? 0);
       const ms = Math.max(slotMs, gpusReleasedMs(releases, lackingGpus));
       if (ms === Infinity) break;
       lanesMs.push(ms);
@@ -297,11 +303,12 @@ export class Estimator {
 }
 
 /** Whether so many items remain that every node helps. That spares most of a long batch the forecast. */
-function hidesSlowNodes(look: PlanContext, item: ModuleRecord, slowness: number): boolean {
+function hidesSlowNodes(context: PlanContext, item: ModuleRecord, slowness: number): boolean {
   // It matters which node gets one of the few places under a limit.
   if (keepsOrder(item)) return false;
   const { open, claimed } = expansionOf(item);
   return (
-    (open - claimed) * item.requirement.milliCpu > HIDING_FACTOR * slowness * totalMilliCpuOf(look)
+    (open - claimed) * item.requirement.milliCpu >
+    HIDING_FACTOR * slowness * totalMilliCpuOf(context)
   );
 }

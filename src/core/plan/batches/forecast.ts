@@ -1,6 +1,6 @@
 /**
- * Decides which nodes may take the next item of a batch: those from which its result is home before
- * the batch would end anyway. A forecast is valid for one planner call.
+ * Decides which nodes may take the next item of a batch: those from which its result is delivered
+ * before the batch would end anyway. A forecast is valid for one planner call.
  */
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import type { Demand } from '../demand.ts';
@@ -40,13 +40,13 @@ export interface Judged {
 export interface ForecastInit {
   readonly nodes: readonly NodeForecast[];
   readonly waiting: WaitingItems;
-  /** When the result of each claimed item is home. */
+  /** When the result of each claimed item is delivered. */
   readonly claimsMs: ReadonlyMap<ModuleRecord, number>;
   readonly isWorkKnown: boolean;
 }
 
 export class Forecast {
-  /** The time from now until the results of all waiting items are home. */
+  /** The time from now until the results of all waiting items are delivered. */
   readonly endMs: number;
   readonly claimsMs: ForecastInit['claimsMs'];
   private readonly nodes: readonly NodeForecast[];
@@ -78,27 +78,27 @@ export class Forecast {
     const margin = this.isWorkKnown ? TRANSFER_MARGIN : 0;
     const isLate = ({ sumMs, moveMs, returnMs }: Estimate): boolean =>
       sumMs > Math.max(goodMs, this.endMs - margin * (moveMs + returnMs));
-    const home = estimates[this.nodes.findIndex(({ room }) => isHome(demand, room))];
-    const staysHome = this.isLinkFull(demand) && home !== undefined && !isLate(home);
+    const origin = estimates[this.nodes.findIndex(({ capacity }) => isOrigin(demand, capacity))];
+    const staysAtOrigin = this.isLinkFull(demand) && origin !== undefined && !isLate(origin);
     const objectionTo = (estimate: Estimate): Objection | undefined => {
       if (stalledMs >= Math.min(estimate.sumMs, HOLDER_WAIT_MS_MAX)) return undefined;
       if (isLate(estimate)) return 'late';
-      return staysHome && estimate !== home ? 'link' : undefined;
+      return staysAtOrigin && estimate !== origin ? 'link' : undefined;
     };
     return new Map(
       estimates.map((estimate, at) => [
-        this.nodes[at]!.room,
+        this.nodes[at]!.capacity,
         { estimate, costMs: Math.max(goodMs, estimate.sumMs), objection: objectionTo(estimate) },
       ]),
     );
   }
 
   /** Records that the node got an item, whose inputs arrive after `arrivalMs`. */
-  placed(demand: Demand, room: NodeCapacity, arrivalMs: number): void {
+  placed(demand: Demand, capacity: NodeCapacity, arrivalMs: number): void {
     const { workMs, resultBytes } = demand;
-    const node = this.nodes.find((one) => one.room.record === room.record);
+    const node = this.nodes.find((one) => one.capacity.record === capacity.record);
     node?.add(demand, { slot: 'queued', arrivalMs, workMs, resultBytes });
-    if (!isHome(demand, room)) this.awayLeft--;
+    if (!isOrigin(demand, capacity)) this.awayLeft--;
   }
 
   /**
@@ -109,11 +109,11 @@ export class Forecast {
     const { links, sender } = demand;
     if (this.awayLeft < 1) return true;
     if (!this.isLinkScarce || sender === undefined) return false;
-    const copyingMs = this.nodes.find(({ room }) => isHome(demand, room))?.copyingMs ?? 0;
+    const copyingMs = this.nodes.find(({ capacity }) => isOrigin(demand, capacity))?.copyingMs ?? 0;
     return links.of(sender).up.busyMs + copyingMs > AHEAD_MS;
   }
 }
 
-function isHome({ sender, reader }: Demand, { record }: NodeCapacity): boolean {
+function isOrigin({ sender, reader }: Demand, { record }: NodeCapacity): boolean {
   return record.nodeId === (sender ?? reader);
 }

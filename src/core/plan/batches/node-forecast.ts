@@ -14,7 +14,7 @@ export interface ClaimedItem {
 }
 
 export class NodeForecast {
-  readonly room: NodeCapacity;
+  readonly capacity: NodeCapacity;
   /** The size of the results of all claimed items. */
   resultBytes = 0;
   /** The time to send the results of the items that should have ended. */
@@ -26,15 +26,18 @@ export class NodeForecast {
   /** Whether the node fetches an item's inputs while the item is still queued. */
   private readonly fetchesAhead: boolean;
 
-  constructor(room: NodeCapacity, lanesMs: number[], fetchesAhead: boolean) {
-    this.room = room;
+  constructor(capacity: NodeCapacity, lanesMs: number[], fetchesAhead: boolean) {
+    this.capacity = capacity;
     this.lanesMs = lanesMs;
     this.fetchesAhead = fetchesAhead;
   }
 
-  /** Adds a claimed item, and returns when its result is home. Add them in the order of their progress. */
+  /**
+   * Adds a claimed item, and returns when its result is delivered. Add them in the order of their
+   * progress.
+   */
   add(demand: Demand, { slot, arrivalMs, workMs, resultBytes }: ClaimedItem): number {
-    const { nodeId } = this.room.record;
+    const { nodeId } = this.capacity.record;
     const sendMs = resultBytes / returnBytesPerMs(demand, nodeId);
     let endMs = 0;
     if (slot === 'released') this.copyingMs += sendMs;
@@ -58,26 +61,27 @@ export class NodeForecast {
   /** Returns the estimate for one more item, which follows the claimed ones. */
   estimate(demand: Demand): Estimate {
     const waitMs = this.lanesMs[0] ?? Infinity;
-    const alone = estimateOn(demand, this.room, this.fetchesAhead ? 0 : waitMs);
+    const alone = estimateOn(demand, this.capacity, this.fetchesAhead ? 0 : waitMs);
     if (waitMs === Infinity) return { ...alone, waitMs, sumMs: Infinity };
     const moveMs = this.fetchesAhead ? Math.max(0, alone.moveMs - waitMs) : alone.moveMs;
     const endMs = waitMs + moveMs + alone.predictedMs;
     // The queue on the sender's uplink is no reason to run an item elsewhere if its input, which
     // would join the same queue, is larger than its result.
-    const { sender, places, resultBytes } = demand;
-    const ignoresQueue = sender === this.room.record.nodeId && places.totalBytes >= resultBytes;
+    const { sender, locations, resultBytes } = demand;
+    const ignoresQueue =
+      sender === this.capacity.record.nodeId && locations.totalBytes >= resultBytes;
     const sumMs = (ignoresQueue ? endMs : this.uplinkFreeMs(endMs)) + alone.returnMs;
     return { ...alone, waitMs, moveMs, returnMs: sumMs - endMs, sumMs };
   }
 
   /**
-   * Returns a function that counts the further items whose results can be home by a time. The
+   * Returns a function that counts the further items whose results can be delivered by a time. The
    * node's slots, its downlink and its uplink each limit that number.
    * @param fileBytes What the node has to fetch for each item.
    */
   counter(typical: Demand, fileBytes: number): (byMs: number) => number {
     const first = this.estimate(typical);
-    const { moveMs, predictedMs, returnMs, bytesPerSecond } = estimateOn(typical, this.room);
+    const { moveMs, predictedMs, returnMs, bytesPerSecond } = estimateOn(typical, this.capacity);
     const fetchMs = (1000 * fileBytes) / bytesPerSecond;
     const idleMs = this.fetchesAhead ? 0 : fetchMs;
     const tailMs = predictedMs + returnMs;

@@ -90,19 +90,19 @@ export class Competition {
 
   /**
    * Counts the modules above `priority` whose requirements this node meets.
-   * @param room If given, only modules that fit into this free capacity are counted.
+   * @param capacity If given, only modules that fit into this free capacity are counted.
    */
   ahead(
     priority: number,
     session: SessionRecord,
-    room?: { readonly milliCpu: number; readonly memory: number },
+    capacity?: { readonly milliCpu: number; readonly memory: number },
   ): number {
     let count = 0;
     for (const { requirement, byPriority } of this.#counts.values()) {
       if (
-        room !== undefined &&
-        (requirement.milliCpu > room.milliCpu ||
-          (requirement.memory > 0 && requirement.memory > room.memory))
+        capacity !== undefined &&
+        (requirement.milliCpu > capacity.milliCpu ||
+          (requirement.memory > 0 && requirement.memory > capacity.memory))
       )
         continue;
       if (sessionFits(session, requirement))

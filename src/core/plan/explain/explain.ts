@@ -267,13 +267,13 @@ export class Explainer {
     if (isFinal(phase) || phase === 'expanded' || specOf(module).wait !== undefined) return [];
     if (isForWorkers(module)) return [];
     if (phase !== 'claimed') {
-      const places = openNeeds(module) > 0 ? undefined : inputLocations(module);
+      const locations = openNeeds(module) > 0 ? undefined : inputLocations(module);
       return this.#view(module).stands.map(({ node, nodeId, verdict, text, probes }) => ({
         node,
         nodeId,
         verdict,
         ...(probes && { probes }),
-        text: `${text}${verdict === 'unfit' ? '' : `${failedText(module, nodeId)}${fetchText(places, nodeId)}`}`,
+        text: `${text}${verdict === 'unfit' ? '' : `${failedText(module, nodeId)}${fetchText(locations, nodeId)}`}`,
       }));
     }
     if (isQueued(module)) return [];
@@ -475,10 +475,10 @@ function failedText(module: ModuleRecord, node: NodeId): string {
  * Describes how much input data the node would have to fetch, or returns '' if the inputs are too
  * small to matter.
  */
-function fetchText(places: InputLocations | undefined, node: NodeId): string {
-  if (places === undefined || places.totalBytes < FETCHED_BYTES_MIN) return '';
-  const bytes = missingBytes(places, node);
+function fetchText(locations: InputLocations | undefined, node: NodeId): string {
+  if (locations === undefined || locations.totalBytes < FETCHED_BYTES_MIN) return '';
+  const bytes = missingBytes(locations, node);
   return bytes === 0
     ? '; already has all input files'
-    : `; would have to fetch ${sizeText(bytes)} of ${sizeText(places.totalBytes)} of input files`;
+    : `; would have to fetch ${sizeText(bytes)} of ${sizeText(locations.totalBytes)} of input files`;
 }

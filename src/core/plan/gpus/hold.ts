@@ -47,21 +47,21 @@ export function frontBefore(a: Queue, b: Queue): boolean {
  * Withholds capacity from the modules that rank behind one that cannot be placed, for the rest of
  * this plan. It uses the node that lacks the fewest devices. That node only gains free devices, so
  * later plans choose it too. Its CPU and memory are held only once enough devices are free.
- * @param rooms The nodes that meet the module's requirement.
+ * @param capacities The nodes that meet the module's requirement.
  */
 export function holdGpus(
-  rooms: readonly NodeCapacity[],
+  capacities: readonly NodeCapacity[],
   module: ModuleRecord,
 ): GpuHold | undefined {
   const { requirement } = module;
   let best: NodeCapacity | undefined;
   let fewest = Infinity;
-  for (const room of rooms) {
-    const request = gpusOn(requirement, room.record.capabilities);
-    if (request === undefined || requirement.milliCpu > room.totalMilliCpu) continue;
-    const lacking = Math.max(0, request.count - room.gpus!.countFor(request));
-    if (lacking > fewest || (lacking === fewest && best!.record.id < room.record.id)) continue;
-    best = room;
+  for (const capacity of capacities) {
+    const request = gpusOn(requirement, capacity.record.capabilities);
+    if (request === undefined || requirement.milliCpu > capacity.totalMilliCpu) continue;
+    const lacking = Math.max(0, request.count - capacity.gpus!.countFor(request));
+    if (lacking > fewest || (lacking === fewest && best!.record.id < capacity.record.id)) continue;
+    best = capacity;
     fewest = lacking;
   }
   if (best === undefined) return undefined;
@@ -77,17 +77,17 @@ export function holdGpus(
 /**
  * A result that waits for a stop signal frees its slot before its GPUs. This withholds that slot from
  * the modules that rank behind one that needs those GPUs, which would otherwise stay idle.
- * @param rooms The nodes that meet the module's requirement.
+ * @param capacities The nodes that meet the module's requirement.
  */
 export function holdSlotsOfSoonFreeGpus(
-  rooms: readonly NodeCapacity[],
+  capacities: readonly NodeCapacity[],
   { requirement }: ModuleRecord,
 ): void {
-  for (const room of rooms) {
-    const request = gpusOn(requirement, room.record.capabilities);
+  for (const capacity of capacities) {
+    const request = gpusOn(requirement, capacity.record.capabilities);
     if (request === undefined) continue;
-    const modules = Math.ceil(room.gpus!.countSoonFreeFor(request) / request.count);
-    room.milliCpu -= modules * requirement.milliCpu;
-    room.memory -= modules * requirement.memory;
+    const modules = Math.ceil(capacity.gpus!.countSoonFreeFor(request) / request.count);
+    capacity.milliCpu -= modules * requirement.milliCpu;
+    capacity.memory -= modules * requirement.memory;
   }
 }

@@ -24,14 +24,14 @@ export const OVERTAKING_ITEMS_MAX = 4 * STRIPES;
 export function preferKeeper(
   spread: Spread,
   item: ModuleRecord,
-  places: InputLocations,
+  locations: InputLocations,
   choices: Choices,
   chosen: NodeCapacity,
 ): NodeCapacity {
   const { nodeId } = chosen.record;
   if (nodeId === spread.origin || !runsAnywhere(item)) return chosen;
   const keeper = keeperOf(spread, item);
-  const lacksOtherInputs = missingBytes(places, keeper) > missingBytes(places, nodeId);
+  const lacksOtherInputs = missingBytes(locations, keeper) > missingBytes(locations, nodeId);
   if (keeper === nodeId || lacksOtherInputs) return chosen;
   return choices.ifAsFree(keeper, chosen) ?? chosen;
 }

@@ -62,10 +62,10 @@ export class SuspectNodes {
     );
   }
 
-  emptyNodesFor(seen: PlanContext, suspect: ModuleRecord): Choices {
-    const empty = choicesFor(seen, suspect)
+  emptyNodesFor(context: PlanContext, suspect: ModuleRecord): Choices {
+    const empty = choicesFor(context, suspect)
       .all()
-      .filter((room) => this.claimsOn(room) === 0);
+      .filter((capacity) => this.claimsOn(capacity) === 0);
     return new Choices(empty, suspect.requirement);
   }
 
@@ -73,11 +73,11 @@ export class SuspectNodes {
    * Withholds a node and the suspect's permits from the modules that rank behind it. It takes the
    * node with the fewest claims. That number only falls, so later plans agree or find a better node.
    */
-  hold(seen: PlanContext, suspect: ModuleRecord): void {
-    const { state, now } = seen;
+  hold(context: PlanContext, suspect: ModuleRecord): void {
+    const { state, now } = context;
     if (mutant(state.hooks, 'suspect-holds-no-node')) return;
     const patienceMs = Math.max(EMPTYING_MS_MIN, (now - readyAt(suspect)) / 2);
-    const best = choicesFor(seen, suspect)
+    const best = choicesFor(context, suspect)
       .all()
       .filter(({ totalMilliCpu }) => totalMilliCpu >= suspect.requirement.milliCpu)
       .toSorted((a, b) => this.claimsOn(a) - this.claimsOn(b) || a.record.id - b.record.id)
