@@ -12,7 +12,9 @@ import {
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef } from '../core/cell/spec/types.ts';
+import { assert } from '../core/lib/assert.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
+import { appendTrailingFields, type TrailingField } from '../records/trailing-fields.ts';
 import type { Reader } from './encoding/reader.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 import { readParsedValue, readValues, valuesFields } from './values-codec.ts';
@@ -93,8 +95,11 @@ export interface AssignItem {
 
 export function assignFields(item: AssignItem): unknown[] {
   const needs = item.needs.map((values) => valuesFields(values));
-  const source = item.item?.source;
-  const written = source?.type === 'value' ? source.written : undefined;
+  // An older node discards a publisher's fields if the fields of a row follow them.
+  assert(
+    item.submittedAt === undefined || (item.booleanColumns ?? item.isFirstExecution) === undefined,
+    'a publisher must not be an item of a foreach',
+  );
   const fields: unknown[] = [
     item.run,
     item.module,
@@ -108,64 +113,65 @@ export function assignFields(item: AssignItem): unknown[] {
     item.checkpoint === null ? null : filesRefFields(item.checkpoint),
     itemFields(item.item),
   ];
-  return fields.concat(lastFields(written ?? null, item.needEnds?.map(endFields), item));
+  return appendTrailingFields(fields, trailingFields, item);
 }
 
-/**
- * Encodes the optional fields at the end of an assignment. Absent fields are omitted unless a later
- * field is present.
- */
-function lastFields(
-  written: unknown,
-  needEnds: unknown,
+/** The optional fields of an assignment. Append a new one here, and read it in `readAssign`. */
+const trailingFields: readonly TrailingField<AssignItem>[] = [
   {
-    memory,
-    idempotencyKey,
-    secrets,
-    reusablePackages,
-    submitter,
-    needsKey,
-    submittedAt,
-    inputItems,
-    booleanColumns,
-    isFirstExecution,
-    item,
-  }: AssignItem,
-): unknown[] {
-  const types = item?.source.type === 'value' ? item.source.types : undefined;
-  const newest = needsKey ?? submittedAt ?? booleanColumns ?? isFirstExecution;
-  if ((secrets ?? reusablePackages ?? submitter ?? types ?? newest) !== undefined) {
-    const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
-    const fields = [
-      written,
-      needEnds ?? [],
-      memory ?? 0,
-      idempotencyKey ?? '',
-      secrets?.version ?? '',
-      list,
-    ];
-    if (newest !== undefined) {
-      const all = [
-        ...fields,
-        reusablePackages ?? [],
-        submitter ?? '',
-        types ?? null,
-        needsKey ?? '',
-      ];
-      // A row is never a publisher, so the two fields of publishers are only placeholders.
-      if (isFirstExecution) return [...all, 0, [], booleanColumns ?? [], true];
-      if (booleanColumns !== undefined) return [...all, 0, [], booleanColumns];
-      if (submittedAt === undefined) return all;
-      return inputItems === undefined ? [...all, submittedAt] : [...all, submittedAt, inputItems];
-    }
-    if (types !== undefined) return [...fields, reusablePackages ?? [], submitter ?? '', types];
-    if (submitter !== undefined) return [...fields, reusablePackages ?? [], submitter];
-    return reusablePackages === undefined ? fields : [...fields, reusablePackages];
-  }
-  if (idempotencyKey !== undefined) return [written, needEnds ?? [], memory ?? 0, idempotencyKey];
-  if (memory !== undefined) return [written, needEnds ?? [], memory];
-  if (needEnds !== undefined) return [written, needEnds];
-  return written === null ? [] : [written];
+    isSet: (claim) => (valueItemOf(claim)?.written ?? null) !== null,
+    encode: (claim) => [valueItemOf(claim)?.written ?? null],
+  },
+  {
+    isSet: ({ needEnds }) => needEnds !== undefined,
+    encode: ({ needEnds = [] }) => [needEnds.map(endFields)],
+  },
+  { isSet: ({ memory }) => memory !== undefined, encode: ({ memory = 0 }) => [memory] },
+  {
+    isSet: ({ idempotencyKey }) => idempotencyKey !== undefined,
+    encode: ({ idempotencyKey = '' }) => [idempotencyKey],
+  },
+  {
+    isSet: ({ secrets }) => secrets !== undefined,
+    encode: ({ secrets }) => [secrets?.version ?? '', secrets?.list.map(secretFields) ?? []],
+  },
+  {
+    isSet: ({ reusablePackages }) => reusablePackages !== undefined,
+    encode: ({ reusablePackages = [] }) => [reusablePackages],
+  },
+  {
+    isSet: ({ submitter }) => submitter !== undefined,
+    encode: ({ submitter = '' }) => [submitter],
+  },
+  {
+    isSet: (claim) => valueItemOf(claim)?.types !== undefined,
+    encode: (claim) => [valueItemOf(claim)?.types ?? null],
+  },
+  { isSet: ({ needsKey }) => needsKey !== undefined, encode: ({ needsKey = '' }) => [needsKey] },
+  {
+    isSet: ({ submittedAt }) => submittedAt !== undefined,
+    encode: ({ submittedAt = 0 }) => [submittedAt],
+  },
+  {
+    isSet: ({ inputItems }) => inputItems !== undefined,
+    encode: ({ inputItems = [] }) => [inputItems],
+  },
+  {
+    isSet: ({ booleanColumns }) => booleanColumns !== undefined,
+    encode: ({ booleanColumns = [] }) => [booleanColumns],
+  },
+  {
+    isSet: ({ isFirstExecution }) => isFirstExecution === true,
+    encode: ({ isFirstExecution = false }) => [isFirstExecution],
+  },
+];
+
+function valueItemOf({ item }: AssignItem): Extract<ItemSource, { type: 'value' }> | undefined {
+  return item?.source.type === 'value' ? item.source : undefined;
+}
+
+function secretFields({ name, count, sealed }: SealedSecret): unknown {
+  return [name, count, ...sealed];
 }
 
 function endFields({ result, outcome, failures }: NeedEnd): unknown {
@@ -213,14 +219,9 @@ export function readAssign(r: Reader): AssignItem {
   const inputItems = r.remaining === 0 ? undefined : r.list(readNames);
   const booleanColumns = r.remaining === 0 ? undefined : readNames(r.sub());
   const isFirstExecution = r.remaining > 0 && r.boolean();
-  const ofRow = {
-    ...(booleanColumns !== undefined && booleanColumns.length > 0 && { booleanColumns }),
-    ...(isFirstExecution && { isFirstExecution }),
-  };
-  const ofPublisher = {
-    ...(submittedAt !== undefined && { submittedAt }),
-    ...(inputItems !== undefined && { inputItems }),
-  };
+  const hasLaterField = booleanColumns !== undefined;
+  // A time of 0 only fills the place before a later field.
+  const isPublisher = submittedAt !== undefined && (submittedAt !== 0 || !hasLaterField);
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
@@ -230,7 +231,10 @@ export function readAssign(r: Reader): AssignItem {
     ...(reusablePackages.length > 0 && { reusablePackages }),
     ...(submitter !== '' && { submitter }),
     ...(needsKey !== '' && { needsKey }),
-    ...(booleanColumns === undefined ? ofPublisher : ofRow),
+    ...(isPublisher && { submittedAt }),
+    ...(isPublisher && inputItems !== undefined && { inputItems }),
+    ...(booleanColumns !== undefined && booleanColumns.length > 0 && { booleanColumns }),
+    ...(isFirstExecution && { isFirstExecution }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

@@ -3,6 +3,7 @@
  * section per run, so only changed runs need to be encoded again. Derived fields are omitted, and
  * `restore.ts` rebuilds them.
  */
+import { appendTrailingFields, type TrailingField } from '../../../records/trailing-fields.ts';
 import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
@@ -224,7 +225,10 @@ function encodeRunConditions({
  * Encodes a module. A module that has never started and has no checkpoint from a previous run is
  * encoded as just its phase.
  */
-function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number): EncodedValue {
+export function encodeModule(
+  module: ModuleRecord,
+  numberOf: (node: NodeId) => number,
+): EncodedValue {
   const phase = phaseOrdinal[module.phase];
   if (
     module.fence === 0 &&
@@ -238,7 +242,7 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
     module.past.length === 0
   )
     return phase;
-  return [
+  const fields: EncodedValue[] = [
     phase,
     module.generation,
     module.attempt,
@@ -275,22 +279,27 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
     module.holders.map(numberOf),
     module.staleFence,
     module.inputsMissed,
-    ...restPlain(module),
   ];
+  return appendTrailingFields(fields, trailingModuleFields, module);
 }
 
 /**
- * Encodes the optional trailing fields of a module. They are all absent below level 2, and
- * `memoryRaised` is absent below level 3, so that older versions can read the snapshot.
+ * The optional fields of a module. They are all absent below level 2, and `memoryRaised` is absent
+ * below level 3, so that older versions can read the snapshot. Append a new one here, and restore it
+ * in `restore.ts`.
  */
-function restPlain(module: ModuleRecord): EncodedValue[] {
-  const { readyAt, past, memoryRaised, noteCodes } = module;
-  const claim = workerClaimPlain(module);
-  if (areCodesStored(module)) return [readyAt, past.map(pastPlain), memoryRaised, claim, noteCodes];
-  if (claim !== null) return [readyAt, past.map(pastPlain), memoryRaised, claim];
-  if (readyAt === 0 && past.length === 0 && memoryRaised === 0) return [];
-  return [readyAt, past.map(pastPlain), ...(memoryRaised === 0 ? [] : [memoryRaised])];
-}
+const trailingModuleFields: readonly TrailingField<ModuleRecord, EncodedValue>[] = [
+  {
+    isSet: ({ readyAt, past }) => readyAt !== 0 || past.length > 0,
+    encode: ({ readyAt, past }) => [readyAt, past.map(pastPlain)],
+  },
+  { isSet: ({ memoryRaised }) => memoryRaised !== 0, encode: ({ memoryRaised }) => [memoryRaised] },
+  {
+    isSet: ({ workerClaim }) => workerClaim !== null,
+    encode: (module) => [workerClaimPlain(module)],
+  },
+  { isSet: areCodesStored, encode: (module) => [areCodesStored(module) ? module.noteCodes : 0] },
+];
 
 function workerClaimPlain({ workerClaim }: ModuleRecord): EncodedValue {
   if (workerClaim === null) return null;

@@ -1,5 +1,6 @@
 /** The encoded form of an outcome in a snapshot. */
 import { isRecord } from '../../../../records/json.ts';
+import { appendTrailingFields, type TrailingField } from '../../../../records/trailing-fields.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../../lib/encoded-value.ts';
 import {
   encodeDigests,
@@ -37,7 +38,7 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
     log,
     digests,
   } = outcome;
-  return [
+  const fields: EncodedValue[] = [
     ok,
     outcome.keepsOrder ? orderedText(values) : recordText(values),
     error === null ? null : errorFields(error),
@@ -49,8 +50,8 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
     valuesCut === true,
     encodeLogRef(log),
     encodeDigests(digests),
-    ...lastPlain(outcome),
   ];
+  return appendTrailingFields(fields, trailingFields, outcome);
 }
 
 /** Keeps the order of the outputs, and of the keys inside their values. */
@@ -61,34 +62,46 @@ function orderedText(values: Outcome['values']): string {
   return `{${members.join()}}`;
 }
 
-/** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
-function lastPlain(outcome: Outcome): EncodedValue[] {
-  const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
-  const { packedValues, packedLog, unread } = outcome;
-  const { memoryExact, cpuMs, milliCpuAsked = 0, inputsDiffered, keepsOrder } = outcome;
-  const flags = keepsOrder ? [inputsDiffered === true, true] : inputsDiffered ? [true] : [];
-  const hasUsage = (memoryExact ?? cpuMs) !== undefined || flags.length > 0;
-  const isLevel6 = hasUsage || (packedValues ?? packedLog ?? unread) !== undefined;
-  if (logIndex !== undefined || isLevel6)
-    return [
-      encodeBeginning(beginning),
-      names === undefined ? null : sortedPairs(names),
-      memoryUsed ?? 0,
-      memoryAsked,
-      logIndex ?? '',
-      ...(isLevel6 ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
-      ...(unread !== undefined || hasUsage ? [unread ?? 0] : []),
-      ...(hasUsage ? [memoryExact === true] : []),
-      ...(cpuMs === undefined && flags.length === 0 ? [] : [cpuMs ?? null, milliCpuAsked]),
-      ...flags,
-    ];
-  const isNamed = names !== undefined || memoryUsed !== undefined;
-  return [
-    ...(beginning !== undefined || isNamed ? [encodeBeginning(beginning)] : []),
-    ...(isNamed ? [names === undefined ? null : sortedPairs(names)] : []),
-    ...encodeMemory(outcome),
-  ];
-}
+/** The optional fields of an outcome. Append a new one here, and read it in `readOutcome`. */
+const trailingFields: readonly TrailingField<Outcome, EncodedValue>[] = [
+  {
+    isSet: ({ beginning }) => beginning !== undefined,
+    encode: ({ beginning }) => [encodeBeginning(beginning)],
+  },
+  {
+    isSet: ({ names }) => names !== undefined,
+    encode: ({ names }) => [names === undefined ? null : sortedPairs(names)],
+  },
+  {
+    isSet: ({ memoryUsed }) => memoryUsed !== undefined,
+    encode: ({ memoryUsed = 0, memoryAsked = 0 }) => [memoryUsed, memoryAsked],
+  },
+  { isSet: ({ logIndex }) => logIndex !== undefined, encode: ({ logIndex = '' }) => [logIndex] },
+  {
+    isSet: ({ packedValues, packedLog }) => (packedValues ?? packedLog) !== undefined,
+    encode: ({ packedValues, packedLog }) => [
+      encodePackRef(packedValues),
+      encodePackRef(packedLog),
+    ],
+  },
+  { isSet: ({ unread }) => unread !== undefined, encode: ({ unread = 0 }) => [unread] },
+  {
+    isSet: ({ memoryExact }) => memoryExact !== undefined,
+    encode: ({ memoryExact }) => [memoryExact === true],
+  },
+  {
+    isSet: ({ cpuMs }) => cpuMs !== undefined,
+    encode: ({ cpuMs = null, milliCpuAsked = 0 }) => [cpuMs, milliCpuAsked],
+  },
+  {
+    isSet: ({ inputsDiffered }) => inputsDiffered === true,
+    encode: ({ inputsDiffered }) => [inputsDiffered === true],
+  },
+  {
+    isSet: ({ keepsOrder }) => keepsOrder === true,
+    encode: ({ keepsOrder }) => [keepsOrder === true],
+  },
+];
 
 export function encodePackRef(ref: PackRef | undefined): EncodedValue {
   return ref === undefined ? null : [ref.cid, ref.size, ref.key];

@@ -22,7 +22,7 @@ export const NOTE_CODES = {
  * Marks the codes that snapshots contain. The others came from an older level, and a run's encoding
  * must not change when the level rises.
  */
-const STORED = 1;
+export const STORED = 1;
 
 /** The text of a note and the sum of its codes. A module record is one. */
 export interface CodedNote {
