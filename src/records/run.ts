@@ -1,13 +1,12 @@
 /**
  * Declares the run-level settings: policy, origin and concurrency. On the wire and in snapshots,
  * they follow the run's name, parameters, environment, modules and bundles. To add a field, append
- * it with `added(…)`. Finished runs keep these fields.
+ * it with `added(…)` of `spec-field.ts`. Finished runs keep these fields.
  */
 import * as limits from './limits.ts';
 import { atLevel, changed } from './level.ts';
 import { moduleTemplate, type ModuleSpec } from './module.ts';
 import {
-  added,
   choice,
   flag,
   list,
@@ -19,6 +18,7 @@ import {
   whole,
   type Infer,
 } from './shape.ts';
+import { added, drop, refuse, refuseByRule, withParent } from './spec-field.ts';
 import { scriptOf } from './actions.ts';
 import { runJob } from './automation/job.ts';
 import { runReceiver } from './automation/notifications.ts';
@@ -54,7 +54,7 @@ const origin = struct({
    */
   written: textMap(text(limits.NAME_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
   /** The bundle with the author's file, if `bundle` has an expanded form of it. */
-  authored: added(6, name),
+  authored: added(6, name, drop('it is only shown')),
 });
 
 const concurrency = struct({
@@ -79,17 +79,29 @@ const gitFacts = struct({
   /** Whether the checkout had uncommitted changes or untracked files. */
   dirty: flag,
   /** The branch of `origin/HEAD`. Like the next two, it is recorded only if the pipeline reads it. */
-  defaultBranch: added(5, text(limits.GIT_NAME_LENGTH_MAX)),
+  defaultBranch: added(5, text(limits.GIT_NAME_LENGTH_MAX), withParent),
   /** The path of `origin` on its server, such as `owner/name`. */
-  repository: added(5, text(limits.GIT_NAME_LENGTH_MAX)),
+  repository: added(5, text(limits.GIT_NAME_LENGTH_MAX), withParent),
   /** The message of the commit. */
-  message: added(5, text(limits.GIT_MESSAGE_LENGTH_MAX)),
+  message: added(5, text(limits.GIT_MESSAGE_LENGTH_MAX), withParent),
   /** Why a followed repository has started the run. */
-  event: added(6, buildEvent),
+  event: added(
+    6,
+    buildEvent,
+    drop('only a followed repository sets it, which older levels refuse'),
+  ),
   /** The pull request that the commit is built for. `branch` and `tag` are then ''. */
-  pullRequest: added(6, pullRequest),
+  pullRequest: added(
+    6,
+    pullRequest,
+    drop('only a followed repository sets it, which older levels refuse'),
+  ),
   /** The full ref of that pull request, which depends on the forge. */
-  ref: added(6, text(limits.GIT_NAME_LENGTH_MAX)),
+  ref: added(
+    6,
+    text(limits.GIT_NAME_LENGTH_MAX),
+    drop('only a followed repository sets it, which older levels refuse'),
+  ),
 });
 
 const unplaceable = struct({
@@ -112,7 +124,7 @@ const resumedModule = struct({
    * For each item of a list that is known at submission, 1 plus the index of the same item in the
    * earlier run, or 0 if the item must run.
    */
-  items: added(5, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
+  items: added(5, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX), withParent),
 });
 
 /** The reused results that are out of date. Later resumes and reruns repeat the warnings. */
@@ -133,6 +145,7 @@ const staleResults = struct({
       }),
       limits.MODULES_PER_RUN_MAX,
     ),
+    drop('it only repeats warnings'),
   ),
 });
 
@@ -140,18 +153,27 @@ const resumes = struct({
   /** The full ID of the earlier run. */
   run: name,
   modules: list(resumedModule, limits.MODULES_PER_RUN_MAX),
-  stale: added(5, staleResults),
+  stale: added(5, staleResults, withParent),
   /** Whether modules of the earlier run can be found only by their `legacyName`. */
-  renamed: added(6, flag),
+  renamed: added(
+    6,
+    flag,
+    refuse('`--resume` of a run whose modules an earlier version named differently'),
+  ),
   /** The unchanged modules that may continue from their checkpoints in the earlier run. */
   checkpoints: added(
     6,
     list(struct({ module: position, earlier: position }), limits.MODULES_PER_RUN_MAX),
+    refuse('`--resume` from a checkpoint'),
   ),
   /** Whether this is a rerun, in which an effectful module runs again if its inputs have changed. */
-  isRerun: added(6, flag),
+  isRerun: added(6, flag, drop('older levels treat a rerun as a resume')),
   /** The modules that are named in `--rerun`, whatever other runs have done about them. */
-  repeated: added(7, values(position, limits.MODULES_PER_RUN_MAX)),
+  repeated: added(
+    7,
+    values(position, limits.MODULES_PER_RUN_MAX),
+    drop('older levels do not compare the runs of a chain'),
+  ),
 });
 
 const repeatedModule = struct({
@@ -160,7 +182,7 @@ const repeatedModule = struct({
    * The indexes of the items.
    * @default all
    */
-  items: added(6, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
+  items: added(6, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX), withParent),
 });
 
 export const runRest = struct({
@@ -170,66 +192,90 @@ export const runRest = struct({
    */
   policy: optional(runPolicy),
   /** Absent if the run was built by a program instead of from a pipeline file. */
-  origin: added(2, origin),
+  origin: added(2, origin, drop('it does not affect how the run executes')),
   /**
    * At most one run per concurrency group is in progress. If absent, the run does not wait for
    * other runs.
    */
-  concurrency: added(3, concurrency),
-  /** The git checkout that the run was submitted from. It does not affect how the run executes. */
-  git: added(5, gitFacts),
+  concurrency: added(3, concurrency, refuse('`concurrency`')),
+  /** The git checkout that the run was submitted from. */
+  git: added(5, gitFacts, drop('it does not affect how the run executes')),
   /** The finished run whose results this run reuses (`core/cell/rules/reuse/resume.ts`). */
-  resumes: added(5, resumes),
+  resumes: added(
+    5,
+    resumes,
+    refuse('`--resume`', ({ run }) => run),
+  ),
   /**
    * The local paths of each file parameter as the user wrote them, one per line, or '' if the
    * parameter had its default. Only `skein run --resume` reads them.
    */
-  paths: added(5, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
+  paths: added(
+    5,
+    textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
+    drop('it does not affect how the run executes'),
+  ),
   /** Whether nodes keep the working directories of failed modules. It is no part of cache keys. */
-  keepFailed: added(5, flag),
+  keepFailed: added(5, flag, refuse('`--keep-failed`')),
   /** The receivers that are notified of this run, besides those of the cluster. */
-  notify: added(5, list(runReceiver, limits.RECEIVERS_PER_RUN_MAX)),
+  notify: added(5, list(runReceiver, limits.RECEIVERS_PER_RUN_MAX), refuse('`notify`')),
   /** The trigger that started the run. */
-  trigger: added(5, runTrigger),
+  trigger: added(5, runTrigger, drop('older levels have no triggers')),
   /**
    * What `--skip-unplaceable` has skipped. Such a module has a false condition, and such an item is
    * not in its module's list.
    */
-  unplaceable: added(5, list(unplaceable, limits.UNPLACEABLE_MAX)),
-  /** The request of the job queue API that the run stands for. It does not affect how the run executes. */
-  job: added(5, runJob),
+  unplaceable: added(5, list(unplaceable, limits.UNPLACEABLE_MAX), refuse('`--skip-unplaceable`')),
+  /** The request of the job queue API that the run stands for. */
+  job: added(5, runJob, drop('it does not affect how the run executes')),
   /**
    * Whether modules without `failedValues` get values in step with artifacts. The reducer sets it
    * (`core/cell/state/failed-values/rule.ts`).
    */
-  alignsValues: added(6, flag),
+  alignsValues: added(6, flag, drop('the reducer sets it')),
   /** The parameters whose values were given, not taken from defaults. Absent if that is unknown. */
-  given: added(6, values(name, limits.ENTRIES_PER_RECORD_MAX)),
+  given: added(
+    6,
+    values(name, limits.ENTRIES_PER_RECORD_MAX),
+    drop('it does not affect how the run executes'),
+  ),
   /** Whether every cached module executes, and replaces its cached result. */
-  noCache: added(6, flag),
+  noCache: added(6, flag, refuse('`--no-cache`')),
   /** The modules that execute and replace their cached results (`core/cell/cache/bypass.ts`). */
-  repeats: added(6, list(repeatedModule, limits.MODULES_PER_RUN_MAX)),
+  repeats: added(
+    6,
+    list(repeatedModule, limits.MODULES_PER_RUN_MAX),
+    refuseByRule('`--rerun` of a cached module'),
+  ),
   /** Whether the run's Python functions get and return values with their types (`core/lib/value-types.ts`). */
-  keepsTypes: added(6, flag),
+  keepsTypes: added(6, flag, drop('functions get plain JSON values, as in older versions')),
   /** The text of each parameter that is a whole float or a large integer, if the run keeps types. */
-  typedParams: added(6, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
+  typedParams: added(
+    6,
+    textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
+    refuseByRule('an `integer` parameter beyond 2^53 - 1'),
+  ),
   /** The occasion of `trigger`. The reducer sets it, and ignores a submitted one. */
-  occasion: added(6, runOccasion),
+  occasion: added(6, runOccasion, drop('the reducer sets it')),
   /** The time after its submission at which the run fails, if it has not finished. */
-  deadlineMs: added(6, whole(limits.DEADLINE_MS_MIN, limits.DEADLINE_MS_MAX)),
+  deadlineMs: added(6, whole(limits.DEADLINE_MS_MIN, limits.DEADLINE_MS_MAX), refuse('`deadline`')),
   /** How long the run is retained after it has finished. Absent settings are the cluster's. */
-  retention: added(6, retentionSettings),
+  retention: added(6, retentionSettings, refuse('`retention`')),
   /** The warnings about the tables of a triggered run, which has no submitter to show them to. */
-  tableWarnings: added(7, values(text(limits.TABLE_WARNING_LENGTH_MAX), limits.TABLE_WARNINGS_MAX)),
+  tableWarnings: added(
+    7,
+    values(text(limits.TABLE_WARNING_LENGTH_MAX), limits.TABLE_WARNINGS_MAX),
+    drop('it is only shown'),
+  ),
   /**
    * The ID of the node through which the submitter downloads the artifacts. If that node is
    * available, it gets their second copies.
    */
-  readerNode: added(7, name),
+  readerNode: added(7, name, drop('it is only a hint for placing copies')),
   /** Whether a result counts before its final artifacts have their second copy. */
-  oneCopy: added(8, flag),
+  oneCopy: added(8, flag, refuse('`--one-copy`')),
   /** Whether `skein exec` shows the run's failures on a terminal. */
-  watched: added(8, flag),
+  watched: added(8, flag, drop('it does not affect how the run executes')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -15,7 +15,7 @@ import type { Json } from './json.ts';
 /** A phantom property that carries the value type of a shape. It does not exist at runtime. */
 declare const valueType: unique symbol;
 
-interface Typed<T> {
+export interface Typed<T> {
   readonly [valueType]?: () => T;
 }
 
@@ -118,7 +118,16 @@ export interface AddedShape<T = unknown> extends Typed<T> {
    * at lower levels.
    */
   readonly since: number;
+  /** Present in the fields of a run's specification. */
+  readonly olderLevels?: OlderLevels<any>;
 }
+
+/** What a cell does with a run that sets a field newer than its level (`spec-field.ts`). */
+export type OlderLevels<T = unknown> =
+  | { readonly type: 'refuse'; readonly feature: string; readonly identity?: (value: T) => unknown }
+  | { readonly type: 'rule'; readonly feature: string }
+  | { readonly type: 'drop'; readonly reason: string }
+  | { readonly type: 'parent' };
 
 /** A module field that is copied unchanged from the pipeline file, where it has the same name. */
 export interface PassthroughShape<T = unknown> extends AddedShape<T | undefined> {
@@ -258,8 +267,7 @@ export function orNull<T>(shape: FieldsShape<T>): OptionalShape<T | null> {
 
 /**
  * Declares a new field of a record. It is omitted for nodes and logs below level `since`, so they
- * must work without it. If a module would behave differently without the field, the writer must
- * reject the module at such a level.
+ * must work without it. The specification of a run uses `added` of `spec-field.ts` instead.
  * @param since The protocol level that introduced the field (`core/cell/spec/level.ts`).
  * @param shape Any shape except `optional` and `mark`, because an absent field must be absent in
  * every encoding.
@@ -270,18 +278,6 @@ export function added<T>(since: number, shape: AnyShape & Typed<T>): AddedShape<
 export function added<T>(since: number, shape: AnyShape & Typed<T>, missing: T): AddedShape<T>;
 export function added<T>(since: number, shape: AnyShape & Typed<T>, missing?: T): AddedShape<T> {
   return { kind: 'added', since, shape, ...(missing === undefined ? {} : { missing }) };
-}
-
-/**
- * Declares a new module field that is copied unchanged from the pipeline key of the same name. It
- * is omitted below protocol level `since` (see `added`).
- */
-export function passthrough<T>(
-  since: number,
-  shape: AnyShape & Typed<T>,
-  help: string,
-): PassthroughShape<T> {
-  return { ...added<T>(since, shape), help };
 }
 
 /** The fields of a record that are declared with `passthrough`. */

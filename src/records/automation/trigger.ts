@@ -14,6 +14,7 @@ import {
   whole,
   type Infer,
 } from '../shape.ts';
+import { added as addedToSpec, drop } from '../spec-field.ts';
 import { filesTrigger, seenFile } from './files.ts';
 import { jobTypes } from './job.ts';
 import { build, repositorySettings } from './repository.ts';
@@ -238,7 +239,7 @@ export const runTrigger = struct({
   /** Whether the run waits for earlier runs of its trigger (`overlap: queue`). */
   queued: flag,
   /** Set if a backfill started the run, which then does not count for `overlap`. */
-  backfill: added(6, flag),
+  backfill: addedToSpec(6, flag, drop('older levels refuse the backfill itself')),
 });
 
 /** The occasion that a run belongs to. Only the reducer sets it. */

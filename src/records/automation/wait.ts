@@ -2,6 +2,7 @@
 import { DURATION_MS_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { added, choice, flag, struct, text, textMap, values, whole, type Infer } from '../shape.ts';
+import { added as addedToSpec, refuse } from '../spec-field.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
   ANSWER_VALUES_MAX,
@@ -27,7 +28,11 @@ export const wait = struct({
   /** The text that is shown while the module waits, or ''. */
   message: text(WAIT_MESSAGE_LENGTH_MAX),
   /** The only actors who may approve or reject. */
-  approvers: added(6, values(text(AUDIT_TEXT_LENGTH_MAX, 1), APPROVERS_MAX)),
+  approvers: addedToSpec(
+    6,
+    values(text(AUDIT_TEXT_LENGTH_MAX, 1), APPROVERS_MAX),
+    refuse('`approvers`'),
+  ),
 });
 export type Wait = Infer<typeof wait>;
 

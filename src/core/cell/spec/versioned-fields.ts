@@ -2,19 +2,19 @@
  * A pipeline feature that older versions of Skein would not run correctly. A cluster that has such
  * a version refuses the run instead of dropping the feature. Two specs that differ in the feature
  * therefore count as different requests.
+ *
+ * Most features are fields that are declared with `refuse(…)` (`records/spec-field.ts`). This file
+ * has the rules for the others.
  */
 import { SkeinError } from '../../../errors.ts';
-import { specAtLevel } from '../../../records/run.ts';
+import { moduleTemplate } from '../../../records/module.ts';
+import { runRest, specAtLevel } from '../../../records/run.ts';
+import { assert } from '../../lib/assert.ts';
+import { declaredRefusals, type DeclaredRefusal } from './declared-refusals.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
 import { bareParams, submittedFiles } from './files/files.ts';
-import {
-  indexesOfItems,
-  needsIndexes,
-  offlinePolicyOf,
-  requiresOf,
-  requiresOfItems,
-} from './lists/foreach-spec.ts';
+import { indexesOfItems, needsIndexes, offlinePolicyOf, requiresOf } from './lists/foreach-spec.ts';
 import { needsLongLists, withoutLongTexts } from './lists/long-lists.ts';
 import { withoutOrigin } from './files/source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
@@ -33,105 +33,33 @@ interface VersionedFeature {
   readonly usage: (spec: RunSpec) => unknown;
 }
 
-/** The level-3 features that the executing node must support, and not just the leader. */
-const executionFeatures: readonly {
-  readonly name: string;
-  readonly usage: (module: ModuleSpec) => unknown;
-}[] = [
-  { name: '`grace`', usage: ({ graceMs }) => graceMs },
-  {
-    name: '`result` of a reusable pipeline with many modules',
-    usage: ({ env, condition }) =>
-      [condition?.text ?? '', ...Object.values(env)].some((text) => text.includes(`/*'].result`))
-        ? true
-        : undefined,
-  },
-  {
-    name: 'an input with files from several modules',
-    usage: ({ files }) => {
-      const variables = (files?.inputs ?? []).map(({ variable }) => variable);
-      return new Set(variables).size === variables.length ? undefined : true;
-    },
-  },
-  {
-    name: '`optional` of an output',
-    usage: ({ files }) => {
-      const optional = (files?.outputs ?? []).filter((output) => output.optional === true);
-      return optional.length === 0 ? undefined : optional.map(({ name }) => name);
-    },
-  },
-  { name: '`cache` with a key', usage: ({ caches }) => caches },
-];
-
 /** Below level 6, a list has at most 10,000 items, and fewer if their paths or digests are stored. */
 export const LONG_LISTS = 'a `foreach` over such a long list';
 
 export const EVERY_NODE_FEATURE = 'running on every node';
 
-const features: readonly VersionedFeature[] = [
-  {
-    since: 2,
-    name: '`if` or `continue-on-error`',
-    usage: ofModules(({ condition, continueOnError }) =>
-      condition === undefined && continueOnError !== true
-        ? undefined
-        : [condition ?? null, continueOnError === true],
-    ),
-  },
-  {
-    since: 2,
-    name: 'a `requires` that differs between items',
-    usage: ofModules(({ foreach }) => requiresOfItems(foreach)),
-  },
-  {
-    since: 2,
-    name: '`only` or `never` of `retry`',
-    usage: ofModules(({ retry: { only, never } }) =>
-      (only ?? never) === undefined ? undefined : [only ?? null, never ?? null],
-    ),
-  },
-  { since: 3, name: '`concurrency`', usage: ({ concurrency }) => concurrency },
-  { since: 3, name: '`memory` of `retry`', usage: ofModules(({ retry }) => retry.memoryFactor) },
+/** The features that are not a field, and the fields that are declared with `refuseByRule(…)`. */
+const rules: readonly VersionedFeature[] = [
   {
     since: 3,
-    name: '`after`, or a matrix of `uses: ./other.yaml`',
-    usage: ofModules(({ after, together }) =>
-      (after ?? together) === undefined ? undefined : [after ?? null, together ?? null],
-    ),
+    name: '`result` of a reusable pipeline with many modules',
+    usage: ofModules((module) => readsCombinedResult(module) || undefined),
   },
   {
     since: 3,
-    name: 'a `continue-on-error` that differs between items',
-    usage: ofModules(({ excusedItems }) => excusedItems),
+    name: 'an input with files from several modules',
+    usage: ofModules((module) => hasCombinedInput(module) || undefined),
   },
-  {
-    since: 3,
-    name: 'a whole `matrix` taken from the output of a module',
-    usage: ofModules(({ foreach }) =>
-      foreach?.source.type === 'value' ? foreach.source.matrix : undefined,
-    ),
-  },
-  {
-    since: 5,
-    name: '`--keep-failed`',
-    usage: ({ keepFailed }) => (keepFailed === true ? true : undefined),
-  },
-  ...executionFeatures.map(({ name, usage }) => ({ since: 3, name, usage: ofModules(usage) })),
   {
     since: 5,
     name: "an expression in `outputs`, or a part of a file item's path",
     usage: ofModules((module) => (usesItemPaths(module) ? true : undefined)),
   },
-  { since: 5, name: '`notify`', usage: ({ notify }) => notify },
-  { since: 5, name: '`--resume`', usage: ({ resumes }) => resumes?.run },
   {
     since: 5,
     name: '`steps`',
     usage: ofModules(({ action }) => (action.type === 'steps' ? true : undefined)),
   },
-  { since: 5, name: '`wait`', usage: ofModules(({ wait }) => wait) },
-  { since: 5, name: '`secrets`', usage: ofModules(({ secrets }) => secrets) },
-  { since: 5, name: '`sandbox`', usage: ofModules(({ sandbox }) => (sandbox ? true : undefined)) },
   {
     since: 5,
     name: '`requires.gpu`',
@@ -145,17 +73,6 @@ const features: readonly VersionedFeature[] = [
     name: 'a Python function',
     usage: ofModules(({ action }) => (action.type === 'python' ? true : undefined)),
   },
-  {
-    since: 5,
-    name: '`container`',
-    usage: ofModules(({ container, serviceContainers }) =>
-      (container ?? serviceContainers) === undefined
-        ? undefined
-        : [container ?? null, serviceContainers ?? null],
-    ),
-  },
-  { since: 5, name: '`--skip-unplaceable`', usage: ({ unplaceable }) => unplaceable },
-  { since: 5, name: '`home`', usage: ofModules(({ temporaryHome }) => temporaryHome) },
   {
     since: 5,
     name: 'an expression with `paths`, `module`, `node`, `equals()` or `matches()`',
@@ -172,21 +89,12 @@ const features: readonly VersionedFeature[] = [
     name: '`worker`',
     usage: ofModules(({ action }) => (action.type === 'worker' ? true : undefined)),
   },
-  { since: 6, name: '`cache: strict`', usage: ofModules(({ strictCache }) => strictCache) },
   {
     since: 6,
     name: 'an `integer` parameter beyond 2^53 - 1',
     usage: ({ params, typedParams = {} }) =>
       Object.keys(typedParams).some((name) => typeof params[name] === 'string') ? true : undefined,
   },
-  { since: 6, name: '`failed-values`', usage: ofModules(({ failedValues }) => failedValues) },
-  {
-    since: 6,
-    name: '`--resume` of a run whose modules an earlier version named differently',
-    usage: ({ resumes }) => (resumes?.renamed === true ? true : undefined),
-  },
-  { since: 6, name: '`--resume` from a checkpoint', usage: ({ resumes }) => resumes?.checkpoints },
-  { since: 6, name: '`--no-cache`', usage: ({ noCache }) => (noCache === true ? true : undefined) },
   {
     since: 6,
     name: '`--rerun` of a cached module',
@@ -203,7 +111,6 @@ const features: readonly VersionedFeature[] = [
   { since: 6, name: EVERY_NODE_FEATURE, usage: ofModules(offlinePolicyOf) },
   { since: 6, name: LONG_LISTS, usage: (spec) => (needsLongLists(spec) ? true : undefined) },
   { since: 6, name: 'a table', usage: ofModules((module) => usesTables(module) || undefined) },
-  { since: 6, name: '`approvers`', usage: ofModules(({ wait }) => wait?.approvers) },
   {
     since: 6,
     name: 'a file on a share',
@@ -212,19 +119,11 @@ const features: readonly VersionedFeature[] = [
         ? true
         : undefined,
   },
-  { since: 6, name: '`packages`', usage: ofModules(({ packages }) => packages) },
-  { since: 6, name: '`publish`', usage: ofModules(({ publishes }) => publishes) },
-  { since: 6, name: '`deadline`', usage: ({ deadlineMs }) => deadlineMs },
-  { since: 6, name: '`retention`', usage: ({ retention }) => retention },
   {
     since: 7,
     name: '`sheet`, `section`, `comments` or a `boolean` column in an output',
     usage: ofModules((module) => hasNewerTable(module) || undefined),
   },
-  { since: 7, name: '`leftovers`', usage: ofModules(({ publishes }) => publishes?.leftovers) },
-  { since: 7, name: '`cache-age` of `retention`', usage: ({ retention }) => retention?.cacheAgeMs },
-  { since: 7, name: '`group-by`', usage: ofModules(({ groups }) => groups) },
-  { since: 8, name: '`--one-copy`', usage: ({ oneCopy }) => (oneCopy === true ? true : undefined) },
   {
     since: 8,
     name: 'an npm package that cannot be bundled',
@@ -232,9 +131,49 @@ const features: readonly VersionedFeature[] = [
   },
 ];
 
-/** Whether a module can run correctly only on a node of level 3 or higher. */
+/** All features, oldest first. */
+const features: readonly VersionedFeature[] = [
+  ...rules,
+  ...declaredRefusals(runRest, 'run').flatMap((refusal) => featureOf(refusal, (usage) => usage)),
+  ...declaredRefusals(moduleTemplate, 'module').flatMap((refusal) => featureOf(refusal, ofModules)),
+].sort((a, b) => a.since - b.since);
+
+/**
+ * Returns the feature of a refused field, or nothing if `rules` has it already.
+ * @param ofSpec Extends a function of the field's record to a whole spec.
+ */
+function featureOf(
+  { since, name, usage }: DeclaredRefusal,
+  ofSpec: (usage: (record: object) => unknown) => VersionedFeature['usage'],
+): VersionedFeature[] {
+  if (usage !== undefined) return [{ since, name, usage: ofSpec(usage) }];
+  assert(
+    rules.some((rule) => rule.name === name && rule.since === since),
+    `${name} needs a rule of level ${since}`,
+  );
+  return [];
+}
+
+function readsCombinedResult({ env, condition }: ModuleSpec): boolean {
+  return [condition?.text ?? '', ...Object.values(env)].some((text) =>
+    text.includes(`/*'].result`),
+  );
+}
+
+function hasCombinedInput({ files }: ModuleSpec): boolean {
+  const variables = (files?.inputs ?? []).map(({ variable }) => variable);
+  return new Set(variables).size < variables.length;
+}
+
+/** Whether a module uses a feature of level 3 that its node must support, and not just the leader. */
 export function needsLevel3(module: ModuleSpec): boolean {
-  return executionFeatures.some(({ usage }) => usage(module) !== undefined);
+  return (
+    module.graceMs !== undefined ||
+    module.caches !== undefined ||
+    module.files?.outputs.some(({ optional }) => optional === true) === true ||
+    readsCombinedResult(module) ||
+    hasCombinedInput(module)
+  );
 }
 
 /**
