@@ -8,6 +8,7 @@ export const RELEASES = [
   { commit: 'e8a103da', level: 5 },
   { commit: '9dafa073', level: 6 },
   { commit: 'be7634bb', level: 7 },
+  { commit: 'fa4cb333', level: 8 },
 ] as const;
 
 export const LAST_RELEASE: { readonly commit: string; readonly level: number } = RELEASES.at(-1)!;

@@ -22,6 +22,7 @@ export const INPUT_FILES: Readonly<Record<string, string>> = {
 
 /** The files that a page creates with shell commands, or that its pipelines use indirectly. */
 export const PAGE_FILES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'docs/cluster/docker.md': { 'names.txt': 'Carla\nAnna\nBen\n' },
   'docs/guides/caching.md': { 'deps.lock': 'left-pad 1.3\n' },
   'docs/guides/files-and-values.md': { 'count.sh': 'tr " " "\\n" < "$1" | sort -u\n' },
   'docs/guides/python.md': {
