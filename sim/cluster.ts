@@ -65,8 +65,8 @@ export interface ClusterInit {
   readonly diskMeanMs: number;
   /** Number of CPU slots on each node. */
   readonly slots: number;
-  /** @default 'never' */
-  readonly takeover?: Takeover;
+  /** The `--takeover` policy of every node. */
+  readonly takeover: Takeover;
   /**
    * Node names.
    * @default n1, n2, …
@@ -340,7 +340,7 @@ export class Cluster {
       },
       vote: node.votes && node.exitWhenIdleMs === undefined,
       roaming: node.capabilities.roaming === true,
-      takeover: this.init.takeover ?? 'never',
+      takeover: this.init.takeover,
       ...(node.heartbeatUrl !== undefined && { heartbeatUrl: node.heartbeatUrl }),
       level: node.level,
       timing: mutants === undefined ? timing : mutatedTiming(timing, mutants),

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { optionError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
 import { BLOB_QUOTA, BLOB_RETENTION_MS, type BlobQuota } from './runtime/blobs/quota.ts';
-import type { Takeover, Timing } from './runtime/init.ts';
+import { TAKEOVER_DEFAULT, type Takeover, type Timing } from './runtime/init.ts';
 import type { Discover } from './options/discover.ts';
 import type { ConfigFile } from './options/config-values.ts';
 import {
@@ -325,7 +325,7 @@ export function defaultOptions(): NodeOptions {
     tlsSelfSigned: false,
     mdns: true,
     vote: true,
-    takeover: 'two',
+    takeover: TAKEOVER_DEFAULT,
     fence: '',
     notifyStalled: '',
     heartbeatUrl: '',

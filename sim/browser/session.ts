@@ -4,10 +4,9 @@
  * replays them up to the chosen time.
  */
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
-import { timingProfiles } from '../../src/options/timing.ts';
 import { Cluster } from '../cluster.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
-import { WIRED } from '../ports/network-options.ts';
+import { DEFAULT_SETTINGS } from '../own-pipeline/default-settings.ts';
 import { Performer } from '../own-pipeline/perform.ts';
 import { Submission } from '../own-pipeline/submission.ts';
 import { checkAction, checkMachines, encodeStory } from './story-link.ts';
@@ -44,13 +43,11 @@ export class Session {
     for (const { action } of deeds) this.#check(action);
     const standing = new InitialRuns();
     const cluster = new Cluster({
+      ...DEFAULT_SETTINGS,
       seed,
       nodes: machines.length,
       names: machines.map(({ name }) => name),
       slots: 0,
-      network: WIRED,
-      timing: timingProfiles.default,
-      diskMeanMs: 0.2,
       proposals: standing.proposals,
     });
     for (const [at, { slots }] of machines.entries())

@@ -3,11 +3,10 @@ import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
-import { timingProfiles } from '../../src/options/timing.ts';
 import { Cluster } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from '../runner/formation.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
-import { WIRED } from '../ports/network-options.ts';
+import { DEFAULT_SETTINGS } from './default-settings.ts';
 import type { ScriptLine } from './script.ts';
 import { ScriptPlayer } from './script-player.ts';
 import { Submission } from './submission.ts';
@@ -42,12 +41,10 @@ export class OwnRun {
     const { seed, nodes, slots, mutants } = init;
     this.#init = init;
     this.cluster = new Cluster({
+      ...DEFAULT_SETTINGS,
       seed,
       nodes,
       slots,
-      network: WIRED,
-      timing: timingProfiles.default,
-      diskMeanMs: 0.2,
       ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
     });
   }

@@ -35,6 +35,7 @@ export function steadyCluster({
     timing: timingProfiles[profile],
     diskMeanMs: 0.2,
     slots: 4,
+    takeover: 'never',
     ...(print === undefined ? {} : { print }),
     ...(mutants === undefined ? {} : { mutants }),
   });

@@ -159,6 +159,8 @@ export function baseStalledMs(timing: Timing): number {
 
 export type Takeover = 'two' | 'always' | 'never';
 
+export const TAKEOVER_DEFAULT: Takeover = 'two';
+
 export interface NodeRuntimeInit {
   readonly ports: NodePorts;
   readonly name: string;

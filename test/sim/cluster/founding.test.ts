@@ -16,6 +16,7 @@ test('a node that discovers a cell while creating its own never belongs to both'
     timing: timingProfiles.default,
     diskMeanMs: 300,
     slots: 1,
+    takeover: 'never',
     print: (line) => lines.push(line),
   });
   const [first, second] = cluster.nodes;
@@ -54,6 +55,7 @@ test('a cell that has closed for a merge does not advertise a leader', () => {
     timing: timingProfiles.default,
     diskMeanMs: 0.2,
     slots: 1,
+    takeover: 'never',
   });
   const [first, second] = cluster.nodes;
   assert.ok(first !== undefined && second !== undefined);
@@ -81,6 +83,7 @@ test('twelve nodes that start together form one cell', () => {
       timing: timingProfiles.default,
       diskMeanMs: 0.2,
       slots: 1,
+      takeover: 'never',
     });
     for (const node of cluster.nodes)
       cluster.kernel.after(cluster.random.between(0, 2000), undefined, () =>
@@ -109,6 +112,7 @@ test('a new node waits for an election, and creates its own cell only if the exi
     timing: timingProfiles.default,
     diskMeanMs: 0.2,
     slots: 1,
+    takeover: 'never',
     print: (line) => lines.push(line),
   });
   const [first, second, third, newcomer] = cluster.nodes as [SimNode, SimNode, SimNode, SimNode];
@@ -143,6 +147,7 @@ test('a node without a log that restarts first waits for the rest of its cell', 
     timing: timingProfiles.default,
     diskMeanMs: 0.2,
     slots: 1,
+    takeover: 'never',
   });
   for (const node of cluster.nodes) cluster.bootNode(node);
   assert.ok(cluster.runUntil(() => isFormed(cluster, cluster.nodes), 60_000));
@@ -179,6 +184,7 @@ test('a node does not create a cluster while incompatible nodes are present', ()
     timing: timingProfiles.default,
     diskMeanMs: 0.2,
     slots: 1,
+    takeover: 'never',
     print: (line) => lines.push(line),
   });
   const [first, second] = cluster.nodes;
@@ -204,6 +210,7 @@ test('a node stops waiting for incompatible nodes once they are gone', () => {
     timing: timingProfiles.default,
     diskMeanMs: 0.2,
     slots: 1,
+    takeover: 'never',
   });
   const [first, second] = cluster.nodes;
   assert.ok(first !== undefined && second !== undefined);
@@ -232,6 +239,7 @@ test("starting peer discovery early shortens a node's search for an existing cel
       timing: timingProfiles.default,
       diskMeanMs: 1,
       slots: 1,
+      takeover: 'never',
     });
     const [first, second] = cluster.nodes as readonly [SimNode, SimNode];
     cluster.network.cut(first.id, second.id);
