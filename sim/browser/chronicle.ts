@@ -2,12 +2,13 @@
  * Describes a simulated cluster in a few sentences for readers who do not know the protocol. The
  * timeline (sim/timeline) is the detailed counterpart and uses protocol terms.
  */
-import { moduleName } from '../../src/core/cell/state/accessors.ts';
+import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
-import { nodeOfMember, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
+import { nodeOfMember, type CellId, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
 import type { Config } from '../../src/core/raft/types.ts';
 import type { Applied, NodeView } from '../checkers/checker.ts';
 import type { Cluster } from '../cluster.ts';
+import { TakeoverWatcher } from '../own-pipeline/takeovers.ts';
 import type { SimNode } from '../sim-node.ts';
 import { describePaths, type NamedPath } from '../timeline/names.ts';
 import type { Action } from './story.ts';
@@ -19,24 +20,35 @@ const NAMES_MAX = 3;
 /** Leaderless periods shorter than this are not mentioned. */
 const GAP_MS_MIN = 100;
 
-type Tell = (kind: SimEventKind, text: string) => void;
+/** The kind `run` is the start or the end of a run. */
+type Tell = (kind: SimEventKind | 'run', text: string) => void;
 
 export class Chronicle {
   readonly #cluster: Cluster;
   readonly #tell: Tell;
-  /** Term of each node that considers itself leader, by node name. */
-  readonly #leading = new Map<string, number>();
+  /** The cell and term of each node that considers itself leader, by node name. */
+  readonly #leading = new Map<string, { readonly cell: CellId; readonly term: number }>();
   /** Virtual time in ms at which the last leader was lost. Undefined while there is a leader. */
   #leaderlessSince: number | undefined;
   /** Name of the node that last claimed each module, by run and module. */
   readonly #holders = new Map<string, string>();
-  #voters: string;
+  /** The cells that have had a leader. */
+  readonly #cells = new Set<CellId>();
+  #voters = '';
 
   constructor(cluster: Cluster, tell: Tell) {
     this.#cluster = cluster;
     this.#tell = tell;
-    for (const { name, replica } of cluster.nodes)
-      if (replica?.raft.role === 'leader') this.#leading.set(name, replica.raft.term);
+  }
+
+  /** Starts observing the cluster, which must have formed. */
+  start(): void {
+    const cluster = this.#cluster;
+    for (const { name, replica } of cluster.nodes) {
+      if (replica?.raft.role !== 'leader') continue;
+      this.#leading.set(name, { cell: replica.cell, term: replica.raft.term });
+      this.#cells.add(replica.cell);
+    }
     const leader = cluster.leader()?.replica;
     this.#voters = this.#votersOf(leader?.config);
     for (const { claims } of leader?.state.sessions.values() ?? [])
@@ -46,7 +58,11 @@ export class Chronicle {
       stepped: (node) => this.#stepped(node),
       applied: (applied) => this.#applied(applied),
       crashed: ({ name }) => this.#lost(name),
+      dropping: ({ name }) => this.#lost(name),
     });
+    new TakeoverWatcher(cluster, ({ kind, text }) =>
+      this.#tell(kind === 'waiting' ? 'work' : 'leader', `${text}.`),
+    ).start();
   }
 
   // ── User actions ───────────────────────────────────────────────────────────────────────────────
@@ -109,21 +125,36 @@ export class Chronicle {
 
   #stepped({ name, replica }: NodeView): void {
     if (replica === undefined) return;
-    const { role, term } = replica.raft;
+    const { cell, raft } = replica;
+    const { role, term, config } = raft;
     const led = this.#leading.get(name);
     if (role === 'leader') {
-      if (led === term) return;
-      this.#leading.set(name, term);
+      if (led?.term === term && led.cell === cell) return;
+      this.#leading.set(name, { cell, term });
+      const others = [...this.#leading].filter(([, other]) => other.cell !== cell);
       const { now } = this.#cluster.kernel;
       const gapMs = now - (this.#leaderlessSince ?? now);
       this.#leaderlessSince = undefined;
-      this.#tell(
-        'leader',
-        `${name} is elected leader${gapMs < GAP_MS_MIN ? '' : ` after ${seconds(gapMs)} without a leader`}.`,
-      );
+      // A takeover has its own sentence.
+      if (this.#cells.has(cell))
+        this.#tell(
+          'leader',
+          `${name} is elected leader${gapMs < GAP_MS_MIN ? '' : ` after ${seconds(gapMs)} without a leader`}.`,
+        );
+      this.#cells.add(cell);
+      if (others.length > 0)
+        this.#tell(
+          'leader',
+          `${listed([...others.map(([other]) => other), name])} each lead a side of their own until the sides merge.`,
+        );
     } else if (led !== undefined) {
       this.#lost(name);
-      this.#tell('leader', `${name} steps down as leader because it reaches too few nodes.`);
+      this.#tell(
+        'leader',
+        config.voters.includes(replica.self)
+          ? `${name} steps down as leader because it reaches too few nodes.`
+          : `${name} hands the leadership over.`,
+      );
     }
   }
 
@@ -151,26 +182,33 @@ export class Chronicle {
       this.#voters = voters;
     }
     const runOf = (run: RunNumber): RunRecord | undefined => node.replica?.state.runs.get(run);
+    const isLost =
+      command?.type === 'sessionExpire' ||
+      command?.type === 'sessionOpen' ||
+      (command?.type === 'release' && command.reason === 'lost');
     /** Number of claims that each node lost, by node name. */
     const freed = new Map<string, number>();
+    /** The names of the nodes that lost an effectful module. */
+    const fenced = new Set<string>();
     for (const event of events) {
       if (event.type === 'runSubmitted') this.#begins(runOf(event.run));
-      if (event.type === 'runFinal') this.#ends(runOf(event.run));
+      if (event.type === 'runFinal') this.#ends(runOf(event.run), node.name);
       if (event.type !== 'module') continue;
       const module = runOf(event.run)?.modules[event.module];
       const key = `${event.run} ${event.module}`;
       if (event.phase === 'claimed' && module !== undefined)
         this.#holders.set(key, this.#nameOf(module.nodeId));
-      // A module also becomes ready again after its node reports a result. That node is still
-      // responding, so it is not counted.
+      // A module also becomes ready again for a retry, or when its node releases it.
       const holder = this.#holders.get(key);
-      if (event.phase === 'ready' && command?.type !== 'results' && holder !== undefined)
-        freed.set(holder, (freed.get(holder) ?? 0) + 1);
+      if (event.phase !== 'ready' || !isLost || holder === undefined) continue;
+      freed.set(holder, (freed.get(holder) ?? 0) + 1);
+      if (module !== undefined && specOf(module).effectful) fenced.add(holder);
     }
+    const hasDiverged = (node.replica?.state.lineage.divergedCells.size ?? 0) > 0;
     for (const [name, count] of freed)
       this.#tell(
         'work',
-        `${name} is not responding, so ${steps(count)} ${count === 1 ? 'is' : 'are'} requeued.`,
+        `${name} ${command?.type === 'sessionOpen' ? 'has reconnected' : 'is not responding'}, so ${steps(count)} ${count === 1 ? 'is' : 'are'} requeued.${fenced.has(name) && !hasDiverged ? ` Effectful modules had to wait until ${name} could no longer be running them.` : ''}`,
       );
     if (command?.type !== 'results' || reply?.type !== 'results') return;
     for (const [at, { run, module }] of command.items.entries()) {
@@ -185,22 +223,23 @@ export class Chronicle {
 
   #begins(run: RunRecord | undefined): void {
     if (run !== undefined)
-      this.#tell('work', `${run.spec.name} starts with ${steps(run.modules.length)}.`);
+      this.#tell('run', `${run.spec.name} starts with ${steps(run.modules.length)}.`);
   }
 
-  #ends(run: RunRecord | undefined): void {
+  #ends(run: RunRecord | undefined, leader: string): void {
     if (run === undefined) return;
     const executions = new Map<number, number>();
     for (const { runId, module } of this.#cluster.ledger.records())
       if (runId === run.runId) executions.set(module, (executions.get(module) ?? 0) + 1);
     const repeated = [...executions.values()].filter((times) => times > 1).length;
-    const took = seconds(run.finishedAt - run.submittedAt);
+    const side = this.#leading.size > 1 ? ` on the side of ${leader}` : '';
+    const took = `${seconds(run.finishedAt - run.submittedAt)}${side}`;
     const twice =
       repeated === 0
         ? 'No module had to run twice.'
         : `${steps(repeated)} had to restart, and ${repeated === 1 ? 'was' : 'each was'} recorded once.`;
     this.#tell(
-      'work',
+      'run',
       run.phase === 'succeeded'
         ? `${run.spec.name} succeeded after ${took}. ${twice}`
         : `${run.spec.name} ${run.phase === 'cancelled' ? 'was cancelled' : run.phase} after ${took}: ${shownReason(run.reason)}`,

@@ -56,9 +56,11 @@ export class Observer {
     this.#cluster = cluster;
     this.#originMs = cluster.kernel.now;
     this.#chronicle = new Chronicle(cluster, (kind, text) => {
-      this.#happened.push({ atMs: cluster.kernel.now - this.#originMs, kind, text });
+      const atMs = cluster.kernel.now - this.#originMs;
+      this.#happened.push({ atMs, kind: kind === 'run' ? 'work' : kind, text });
       if (this.#happened.length > HAPPENED_MAX) this.#happened.shift();
     });
+    this.#chronicle.start();
     const count = cluster.nodes.length;
     this.#traffic = new Uint32Array(count * count);
     const { network } = cluster;

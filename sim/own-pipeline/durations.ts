@@ -17,6 +17,13 @@ export interface Durations {
 
 const OTHERWISE_MS = 1000;
 
+/** Every module takes as long as it declares. */
+export const DECLARED_DURATIONS: Durations = {
+  otherwiseMs: OTHERWISE_MS,
+  byModule: new Map(),
+  factor: 1,
+};
+
 /**
  * Parses the values of `--duration`.
  * @param texts Any number of `10s`, `name=10s,other=2m` or `x10` (ten times the declared duration).
@@ -64,4 +71,22 @@ export function durationOf(
   { name, durationMs }: ModuleSpec,
 ): number {
   return byModule.get(name) ?? (durationMs > 0 ? Math.round(durationMs * factor) : otherwiseMs);
+}
+
+/**
+ * Returns a note about the modules that get the default duration, or '' if there are none.
+ */
+export function defaultDurationRemark(
+  durations: Durations,
+  modules: readonly ModuleSpec[],
+): string {
+  const { length } = modules.filter(
+    ({ name, durationMs }) => durationMs === 0 && !durations.byModule.has(name),
+  );
+  if (length === 0) return '';
+  const who =
+    length === modules.length
+      ? 'no module declares'
+      : `${length} of ${modules.length} modules ${length === 1 ? 'does' : 'do'} not declare`;
+  return `${who} a duration; using ${durations.otherwiseMs / 1000} s for each`;
 }

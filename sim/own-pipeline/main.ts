@@ -2,6 +2,7 @@
  * Implements `npm run sim -- --pipeline FILE`, which runs a user's pipeline under scripted faults.
  */
 import { readFileSync } from 'node:fs';
+import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { MainArguments, PipelineArguments } from '../runner/arguments.ts';
@@ -14,8 +15,11 @@ import {
 } from '../runner/exit-codes.ts';
 import { SimReporter } from '../runner/reporter.ts';
 import { stderr } from '../../src/terminal/standard-streams.ts';
+import { behaviourOf, behaviourText } from '../workload/behaviour.ts';
+import { checkDurations, defaultDurationRemark } from './durations.ts';
 import { nullBlobStore } from './null-blob-store.ts';
 import { OwnRun, type OwnRunInit } from './own-run.ts';
+import { remarksOn } from './remarks.ts';
 import { formatOwnRun } from './report.ts';
 import { parseScript, parseScriptLine, type ScriptLine } from './script.ts';
 import { simulatedRun } from './simulated.ts';
@@ -62,10 +66,15 @@ async function prepare(args: MainArguments, given: PipelineArguments): Promise<P
   const compiled = await compileRun(await loadPipeline(given.file), given.params, {
     place: nullBlobStore,
   });
-  const { spec, remarks } = simulatedRun(compiled, given.durations, given.slots);
+  const { durations } = given;
+  checkDurations(durations, compiled.modules);
+  checkSlots(compiled.modules, given.slots);
+  const spec = simulatedRun(compiled, durations);
+  const undeclared = defaultDurationRemark(durations, compiled.modules);
+  const remarks = remarksOn(compiled);
+  if (undeclared !== '') remarks.push(`${undeclared} (set it with --duration)`);
   const lastMs = Math.max(0, ...script.map(({ atMs, forMs = 0 }) => atMs + forMs));
-  const limitMs =
-    given.limitMs ?? lastMs + criticalMs(spec.modules) * 4 + LIMIT_AFTER_LAST_FAULT_MS;
+  const limitMs = given.limitMs ?? lastMs + workMs(spec.modules) * 4 + LIMIT_AFTER_LAST_FAULT_MS;
   return {
     init: { seed: seeds[0] ?? '1', nodes, slots: given.slots, spec, script, limitMs, mutants },
     remarks,
@@ -89,12 +98,22 @@ function readText(file: string): string {
   }
 }
 
-/** Returns the sum of all durations, an upper bound for any schedule without faults. */
-function criticalMs(modules: OwnRunInit['spec']['modules']): number {
-  return modules.reduce(
-    (sum, { action }) => sum + (action.type === 'run' ? Number(action.command.split(' ')[1]) : 0),
-    0,
+/** @throws Error if a module fits on no simulated node. */
+function checkSlots(modules: readonly ModuleSpec[], slots: number): void {
+  const [widest] = modules.toSorted((a, b) => b.requires.cpu - a.requires.cpu);
+  if (widest === undefined || widest.requires.cpu <= slots) return;
+  throw new Error(
+    `module ${widest.name} requires ${widest.requires.cpu} cpu, but each simulated node has only ${slots}; use --slots ${Math.ceil(widest.requires.cpu)}`,
   );
+}
+
+/** Returns the sum of all durations, an upper bound for any schedule without faults. */
+function workMs(modules: readonly ModuleSpec[]): number {
+  return modules.reduce((sum, module) => {
+    const { durationMs } = module.wait ?? behaviourOf(behaviourText(module));
+    const source = module.foreach?.source;
+    return sum + durationMs * (source?.type === 'list' ? source.values.length : 1);
+  }, 0);
 }
 
 function play(
@@ -137,7 +156,7 @@ function exitCodeFor(own: OwnRun): number {
   const { violation } = own.cluster;
   if (violation !== undefined) return exitCodeOf(violation.invariant);
   if (own.durationMs === undefined) return EXIT_PENDING;
-  return own.record()?.phase === 'succeeded' ? EXIT_OK : EXIT_RUN_FAILED;
+  return own.record?.phase === 'succeeded' ? EXIT_OK : EXIT_RUN_FAILED;
 }
 
 /** Returns the duration of the same run without faults. */

@@ -12,6 +12,8 @@ export class ScriptPlayer {
   readonly #originMs: number;
   /** Number of lines performed so far. */
   performed = 0;
+  /** Number of lines that have not been performed yet, or not been undone. */
+  #pending = 0;
   #stopped = false;
 
   /** @param originMs The virtual time that script times are relative to. */
@@ -21,7 +23,12 @@ export class ScriptPlayer {
     this.#originMs = originMs;
   }
 
+  get isOver(): boolean {
+    return this.#pending === 0;
+  }
+
   schedule(lines: readonly ScriptLine[]): void {
+    this.#pending += lines.length;
     for (const line of lines)
       this.#cluster.kernel.at(this.#originMs + line.atMs, undefined, () => this.#perform(line));
   }
@@ -40,13 +47,16 @@ export class ScriptPlayer {
     }
     this.performed += 1;
     const undo = this.#performer.do(action);
-    if (forMs !== undefined && undo !== undefined) {
-      this.#cluster.kernel.after(forMs, undefined, () => {
-        if (this.#stopped) return;
-        this.#cluster.line('world', `ends: ${text}`);
-        undo();
-      });
+    if (forMs === undefined || undo === undefined) {
+      this.#pending -= 1;
+      return;
     }
+    this.#cluster.kernel.after(forMs, undefined, () => {
+      if (this.#stopped) return;
+      this.#cluster.line('world', `ends: ${text}`);
+      this.#pending -= 1;
+      undo();
+    });
   }
 }
 

@@ -224,15 +224,15 @@ export class SimExecutor implements Executor {
     }
     const { kind, durationMs, sinceMs } = behaviourOf(behaviourText(spec));
     if (kind === 'hang') return;
-    const ok = kind === 'ok' || kind === 'late' || (kind === 'flaky' && attempt > 1);
+    const ok = kind === 'flaky' ? attempt > 1 : kind !== 'fail';
+    const drawMs = (): number =>
+      kind === 'exact' ? durationMs : durationMs * this.#random.between(0.8, 1.2);
     const doneMs = this.#reached(running);
     const begun = record.again ? undefined : sinceMs;
     const leftMs = Math.max(
       0,
       begun === undefined
-        ? (this.job?.(execution).durationMs ?? durationMs * this.#random.between(0.8, 1.2)) *
-            this.slowness() -
-            doneMs
+        ? (this.job?.(execution).durationMs ?? drawMs()) * this.slowness() - doneMs
         : begun + durationMs - startedAt,
     );
     running.timer = this.#modules.setTimer(leftMs, () => this.#finish(running, ok));

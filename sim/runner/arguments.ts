@@ -32,7 +32,7 @@ Random simulations:
   --basic              Omit awkward data and other later additions, as older regression seeds need
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
-  --verbose            Print options and statistics for every seed of a range
+  --verbose            Print all options and counters, also for every seed of a range
 
 Scenarios:
   --scenario NAME      Run this scenario; accepts --seed, --seeds, --mutant, --keep-going

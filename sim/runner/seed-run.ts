@@ -5,6 +5,7 @@ import { describeOptions, drawOptions, type SimArguments } from './options.ts';
 import { formatFigures } from './report.ts';
 import { Simulation, type SimResult } from './run.ts';
 import { SimReporter } from './reporter.ts';
+import { summarizeSeed } from './seed-summary.ts';
 
 export type Print = (text: string) => void;
 
@@ -76,12 +77,12 @@ export function runSeed(
 ): SimResult {
   const options = describeOptions(drawOptions(simArguments(args, seed)));
   const title = { seed, options, replay: replayCommand(args, seed) };
-  if (!quiet) print(`options  ${options}`);
+  if (!quiet && args.verbose) print(`options  ${options}`);
   const tells = args.trace !== 'off' || (args.html !== undefined && !quiet);
   const teller = new SimReporter(args, title, print);
   const result = simulateSeed(args, seed, tells ? teller : undefined);
   if (result.violation === undefined) {
-    if (!quiet) print(formatFigures(result));
+    if (!quiet) print(args.verbose ? formatFigures(result) : summarizeSeed(result).join('\n'));
     if (tells) teller.writePage(pageOutcome(result));
     return result;
   }

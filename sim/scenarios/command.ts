@@ -11,6 +11,7 @@ import type { PageOutcome } from '../html/recording.ts';
 import { SimReporter } from '../runner/reporter.ts';
 import { playScenario, type Played } from './play.ts';
 import type { Scenario } from './scenario.ts';
+import { ScenarioSummary } from './summary.ts';
 
 type Print = (text: string) => void;
 
@@ -52,14 +53,22 @@ function playSeed(args: MainArguments, scenario: Scenario, seed: string, print: 
     replay,
   };
   const tells = args.trace !== 'off' || (args.html !== undefined && args.seeds.length === 1);
+  // A cluster has one timeline, which a trace or a page needs for itself.
+  const summary = tells || args.seeds.length > 1 ? undefined : new ScenarioSummary(scenario);
   const play = (teller: SimReporter | undefined): Played =>
-    playScenario(scenario, { seed, mutants }, (cluster) => void teller?.attach(cluster));
+    playScenario(
+      scenario,
+      { seed, mutants },
+      (cluster) => void teller?.attach(cluster),
+      teller === undefined ? (cluster) => summary?.observe(cluster) : undefined,
+    );
   const teller = new SimReporter(args, title, print);
   const started = performance.now();
   const played = play(tells ? teller : undefined);
   const { violation, cluster } = played;
   const figures = `${scenario.name} seed ${seed}: ${violation === undefined ? 'passed' : `✗ ${violation.invariant}`}, virtual ${(cluster.kernel.now / 1000).toFixed(1)} s, wall ${((performance.now() - started) / 1000).toFixed(2)} s, ${formatUsedExemptions(cluster.exemptions)}, trace hash ${cluster.kernel.hash.digest()}`;
   if (violation === undefined) {
+    for (const line of summary?.lines(cluster) ?? []) print(line);
     print(figures);
     if (tells) teller.writePage(outcomeOf(played, figures));
     return played;

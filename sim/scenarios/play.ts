@@ -12,11 +12,13 @@ export interface Played {
 /**
  * @param init The seed and the mutants. The mutants are enabled only after the cluster has formed.
  * @param attach Called with the cluster before any node starts.
+ * @param formed Called with the cluster just before the script begins.
  */
 export function playScenario(
   scenario: Scenario,
   init: StageInit,
   attach: (cluster: Cluster) => void = () => {},
+  formed: (cluster: Cluster) => void = () => {},
 ): Played {
   const mutants = new Set<string>();
   const scene = new Scene({ ...init, mutants }, scenario.scenery);
@@ -26,6 +28,7 @@ export function playScenario(
     scene.form();
     for (const mutant of init.mutants) mutants.add(mutant);
     cluster.line('world', `${scenario.name}: ${scenario.description}`);
+    formed(cluster);
     scenario.play(scene);
   } catch (error) {
     if (!(error instanceof ScriptEnded)) throw error;

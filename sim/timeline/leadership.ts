@@ -29,8 +29,8 @@ export class Leadership {
   /** All leadership periods, ordered by start time. */
   readonly reigns: LeaderPeriod[] = [];
   readonly #current = new Map<CellId, LeaderPeriod>();
-  /** Term of each node that considers itself leader, by node name. */
-  readonly #leading = new Map<string, number>();
+  /** The cell and term of each node that considers itself leader, by node name. */
+  readonly #leading = new Map<string, { readonly cell: CellId; readonly term: number }>();
   /** The last role and term reported for each node, for `--trace=all`. */
   readonly #roles = new Map<string, string>();
   readonly #say: Say;
@@ -43,7 +43,7 @@ export class Leadership {
   known({ name, replica }: NodeView, now: number): void {
     if (replica?.raft.role !== 'leader') return;
     const { term } = replica.raft;
-    this.#leading.set(name, term);
+    this.#leading.set(name, { cell: replica.cell, term });
     this.#add({
       node: name,
       term,
@@ -62,14 +62,15 @@ export class Leadership {
     const { role, term } = replica.raft;
     const known = this.#leading.get(name);
     if (role === 'leader') {
-      if (known === term) this.#goesOn(name, replica.cell, term);
+      if (known?.term === term && known.cell === replica.cell)
+        this.#resumes(name, replica.cell, term, now);
       else this.#begins(name, replica.cell, term, now);
     } else if (known !== undefined) {
-      this.#ends(name, replica.cell, now);
+      this.ended(name, now);
       this.#say(
         'leader',
         name,
-        `steps down (term ${known}${term > known ? `, has seen term ${term}` : ''})`,
+        `steps down (term ${known.term}${term > known.term ? `, has seen term ${term}` : ''})`,
       );
     }
     this.#detail(name, role, term);
@@ -87,8 +88,8 @@ export class Leadership {
     for (const reign of this.#current.values()) if (reign.node === name) reign.until ??= now;
   }
 
-  /** Records a crash. Unlike a paused node, a crashed one never resumes as leader. */
-  crashed(name: string, now: number): void {
+  /** Records that a node has crashed, stepped down or left its cell. It cannot resume as leader. */
+  ended(name: string, now: number): void {
     this.lost(name, now);
     this.#leading.delete(name);
   }
@@ -100,7 +101,8 @@ export class Leadership {
   }
 
   #begins(name: string, cell: CellId, term: number, now: number): void {
-    this.#leading.set(name, term);
+    this.lost(name, now);
+    this.#leading.set(name, { cell, term });
     const before = this.#current.get(cell);
     const story =
       before === undefined
@@ -110,10 +112,11 @@ export class Leadership {
     this.#say('leader', name, `becomes leader in term ${term}; ${story}`);
   }
 
-  /** Marks a leader as leading again after it resumed from a pause without having been replaced. */
-  #goesOn(name: string, cell: CellId, term: number): void {
+  /** Begins a new period for a leader that has resumed from a pause without having been replaced. */
+  #resumes(name: string, cell: CellId, term: number, now: number): void {
     const reign = this.#current.get(cell);
-    if (reign?.node === name && reign.term === term) reign.until = undefined;
+    if (reign?.node !== name || reign.term !== term || reign.until === undefined) return;
+    this.#add({ node: name, term, cell, since: now, until: undefined, claims: 0, results: 0 });
   }
 
   #add(reign: LeaderPeriod): void {
@@ -121,12 +124,6 @@ export class Leadership {
     const before = this.#current.get(reign.cell);
     if (before !== undefined) before.until ??= reign.since;
     this.#current.set(reign.cell, reign);
-  }
-
-  #ends(name: string, cell: CellId, now: number): void {
-    this.#leading.delete(name);
-    const reign = this.#current.get(cell);
-    if (reign?.node === name) reign.until ??= now;
   }
 }
 

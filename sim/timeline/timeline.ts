@@ -46,7 +46,8 @@ export class Timeline {
     cluster.checkers.watch({
       stepped: (node) => this.leadership.stepped(node, this.now),
       applied: (applied) => this.#applied(applied),
-      crashed: (node) => this.#crashed(node),
+      crashed: (node) => this.#ended(node),
+      dropping: (node) => this.#ended(node),
     });
   }
 
@@ -94,7 +95,7 @@ export class Timeline {
     this.leadership.count(cell, 'results', results);
   }
 
-  #crashed(node: NodeView): void {
-    this.leadership.crashed(node.name, this.now);
+  #ended(node: NodeView): void {
+    this.leadership.ended(node.name, this.now);
   }
 }

@@ -10,11 +10,12 @@ import type { Execution } from '../../src/ports/executor.ts';
 /**
  * How a simulated module ends:
  * - `ok`, `fail`: it succeeds or fails after the given time.
+ * - `exact`: like `ok`, but its duration does not vary.
  * - `flaky`: it fails on the first attempt and then succeeds.
  * - `hang`: it runs until its timeout kills it.
  * - `late`: like `ok`, but it ignores SIGTERM for its whole grace period.
  */
-export type BehaviourKind = 'ok' | 'fail' | 'flaky' | 'hang' | 'late';
+export type BehaviourKind = 'ok' | 'exact' | 'fail' | 'flaky' | 'hang' | 'late';
 
 export interface Behaviour {
   readonly kind: BehaviourKind;
@@ -26,7 +27,14 @@ export interface Behaviour {
   readonly sinceMs?: number;
 }
 
-const kinds: readonly string[] = ['ok', 'fail', 'flaky', 'hang', 'late'] satisfies BehaviourKind[];
+const kinds: readonly string[] = [
+  'ok',
+  'exact',
+  'fail',
+  'flaky',
+  'hang',
+  'late',
+] satisfies BehaviourKind[];
 
 export function commandOf({ kind, durationMs, sinceMs }: Behaviour): string {
   return `${kind} ${durationMs}${sinceMs === undefined ? '' : ` ${sinceMs}`}`;

@@ -192,6 +192,30 @@ test('every simulator scenario has its own file, is registered, and states how i
   }
 });
 
+test('the scenario command says what happened [full]', () => {
+  const lines: string[] = [];
+  const args = parseArguments(['--scenario', 'either-of-two']);
+  runScenario(args, scenarioNamed('either-of-two'), (line) => void lines.push(line));
+  const text = lines.join('\n');
+  assert.match(
+    text,
+    /^either-of-two: [^]* s {2}n\d (is killed|loses power)$[^]* takes over without /m,
+  );
+  const { cluster } = playScenario(scenarioNamed('either-of-two'), {
+    seed: '1',
+    mutants: new Set(),
+  });
+  assert.ok(text.endsWith(`trace hash ${cluster.kernel.hash.digest()}`), 'it only observes');
+});
+
+test('the scenario command blames only partitioned nodes for requeued modules [full]', () => {
+  const lines: string[] = [];
+  const args = parseArguments(['--scenario', 'network-partition']);
+  runScenario(args, scenarioNamed('network-partition'), (line) => void lines.push(line));
+  const namesIn = (pattern: RegExp): string[] => lines.join('\n').match(pattern)?.toSorted() ?? [];
+  assert.deepEqual(namesIn(/n\d(?= is not responding)/g), namesIn(/(?<=cut: )n\d/g));
+});
+
 test("the scenario command sets exit codes, prints a failure's timeline and writes an HTML page", (t) => {
   const told: string[] = [];
   const run = (name: string, ...more: string[]): number =>

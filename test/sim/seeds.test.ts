@@ -92,8 +92,10 @@ test('the simulator CLI prints its options and statistics and sets the correct e
   };
   const good = main('--seed', 'main', '--nodes', '3', '--minutes', '0.1');
   assert.equal(good.status, 0, good.output);
+  assert.match(good.output, /^seed +main: 3 nodes for [^]*^result +✓ no invariant was violated/m);
+  for (const line of good.output.split('\n')) assert.ok(line.length <= 80, line);
   assert.match(
-    good.output,
+    main('--seed', 'main', '--nodes', '3', '--minutes', '0.1', '--verbose').output,
     /^options {2}seed=main nodes=3 [^\n]*\nvirtual [^\n]*elections \d+[^\n]*trace hash [0-9a-f]{16}\n$/,
   );
   assert.equal(main('--nodes', '-3').status, 2);

@@ -617,8 +617,11 @@ export class ClaimChecker implements Checker {
     const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
     if (rows !== undefined && rows.param === modules[need]!.rows?.param) {
       const { first } = run.expansions.get(need)!;
-      if (groups === undefined) return this.#values(cell, run, first + row);
-      const members = groups.ofRows.flatMap((group, at) => (group === row ? first + at : []));
+      const needed = modules[need]!.groups;
+      const ownRows = groups?.ofRows.flatMap((group, at) => (group === row ? at : [])) ?? [row];
+      const members = [...new Set(ownRows.map((at) => first + (needed?.ofRows[at] ?? at)))];
+      if (groups === undefined || needed?.by.every((column) => groups.by.includes(column)) === true)
+        return this.#values(cell, run, members[0]!);
       return { sum: members.map((item) => this.#values(cell, run, item)['sum'] ?? null) };
     }
     const withFailed = this.#getsFailed(cell, run, need, reader);

@@ -5,7 +5,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { parseArguments } from '../../../sim/runner/arguments.ts';
-import { EXIT_OK, EXIT_PENDING, EXIT_USAGE } from '../../../sim/runner/exit-codes.ts';
+import {
+  EXIT_OK,
+  EXIT_PENDING,
+  EXIT_RUN_FAILED,
+  EXIT_USAGE,
+} from '../../../sim/runner/exit-codes.ts';
 import { runPipeline } from '../../../sim/own-pipeline/main.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 
@@ -48,9 +53,8 @@ test('without faults, a run takes as long as its critical path [full]', async (t
   const { exitCode, row } = await run(t);
   assert.equal(exitCode, EXIT_OK);
   assert.match(row('pipeline'), /^encode: 4 modules on 5 nodes with 2 cpu each/);
-  assert.match(row('note'), /^1 of 4 modules do not declare a duration; using 1 s for each/);
-  // Executions vary by a fifth.
-  assert.match(row('result'), /^✓ succeeded after [5-7]\.\d+ s$/);
+  assert.match(row('note'), /^1 of 4 modules does not declare a duration; using 1 s for each/);
+  assert.match(row('result'), /^✓ succeeded after 6\.0\d s$/);
   assert.equal(row('modules'), '4 of 4 recorded, none twice; 4 executions, none repeated');
 });
 
@@ -84,7 +88,7 @@ test('the simulator reports and explains a permanent loss of quorum', async (t) 
   assert.equal(exitCode, EXIT_PENDING);
   assert.match(
     row('result'),
-    /^○ not finished: \d of 4 modules unfinished; there is no leader; n1 down, n2 down, n3 down$/,
+    /^○ not finished: \d of 4 modules unfinished; there is no leader, and the minority \(n4, n5\) does not take over the run; n1 down, n2 down, n3 down$/,
   );
   // Times count from the submission.
   assert.ok(
@@ -107,7 +111,7 @@ test('the simulator creates one item per submitted file', async (t) => {
     'name: files\nparams: { src: { type: files }, one: { type: file } }\nmodules:\n  each: { foreach: "${{ params.src }}", inputs: { ONE: "${{ params.one }}" }, run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, [
     '-p',
-    `src=${import.meta.dirname}/*.test.ts`,
+    `src=${import.meta.dirname}/{own-run,script}.test.ts`,
     '-p',
     `one=${import.meta.filename}`,
   ]);
@@ -118,6 +122,97 @@ test('the simulator creates one item per submitted file', async (t) => {
     (await runText(t, text, ['-p', `src=${blob}`, '-p', `one=${blob}`])).row('modules'),
     '2 of 2 recorded, none twice; 1 execution, none repeated',
   );
+});
+
+const twoModules = (keys = '', settings = ''): string =>
+  `name: pair\n${settings}\nmodules:\n  a: { run: x, duration: 20s, ${keys} }\n  b: { run: x, duration: 20s, ${keys} }\n`;
+
+function runPair(t: TestContext, text: string, ...argv: readonly string[]): Promise<Came> {
+  return runText(t, text, ['--nodes', '2', '--slots', '1', ...argv]);
+}
+
+test('the second of two nodes takes over when the leader is killed', async (t) => {
+  const { exitCode, row } = await runPair(t, twoModules(), '--at', '3s kill leader');
+  assert.equal(exitCode, EXIT_OK);
+  assert.match(row('leaders'), /^n1 until 3 s, no leader for 15\.\d+ s, n2 until the end; /);
+  assert.match(row('takeover'), /^at 18\.\d+ s, n2 takes over without n1, and continues all runs$/);
+});
+
+test('the report shows two leaders and their merge, even after the run has ended [full]', async (t) => {
+  const { row } = await runPair(t, twoModules(), '--at', '3s cut leader', '--at', '50s heal');
+  assert.match(row('result'), /^✓ succeeded after [\d.]+ s on the side of n\d; /);
+  assert.match(row('leaders'), /^n1 until [\d.]+ s, both n1 and n2 until 5\d[\d.]* s, /);
+  assert.match(row('merge'), /^at 5\d[\d.]* s, n1 merges its runs into the side of n2/);
+  assert.equal(row('faults'), '');
+});
+
+test('the report says why an effectful module waits [full]', async (t) => {
+  const text = twoModules('effectful: true');
+  const pair = await runPair(t, text, '--at', '3s kill leader', '--limit', '1m');
+  assert.equal(pair.exitCode, EXIT_PENDING);
+  assert.match(pair.row('waiting'), /waits? for n1, which may still be running .*node vouch n1/);
+  const three = await runText(t, text, [
+    '--nodes',
+    '3',
+    '--slots',
+    '1',
+    '--at',
+    '3s kill n1,n2 for 1s',
+  ]);
+  assert.equal(three.exitCode, EXIT_OK);
+  assert.match(
+    three.row('waiting'),
+    /restarted [\d.]+ m?s after it stopped on n\d.*can no longer be/,
+  );
+});
+
+test('a suspended leader counts as no leader [full]', async (t) => {
+  const { row } = await run(t, '--nodes', '1', '--at', '2s sleep leader for 5m');
+  assert.match(
+    row('leaders'),
+    /^n1 until 2 s, no leader for 5 min.*; 5 min( \d s)? without a leader/,
+  );
+});
+
+test("a run's deadline, max-parallel and barrier decide the result [full]", async (t) => {
+  const exitCodeOf = async (text: string): Promise<number> => (await runPair(t, text)).exitCode;
+  assert.equal(await exitCodeOf(twoModules('', 'deadline: 21s')), EXIT_OK);
+  assert.equal(await exitCodeOf(twoModules('', 'deadline: 39s\nmax-parallel: 1')), EXIT_RUN_FAILED);
+  const waves =
+    'name: waves\ndeadline: 15s\nmodules:\n  a: { run: x, duration: 10s }\n  b: { run: x, duration: 1s }\n  c: { run: x, duration: 10s, needs: b }\n';
+  assert.equal(await exitCodeOf(waves), EXIT_OK);
+  assert.equal(await exitCodeOf(`barrier: wave\n${waves}`), EXIT_RUN_FAILED);
+});
+
+test('the report names what it cannot simulate, and the run still ends [full]', async (t) => {
+  const text = `name: all
+concurrency: deploys
+modules:
+  build: { run: make, cache: true, duration: 2s, requires: { gpu: 1 }, container: localhost/build }
+  twin: { run: make, cache: true, duration: 2s, needs: build }
+  ask: { needs: twin, wait: approval }
+  ship: { needs: [ask, build], if: "needs.build.outputs.changed == 'yes'", run: 'ship \${{ secrets.KEY }}' }
+`;
+  const { exitCode, lines, row } = await runText(t, text, []);
+  assert.equal(exitCode, EXIT_OK, lines.join('\n'));
+  assert.match(row('result'), /after 6\.\d+ s$/);
+  const notes = lines.filter((line) => line.startsWith('note ')).join('\n');
+  for (const note of [
+    /build: every simulated node meets the requirements/,
+    /build, twin: no cached result is reused/,
+    /build: preparing images/,
+    /ask: the approval or event is assumed to arrive/,
+    /ship: `if` is assumed to be true/,
+    /ship: the secrets are assumed to exist/,
+    /group deploys/,
+  ])
+    assert.match(notes, note);
+});
+
+test('the simulator runs the rows of a table that names files [full]', async () => {
+  const file = path.join(import.meta.dirname, '../../../examples/merge-lanes/pipeline.yaml');
+  const args = parseArguments(['--pipeline', file]);
+  assert.equal(await runPipeline(args, args.pipeline!, () => undefined), EXIT_OK);
 });
 
 test('the same seed and script produce the same output [full]', async (t) => {
