@@ -47,6 +47,8 @@ import {
   parseSwitch,
   parseTimeout,
   parseTool,
+  splitAddresses,
+  splitList,
 } from './options/values.ts';
 import { resolveElastic, type ElasticOptions } from './options/elastic.ts';
 import { resolveIsolation, type IsolationOptions } from './options/isolation.ts';
@@ -549,17 +551,13 @@ function givenMany(
   flag: OptionFlag,
 ): Given[] {
   const value = flags[flag];
-  const variable = definitionOf(flag).env;
+  const { env: variable, isAddressList } = definitionOf(flag);
   const direct =
     value === undefined
-      ? (env[variable] ?? '')
-          .split(',')
-          .map((text) => ({ text: text.trim(), origin: variable }))
-          .filter(({ text }) => text !== '')
-      : (typeof value === 'object' ? value : [String(value)]).map((text) => ({
-          text,
-          origin: `--${flag}`,
-        }));
+      ? splitList(env[variable] ?? '').map((text) => ({ text, origin: variable }))
+      : (typeof value === 'object' ? value : [String(value)])
+          .flatMap((text) => (isAddressList === true ? splitAddresses(text) : text))
+          .map((text) => ({ text, origin: `--${flag}` }));
   const given = direct.length > 0 ? direct : givenInFile(file, flag);
   if (given.length > OPTION_VALUES_MAX)
     throw optionError(

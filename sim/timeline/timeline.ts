@@ -17,7 +17,7 @@ import { WorkTimeline } from './work.ts';
  * Matches node log events that are hidden by default, because the timeline has its own lines for
  * them.
  */
-const TOLD_OTHERWISE = /^(?:leader-elected|membership):/;
+const TOLD_OTHERWISE = /^(?:leader-elected|leader-changed|membership):/;
 const QUIET_NOTES = /^(?:session-opened|cell-joining):/;
 const MENDS = /^(?:heal|resumes|starts|ends:|is fast again|regains|its disk recovers)/;
 /** Matches the trace lines that suspend a node's leadership. */

@@ -19,6 +19,8 @@ export interface OptionDefinition {
    * Whether the flag can be repeated. The environment variable then takes a comma-separated list.
    */
   readonly repeatable?: boolean;
+  /** Whether the flag takes a comma-separated list too. Other values may contain commas. */
+  readonly isAddressList?: boolean;
   /** The heading under which the help lists the option. */
   readonly group:
     | 'Node'
@@ -155,6 +157,7 @@ const optionDefinitions = [
     env: 'SKEIN_BOOTSTRAP',
     value: 'ADDR',
     repeatable: true,
+    isAddressList: true,
     group: 'Network',
     fallback: 'none',
     meaning:
@@ -176,6 +179,7 @@ const optionDefinitions = [
     env: 'SKEIN_P2P_HOST',
     value: 'IP',
     repeatable: true,
+    isAddressList: true,
     group: 'Network',
     fallback: 'all addresses',
     meaning:
@@ -195,6 +199,7 @@ const optionDefinitions = [
     env: 'SKEIN_ANNOUNCE',
     value: 'ADDR',
     repeatable: true,
+    isAddressList: true,
     group: 'Network',
     fallback: 'the addresses of the network interfaces',
     meaning:
@@ -242,6 +247,7 @@ const optionDefinitions = [
     env: 'SKEIN_HTTP_ALLOW_HOST',
     value: 'NAME',
     repeatable: true,
+    isAddressList: true,
     group: 'HTTP',
     fallback: 'none',
     meaning: 'Accept this additional name in the Host header, for example that of a reverse proxy.',

@@ -221,3 +221,17 @@ function checkedMultiaddr(text: string, origin: string, expected: string): strin
     );
   }
 }
+
+/** Splits a comma-separated list, and drops its empty items. */
+export function splitList(text: string): string[] {
+  return text
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+}
+
+/** Splits the value of a flag into addresses. A value without any is kept, so that it is refused. */
+export function splitAddresses(text: string): string[] {
+  const addresses = splitList(text);
+  return addresses.length === 0 ? [text] : addresses;
+}

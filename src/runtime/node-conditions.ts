@@ -16,7 +16,7 @@
  */
 import { isNotice, type NodeCondition } from '../core/lib/node-condition.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { Observer } from '../ports/observer.ts';
+import type { NoteLevel, Observer } from '../ports/observer.ts';
 import { CONDITION_TEXT_LENGTH_MAX } from './limits.ts';
 
 export type ConditionCode =
@@ -46,6 +46,8 @@ export type ConditionCode =
   | 'key-unconfirmed'
   /** The node's data directory was written by `skein restore --rehearse`. */
   | 'rehearsal'
+  /** The node has reached none of its `--bootstrap` addresses, and has met no other node. */
+  | 'bootstrap-failed'
   /** The last call of `--discover` failed, timed out or returned an invalid address. */
   | 'discover-failed'
   /** The node's clock differs from the majority's. */
@@ -103,11 +105,7 @@ export class NodeConditions {
       return;
     }
     this.#entries.set(code, { text: shown, since: now, until });
-    this.#observer.notify({
-      level: isNotice({ code }) ? 'info' : 'error',
-      event: code,
-      message: text,
-    });
+    this.#observer.notify({ level: logLevelOf(code), event: code, message: text });
   }
 
   /** Ends a condition, if it is active. */
@@ -125,4 +123,10 @@ export class NodeConditions {
     }
     return troubles;
   }
+}
+
+function logLevelOf(code: ConditionCode): NoteLevel {
+  // Each bootstrap address has had a warning of its own.
+  if (code === 'bootstrap-failed') return 'debug';
+  return isNotice({ code }) ? 'info' : 'error';
 }

@@ -50,6 +50,7 @@ export async function openPorts(
     cgroups,
     workDir,
     opened,
+    troubles,
   }: Basis,
   onClone: (address: string) => void,
 ): Promise<Ports> {
@@ -67,6 +68,7 @@ export async function openPorts(
     },
     blobStream: process.env['SKEIN_BLOB_STREAM'] !== 'off',
     bootstrap: options.bootstrap,
+    conditions: troubles,
     mdns: options.mdns,
     earlySearch,
     announce: options.announce,

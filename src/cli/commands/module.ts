@@ -108,13 +108,15 @@ export function moduleColumns(
   const progress: Column<ModuleJson> = {
     head: 'PROGRESS',
     cell: ({ name }) => shownProgress(modules.get(name)),
+    narrow: { order: 3, moves: true },
   };
   const description: Column<ModuleJson> = {
     head: 'DESCRIPTION',
     cell: (module) => oneLine(module.description ?? ''),
+    narrow: { order: 1, moves: true },
   };
-  const memory: Column<ModuleJson> = { head: 'MEMORY', cell: memoryCell };
-  const cpu: Column<ModuleJson> = { head: 'CPU', cell: cpuCell };
+  const memory: Column<ModuleJson> = { head: 'MEMORY', cell: memoryCell, narrow: { order: 5 } };
+  const cpu: Column<ModuleJson> = { head: 'CPU', cell: cpuCell, narrow: { order: 4 } };
   const before = [
     ...(list.some(hasNotableCpu) ? [cpu] : []),
     ...(list.some((module) => memoryCell(module) !== '') ? [memory] : []),
@@ -173,17 +175,26 @@ const columns = (now: number, titles: ReadonlyMap<string, string>): Column<Modul
     head: 'NODE',
     cell: (module) =>
       oneLine(module.copy === null ? module.node : `${module.node}+${module.copy.node}`),
+    narrow: { order: 7, moves: true },
   },
-  { head: 'ATTEMPT', cell: (module) => (module.attempt === 0 ? '' : String(module.attempt)) },
+  {
+    head: 'ATTEMPT',
+    cell: (module) => (module.attempt === 0 ? '' : String(module.attempt)),
+    narrow: { order: 6 },
+  },
   { head: 'DURATION', cell: (module) => durationOf(module, now) },
   {
     head: 'NOTE',
     cell: (module) =>
       oneLine(
         module.error === null
-          ? withItemTitles(module.note, (name) => titles.get(name))
+          ? withRequeues(
+              module,
+              withItemTitles(module.note, (name) => titles.get(name)),
+            )
           : `${module.error.code}: ${module.error.message}`,
       ),
+    narrow: { order: 2, moves: true },
   },
   { head: 'PEER', cell: (module) => nodeLabel('', module.nodeId).trim(), wide: true },
   { head: 'LOSSES', cell: (module) => String(module.losses), wide: true },
@@ -199,6 +210,13 @@ const columns = (now: number, titles: ReadonlyMap<string, string>): Column<Modul
   { head: 'HOLDERS', cell: holders, wide: true },
   { head: 'NEEDS', cell: (module) => oneLine(module.needs.join(',')), wide: true },
 ];
+
+/** Adds the requeues to a note. The note of a module that is ready again has them already. */
+function withRequeues({ losses, phase }: ModuleJson, note: string): string {
+  if (losses === 0 || (phase === 'ready' && note !== '')) return note;
+  const requeues = losses === 1 ? 'requeued: node lost' : `requeued ${losses} times: node lost`;
+  return note === '' ? requeues : `${note}; ${requeues}`;
+}
 
 /**
  * Lists the module's artifacts. Those of a failed module are marked, because they are not results.

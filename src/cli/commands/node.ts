@@ -2,7 +2,7 @@
 import { formatCount } from '../../core/text/count.ts';
 import { shortSpan } from '../../core/text/duration.ts';
 import { roundTripText } from '../../core/text/link.ts';
-import { sizeText } from '../../core/text/size.ts';
+import { shortSize, sizeText } from '../../core/text/size.ts';
 import type { NodeJson, NodeWorkJson } from '../../http/views/cluster.ts';
 import { isAbsenceTool, isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -42,11 +42,14 @@ const list = defineCommand({
     const whole = await client.call('GET /api/v1/nodes');
     const paint = painter(hasColour(io, io.stdout));
     const shown = columns.map((column) => redIfOffline(column, paint));
+    const isCompact = io.stdout.isTTY && flags.output !== 'wide';
+    const hasLabels = whole.nodes.some((node) => labelsColumn.cell(node) !== '');
     printList({
       whole,
       rows: whole.nodes,
       columns: [
         ...shown,
+        ...(isCompact ? [memoryColumn, ...(hasLabels ? [labelsColumn] : [])] : []),
         ...(whole.nodes.some(({ capabilities }) => capabilities.gpuDevices) ? [gpusColumn] : []),
         ...(whole.nodes.some(({ troubles }) => troubles !== undefined) ? [conditionsColumn] : []),
         ...(flags.output === 'wide' ? [] : [versionColumn]),
@@ -189,6 +192,7 @@ export const nodeCommand = defineCommand({
 const conditionsColumn: Column<NodeJson> = {
   head: 'CONDITIONS',
   cell: ({ troubles = [] }) => oneLine(troubles.map(({ code }) => code).join(',')),
+  narrow: { order: 8, moves: true },
 };
 
 /** This column is shown only if at least one node has GPUs to assign. */
@@ -198,34 +202,60 @@ const gpusColumn: Column<NodeJson> = {
     gpuDevices === undefined ? '' : `${gpusUsed.length}/${gpuDevices.length}`,
 };
 
-const versionColumn: Column<NodeJson> = { head: 'VERSION', cell: (node) => oneLine(node.version) };
+const versionColumn: Column<NodeJson> = {
+  head: 'VERSION',
+  cell: (node) => oneLine(node.version),
+  narrow: { order: 4 },
+};
+
+/** Only a terminal has this column, because scripts pick the others by position. */
+const memoryColumn: Column<NodeJson> = {
+  head: 'MEMORY',
+  cell: ({ capabilities: { memory } }) => (memory === 0 ? '' : shortSize(memory)),
+  narrow: { order: 9 },
+};
+
+const labelsColumn: Column<NodeJson> = {
+  head: 'LABELS',
+  cell: (node) => pairs(node.capabilities.labels),
+  narrow: { order: 7, moves: true },
+};
 
 /** These columns come last, because scripts pick the others by position. */
 const buildColumns: Column<NodeJson>[] = [
-  { head: 'COMMIT', cell: (node) => oneLine(shortCommit(node.commit)) },
-  { head: 'LEVEL', cell: (node) => String(node.level ?? '') },
+  { head: 'COMMIT', cell: (node) => oneLine(shortCommit(node.commit)), narrow: { order: 2 } },
+  { head: 'LEVEL', cell: (node) => String(node.level ?? ''), narrow: { order: 3 } },
 ];
 
 const columns: Column<NodeJson>[] = [
   { head: 'NAME', cell: (node) => `${oneLine(node.name)}${node.self ? '*' : ''}` },
-  { head: 'PEER', cell: (node) => shortPeer(node.nodeId) },
-  { head: 'ROLE', cell: (node) => node.role },
+  { head: 'PEER', cell: (node) => shortPeer(node.nodeId), narrow: { order: 1 } },
+  { head: 'ROLE', cell: roleText },
   { head: 'STATE', cell: stateText },
   { head: 'SLOTS', cell: (node) => `${node.slotsUsed}/${node.capabilities.slots}` },
-  { head: 'LOAD', cell: (node) => node.load.toFixed(2) },
-  { head: 'SEEN', cell: (node) => (node.self ? 'now' : shortSpan(node.lastSeenMs)) },
+  { head: 'LOAD', cell: (node) => node.load.toFixed(2), narrow: { order: 6 } },
+  {
+    head: 'SEEN',
+    cell: (node) => (node.self ? 'now' : shortSpan(node.lastSeenMs)),
+    narrow: { order: 5 },
+  },
   {
     head: 'OS/ARCH',
     cell: (node) => oneLine(`${node.capabilities.os}/${node.capabilities.arch}`),
     wide: true,
   },
-  { head: 'LABELS', cell: (node) => pairs(node.capabilities.labels), wide: true },
+  { ...labelsColumn, wide: true },
   { head: 'TOOLS', cell: (node) => toolsText(node.capabilities), wide: true },
   { ...versionColumn, wide: true },
   { head: 'TRANSPORT', cell: (node) => node.transport ?? '', wide: true },
   { head: 'ADDRESSES', cell: (node) => oneLine(node.addresses.join(',')), wide: true },
   { head: 'ID', cell: (node) => node.nodeId, wide: true },
 ];
+
+/** An offline node has no role, although it may stay in the configuration for a while. */
+function roleText({ state, role }: NodeJson): string {
+  return state === 'dead' ? '' : role;
+}
 
 function stateText({ state, stopped, asleep, away }: NodeJson): string {
   if (asleep) return 'asleep';
@@ -290,7 +320,9 @@ function linkRows({
     ['Upload', speed(sendBytesPerSecond)],
     [
       'Latency',
-      roundTripMs === 0 ? 'not measured yet' : `${roundTripText(roundTripMs)} round trip`,
+      roundTripMs === 0
+        ? 'not measured yet; to measure it, run `skein bench`'
+        : `${roundTripText(roundTripMs)} round trip`,
     ],
   ];
 }
@@ -301,7 +333,13 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['Node', `${oneLine(node.name)} (${node.nodeId})${node.self ? ', serving this request' : ''}`],
     [
       'State',
-      `${stateText(node)}, ${node.role}${node.self ? '' : `, last seen ${shortSpan(node.lastSeenMs)} ago`}`,
+      [
+        stateText(node),
+        roleText(node),
+        node.self ? '' : `last seen ${shortSpan(node.lastSeenMs)} ago`,
+      ]
+        .filter(Boolean)
+        .join(', '),
     ],
     ...(node.troubles ?? []).map((trouble): [string, string] => [
       'Condition',

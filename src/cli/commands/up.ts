@@ -100,14 +100,15 @@ async function up(
     options.logFormat === 'pretty' || (options.logFormat === 'auto' && io.stdout.isTTY);
   let { name } = options;
   const counts = eventCounts();
-  const observer = tee(
-    counts,
-    nodeObserver(io, options, isPretty, () => name),
-  );
-  for (const message of suspectVariables(io.env))
-    observer.notify({ level: 'warn', event: 'option-suspect', message });
+  const log = nodeObserver(io, options, isPretty, () => name);
+  const observer: Observer = tee(counts, {
+    notify: (note) =>
+      log.notify(isPretty && joiner.replaces(note) ? { ...note, level: 'debug' } : note),
+  });
   const stopper = new Stopper(observer, io.ignoresHangup);
   const joiner = new Joiner({ io, flags, options, observer, restart: () => stopper.restart() });
+  for (const message of suspectVariables(io.env))
+    observer.notify({ level: 'warn', event: 'option-suspect', message });
   const offs = (['SIGINT', 'SIGTERM', 'SIGHUP'] as const).map((signal) =>
     io.onSignal(signal, () => stopper.signal(signal)),
   );
@@ -138,7 +139,8 @@ async function up(
         data: startData(node, VERSION),
       });
       if (isFirstStart) reportReady(io, options, observer);
-      const watches = [logFaultTolerance(node.api, observer), joiner.watch(node)];
+      const isPremature = (): boolean => isPretty && joiner.expectsInvitation;
+      const watches = [logFaultTolerance(node.api, observer, isPremature), joiner.watch(node)];
       const { code, error } = await node.exited;
       for (const stopWatching of watches) stopWatching();
       if (error !== undefined) throw error;

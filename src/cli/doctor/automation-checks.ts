@@ -1,4 +1,4 @@
-/** Reports the problems that the cluster has found with its secrets, triggers and `--discover` commands. */
+/** Reports the problems that the cluster has found with its secrets, triggers and discovery of nodes. */
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
 import { fail, warn, type Check } from './check.ts';
@@ -9,6 +9,9 @@ export function automationChecks({ troubles = [], triggerProblems = [] }: Status
     ...troubles
       .filter(({ code }) => code === 'secret-unreadable')
       .map(({ text }) => fail('secrets', text, 'Run `skein secret list` to see their states.')),
+    ...troubles
+      .filter(({ code }) => code === 'bootstrap-failed')
+      .map(({ text }) => warn('bootstrap', text, 'The checks of each address below say why.')),
     ...troubles
       .filter(({ code }) => code === 'discover-failed')
       .map(({ text }) =>

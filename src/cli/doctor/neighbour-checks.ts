@@ -7,6 +7,7 @@ import { probePeer } from '../../io/diagnosis/peer-probe.ts';
 import { joinAddresses } from '../../io/libp2p/paths/ranking.ts';
 import { NEIGHBOURS_MAX } from '../../io/libp2p/limits.ts';
 import { warn, type Check } from './check.ts';
+import { explainGivenAddress } from './default-port.ts';
 import { explainFailure, shownAddress } from './probe-failure.ts';
 
 interface NeighbourChecksInit {
@@ -51,7 +52,10 @@ async function probe(
   if (source === 'bootstrap' && result.failure === 'self') return [];
   const peer = shownAddress(address);
   if (result.failure === 'key') return [otherKeyCheck({ address: peer, source })];
-  const { detail, advice } = explainFailure(result.failure, address, result.reason);
+  const { detail, advice } =
+    source === 'bootstrap'
+      ? await explainGivenAddress(address, result, { psk, ownIds })
+      : explainFailure(result.failure, address, result.reason);
   return [{ ...warn('neighbour', detail, advice), peer, cause: result.failure }];
 }
 

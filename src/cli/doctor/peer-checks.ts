@@ -2,11 +2,12 @@
 import { shortSpan } from '../../core/text/duration.ts';
 import { shortSize } from '../../core/text/size.ts';
 import type { LinkMeasures } from '../../io/diagnosis/measure-link.ts';
-import { probePeer, type ProbeResult } from '../../io/diagnosis/peer-probe.ts';
+import { probePeer, type ProbeFailure, type ProbeResult } from '../../io/diagnosis/peer-probe.ts';
 import type { Hello } from '../../io/libp2p/channels/hello.ts';
 import { VERSION } from '../../version.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
-import { explainFailure, shownAddress } from './probe-failure.ts';
+import { explainGivenAddress } from './default-port.ts';
+import { explainFailure, shownAddress, type Explanation } from './probe-failure.ts';
 
 export interface Peer {
   /** The peer's multiaddrs, best first. One working address is enough. */
@@ -29,6 +30,8 @@ export interface PeerChecksInit {
 
 const SKEW_MS_MAX = 2000;
 const BYTES_PER_SECOND_MIN = 1_000_000;
+const DIALLED = pass('dial', 'a node accepts connections');
+const SAME_KEY = pass('key', 'the handshake succeeded');
 
 export async function peerChecks(init: PeerChecksInit): Promise<Check[]> {
   const probes = await Promise.all(
@@ -51,7 +54,16 @@ export async function peerChecks(init: PeerChecksInit): Promise<Check[]> {
       'hello' in result
         ? await probePeer(address, init.psk, { expected: result.peer, measure: true })
         : result;
-    checks.push(...checksOf(address, last, init).map((check) => ({ ...check, peer })));
+    const found =
+      'hello' in last
+        ? successChecks(last, init)
+        : failureChecks(
+            last.failure,
+            nodeId === undefined
+              ? await explainGivenAddress(address, last, init)
+              : explainFailure(last.failure, address, last.reason),
+          );
+    checks.push(...found.map((check) => ({ ...check, peer })));
   }
   return checks;
 }
@@ -84,16 +96,17 @@ function ownAddressCheck(address: string, isBootstrap: boolean): Check {
   return { ...warn('dial', detail, advice), cause: 'self' };
 }
 
-function checksOf(address: string, result: ProbeResult, init: PeerChecksInit): Check[] {
-  const dial = pass('dial', 'a node accepts connections');
-  const key = pass('key', 'the handshake succeeded');
-  if ('hello' in result)
-    return [dial, key, ...helloChecks(result.hello, init), ...linkChecks(result.measures, init)];
-  const { failure } = result;
-  const { detail, advice } = explainFailure(failure, address, result.reason);
+function successChecks(
+  { hello, measures }: Extract<ProbeResult, { hello: Hello }>,
+  init: PeerChecksInit,
+): Check[] {
+  return [DIALLED, SAME_KEY, ...helloChecks(hello, init), ...linkChecks(measures, init)];
+}
+
+function failureChecks(failure: ProbeFailure, { detail, advice }: Explanation): Check[] {
   const failed = (check: string): Check => ({ ...fail(check, detail, advice), cause: failure });
-  if (failure === 'version') return [dial, key, failed('versions')];
-  return failure === 'key' ? [dial, failed('key')] : [failed('dial')];
+  if (failure === 'version') return [DIALLED, SAME_KEY, failed('versions')];
+  return failure === 'key' ? [DIALLED, failed('key')] : [failed('dial')];
 }
 
 function helloChecks({ version, clusterName }: Hello, init: PeerChecksInit): Check[] {

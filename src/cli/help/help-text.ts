@@ -1,4 +1,5 @@
 /** Lays out a help page for a terminal of a given width. */
+import { wrap } from '../output/wrap.ts';
 import type { HelpSection } from './documented-command.ts';
 import type { HelpPage } from './help-page.ts';
 
@@ -38,16 +39,4 @@ function sectionText({ heading, rows }: HelpSection, width: number): string {
     return [(INDENT + term).padEnd(column) + first.slice(column), ...rest];
   });
   return [`${heading}:`, ...lines].join('\n');
-}
-
-/** Breaks text at spaces into lines that begin with `prefix`. Only a single word can make a line exceed `width`. */
-function wrap(text: string, width: number, prefix = ''): string[] {
-  const lines: string[] = [];
-  for (const word of text.split(' ')) {
-    const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= width)
-      lines[lines.length - 1] = `${last} ${word}`;
-    else lines.push(prefix + word);
-  }
-  return lines;
 }

@@ -18,6 +18,13 @@ const POLL_MS = 500;
 /** How long a node that mDNS found is passed over, so that a `--bootstrap` address can answer. */
 const BOOTSTRAP_WAIT_MS = 15_000;
 
+/** The events that would repeat the request for an invitation, or push it up the screen. */
+const DISTRACTIONS: ReadonlySet<string> = new Set([
+  'key-mismatch',
+  'cell-founded',
+  'leader-elected',
+]);
+
 type Progress = 'again' | 'done';
 
 interface JoinerInit {
@@ -63,6 +70,19 @@ export class Joiner implements Observer {
     if (event === 'key-mismatch' && this.#node) void this.#askForInvitation(this.#node);
     if (event === 'bootstrap-unreachable' || event === 'bootstrap-unresolved')
       this.#stopAwaitingBootstrap();
+  }
+
+  /** Whether the node has asked for an invitation and is still alone, or may be about to ask. */
+  get expectsInvitation(): boolean {
+    if (this.#node === undefined) return false;
+    return (this.#hasAsked || this.#awaitsBootstrap) && this.#isAlone(this.#node);
+  }
+
+  /** Whether a log for people should omit this note, in favour of the request for an invitation. */
+  replaces({ event }: Note): boolean {
+    if (!DISTRACTIONS.has(event)) return false;
+    if (this.#node === undefined) return event === 'key-mismatch' && this.#target === undefined;
+    return (this.#hasAsked || event === 'key-mismatch') && this.#isAlone(this.#node);
   }
 
   /** @throws SkeinError OPTION_INVALID if the node cannot join. It then continues unchanged. */

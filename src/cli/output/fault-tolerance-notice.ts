@@ -12,11 +12,13 @@ const LOOKS_MIN = 4;
 
 /**
  * Starts polling the cluster status.
+ * @param isPremature Whether the message must wait, because the node may join another cluster.
  * @returns A function that stops the polling.
  */
 export function logFaultTolerance(
   api: Pick<RunningNode['api'], 'status'>,
   observer: Observer,
+  isPremature: () => boolean = () => false,
 ): () => void {
   let before = '';
   let looks = 0;
@@ -24,6 +26,7 @@ export function logFaultTolerance(
     const { quorum, advice, safer, node, replication } = api.status();
     const isIn =
       quorum &&
+      !isPremature() &&
       replication?.checking !== true &&
       (node.phase === 'member' || node.phase === 'worker');
     const message = isIn ? [advice, safer].filter((text) => text !== '').join('; ') : '';

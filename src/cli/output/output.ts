@@ -2,7 +2,7 @@
 import { yaml } from '../../options/yaml-library.ts';
 import { hasControls } from '../../terminal/sanitize.ts';
 import { line, type CliIo } from '../io.ts';
-import { table, type Column } from './table.ts';
+import { table, tableWidth, type Column } from './table.ts';
 
 export const formats = ['table', 'wide', 'json', 'yaml', 'name', 'jsonl'] as const;
 export type Format = (typeof formats)[number];
@@ -38,7 +38,7 @@ export function printList<T>(io: CliIo, format: Format, listing: Listing<T>): vo
     case 'wide':
       line(
         rows.length === 0 ? io.stderr : io.stdout,
-        rows.length === 0 ? empty : table(rows, columns, format === 'wide'),
+        rows.length === 0 ? empty : table(rows, columns, format === 'wide', tableWidth(io.stdout)),
       );
   }
 }

@@ -38,7 +38,7 @@ export function describeStatus(
       ...attentionRows(report, now, paint),
       ...scheduleRows(report, paint),
     ],
-    clusterRows(report, paint),
+    clusterRows(report, isVerbose, paint),
     isVerbose ? consensusRows(report.status, paint) : [],
   ];
   return sections
@@ -90,7 +90,9 @@ function attentionRows({ status, active }: StatusReport, now: number, paint: Pai
     warn(
       'Condition',
       `${nodeLabel(name, nodeId)}: ${nodeConditionText(condition)}`,
-      `See the node: skein node view ${shellQuote(name)}`,
+      condition.code === 'bootstrap-failed'
+        ? 'Find out why, on that host: skein doctor'
+        : `See the node: skein node view ${shellQuote(name)}`,
     );
   for (const { summary, advice } of (status.neighbours ?? []).map(neighbourText))
     warn('Neighbour', summary, advice);
@@ -124,10 +126,18 @@ function scheduleRows({ triggers }: StatusReport, paint: Paint): Row[] {
   return rows;
 }
 
-function clusterRows({ status, active, workers }: StatusReport, paint: Paint): Row[] {
+function clusterRows(
+  { status, active, workers }: StatusReport,
+  isVerbose: boolean,
+  paint: Paint,
+): Row[] {
   const uncounted = active?.drained.length ? ', not counting the slots of drained nodes' : '';
   const rows: Row[] = [
     ['Nodes', nodesText(status) + uncounted],
+    // With `--verbose`, the leader is listed beside the voters.
+    ...(isVerbose
+      ? []
+      : [['Leader', oneLine(status.leader) || noLeaderText(status, paint)] as const]),
     ['Runs', runsText(status)],
     ['Tolerance', ...losses(status, paint)],
   ];
@@ -150,13 +160,17 @@ function consensusRows(status: StatusJson, paint: Paint): Row[] {
     [
       'Leader',
       status.leader === ''
-        ? paint('red', status.cutOff === true ? 'none: this node is cut off' : 'none known')
+        ? noLeaderText(status, paint)
         : `${nodeLabel(oneLine(status.leader), status.leaderId)}${status.term > 0 ? `, term ${status.term}` : ''}`,
     ],
     ['Voters', membersText(status.voters, paint)],
     ['Standbys', membersText(status.standbys, paint, status.health?.away)],
     ['Log', logText(status)],
   ];
+}
+
+function noLeaderText({ cutOff }: StatusJson, paint: Paint): string {
+  return paint('red', cutOff === true ? 'none: this node is cut off' : 'none known');
 }
 
 function workersText(workers: StatusReport['workers']): string {

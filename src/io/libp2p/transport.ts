@@ -39,7 +39,7 @@ import { localNetworks } from './paths/local-networks.ts';
 import { pathCost } from './paths/path-cost.ts';
 import { dialOrder, joinAddresses, pathKind, rankAddresses } from './paths/ranking.ts';
 import { StreamSockets } from './blob-stream/sockets.ts';
-import { Bootstrap } from './discovery/bootstrap.ts';
+import { Bootstrap, type BootstrapInit } from './discovery/bootstrap.ts';
 import { listInterfaces, type NetworkInterface } from './discovery/interfaces.ts';
 import type { CloneCheckInit } from './discovery/clone-check.ts';
 import { CloneProbe } from './discovery/clone-probe.ts';
@@ -95,6 +95,8 @@ export interface Libp2pTransportInit {
   readonly blobStream?: boolean;
   /** Multiaddrs, `host:port` or DNS names. */
   readonly bootstrap: readonly string[];
+  /** Receives the condition of a node that reaches none of its bootstrap addresses. */
+  readonly conditions?: BootstrapInit['conditions'];
   readonly mdns: boolean;
   /** The search that began before this transport's code was loaded. */
   readonly earlySearch?: EarlySearch | undefined;
@@ -602,6 +604,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       rated: ({ connection, cost }) => this.#betterPath.rated(connection, cost),
       up: (peer) => {
         this.keys.peerUp();
+        bootstrap.peerUp();
         const { connection, cost } = table.primary(peer)!;
         const address = connection.remoteAddr.toString();
         // An inbound WebSocket may come from a proxy, whose host is not the peer's.
@@ -639,6 +642,7 @@ class TransportOnLibp2p implements Libp2pTransport {
     });
     const bootstrap = new Bootstrap({
       entries: this.#init.bootstrap,
+      conditions: this.#init.conditions,
       clock,
       notes,
       connectedAt: (address) => dialer.knownAt(address, (peer) => table.hasLink(peer)),

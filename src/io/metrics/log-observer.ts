@@ -84,16 +84,19 @@ const protocolFields: ReadonlySet<string> = new Set([
   'standbys',
   'removed',
 ]);
+/** Fields that the messages about modules give in other words, or that only programs need. */
+const moduleFields: ReadonlySet<string> = new Set(['runId', 'module', 'attempt', 'durationMs']);
+const MODULE_EVENTS: ReadonlySet<string> = new Set(['module-started', 'module-ended']);
 const PEER_ID = /\b12D3Koo\w{45}/;
 
 /**
  * Returns the writer for the human-readable format. It omits protocol fields and peer IDs from
- * `info` lines, unless the log level is `debug`.
+ * `info` lines, and fields that repeat the message from all lines, unless the log level is `debug`.
  */
 function prettyWriter({ level: minimum, output, colour = false, now = Date.now }: LogInit): Write {
   const paint = (style: (typeof colours)[NoteLevel], text: string): string =>
     colour ? styled(style, text) : text;
-  return ({ level, message, data }) => {
+  return ({ level, event, message, data }) => {
     const at = new Date(now());
     const two = (value: number): string => String(value).padStart(2, '0');
     const time = `${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}.${String(at.getMilliseconds()).padStart(3, '0')}`;
@@ -101,6 +104,7 @@ function prettyWriter({ level: minimum, output, colour = false, now = Date.now }
     const isBrief = level === 'info' && minimum !== 'debug';
     const pairs = Object.entries(rest)
       .filter(([, value]) => value !== message)
+      .filter(([key, value]) => minimum === 'debug' || !isRepeated({ event, message }, key, value))
       .filter(
         ([key, value]) => !isBrief || !(protocolFields.has(key) || PEER_ID.test(shown(value))),
       )
@@ -116,6 +120,21 @@ function prettyWriter({ level: minimum, output, colour = false, now = Date.now }
     // Indent continuation lines, so that a newline in user-supplied text cannot forge a log entry.
     output.write(`${entry.replaceAll('\n', '\n  ')}\n`);
   };
+}
+
+function isRepeated(
+  { event, message }: Pick<Note, 'event' | 'message'>,
+  key: string,
+  value: unknown,
+): boolean {
+  if (MODULE_EVENTS.has(event) && moduleFields.has(key)) return true;
+  if (typeof value !== 'string' || value === '') return false;
+  return inWords(message).includes(inWords(value));
+}
+
+/** Puts spaces around each word of a text, so that a search finds only whole words. */
+function inWords(text: string): string {
+  return ` ${text.replaceAll(/[^\p{L}\p{N}]+/gu, ' ').trim()} `;
 }
 
 /** Formats a value: a single word as is, anything else as JSON. */

@@ -5,6 +5,7 @@
  */
 import { REUSE_REQUESTED } from '../../core/cell/images/pins.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
+import { rowNames, valueNames } from '../../core/cell/state/names/value-names.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { NodeContext } from '../context.ts';
 import { MODULES_LOGGED_PER_SECOND_MAX } from '../limits.ts';
@@ -26,8 +27,8 @@ const STOPS: ReadonlySet<string> = new Set([
 
 type Result = 'succeeded' | 'failed' | 'stopped';
 type Counts = Record<'started' | Result, number>;
-type Logged = Pick<Execution, 'runId' | 'runName' | 'attempt'> & {
-  readonly spec: { readonly name: string };
+type Logged = Pick<Execution, 'runId' | 'runName' | 'attempt' | 'item'> & {
+  readonly spec: Pick<Execution['spec'], 'name' | 'rows'>;
 };
 
 export class ModuleLog {
@@ -45,12 +46,12 @@ export class ModuleLog {
    * Logs the start of an execution.
    * @returns The function that logs its end.
    */
-  started({ runId, runName, spec, attempt }: Logged): (outcome: Outcome) => void {
+  started({ runId, runName, spec, attempt, item }: Logged): (outcome: Outcome) => void {
     const startedAt = this.#context.now();
     const isLogged = this.#mayLog(startedAt);
     const module = spec.name;
     const subject = (): string =>
-      `module ${module} of ${runName}${attempt > 1 ? ` (attempt ${attempt})` : ''}`;
+      `module ${titleOf(spec, item)} of ${runName}${attempt > 1 ? ` (attempt ${attempt})` : ''}`;
     if (isLogged)
       this.#context.note('info', 'module-started', `${subject()} started`, {
         runId,
@@ -115,4 +116,15 @@ export class ModuleLog {
 function resultOf({ ok, error }: Outcome): Result {
   if (ok || error?.code === REUSE_REQUESTED) return 'succeeded';
   return STOPS.has(error?.code ?? '') ? 'stopped' : 'failed';
+}
+
+/**
+ * Names an item after its value, as in `build (linux)`. A node is sent no other items and no names
+ * of files, so a file keeps its number.
+ */
+function titleOf({ name, rows }: Logged['spec'], item: Logged['item']): string {
+  const value = item?.written ?? item?.value ?? null;
+  if (value === null) return name;
+  const [itemName = ''] = rows === undefined ? valueNames([value]) : rowNames([value]);
+  return itemName === '' ? name : `${name.replace(/\[\d+\]$/, '')} (${itemName})`;
 }

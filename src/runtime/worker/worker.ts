@@ -15,6 +15,7 @@ import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
 import { Executions, type Assigned, type ExecutionsHooks } from './executions.ts';
 import { FirstClaims } from './first-claims.ts';
+import { LeaderLog } from './leader-log.ts';
 import { ReceivedNeeds } from './received-needs.ts';
 import { WorkerLease, type LeaseHooks } from '../fencing/worker-lease.ts';
 import { VoterPoll, type VoterPollHooks } from '../fencing/voter-poll.ts';
@@ -88,6 +89,7 @@ export class Worker {
   readonly #firstClaims: FirstClaims;
   #cell: CellId | '' = '';
   #leader: NodeId | '' = '';
+  readonly #leaderLog: LeaderLog;
   #leaderAnswered = false;
   /** The cell of all sessions so far. It is undefined before the first, and '' if they differ. */
   #onlyCell: CellId | '' | undefined;
@@ -116,6 +118,7 @@ export class Worker {
 
   constructor(context: NodeContext, hooks: WorkerHooks) {
     this.#context = context;
+    this.#leaderLog = new LeaderLog(context);
     this.#hooks = hooks;
     this.lease = new WorkerLease(context, hooks);
     this.#poll = new VoterPoll(context, this.lease, {
@@ -577,6 +580,7 @@ export class Worker {
     // because their modules hold slots and block dependents.
     if (!this.#leaderAnswered) this.results.resend();
     this.#leaderAnswered = true;
+    this.#leaderLog.answered(from);
     this.#hooks.answered(message);
     if (!message.known) {
       this.#session = { state: 'none' };

@@ -179,7 +179,12 @@ function conditions(): Problem[] {
           <span class="muted small">for {roughDuration(forMs)}</span>
         </>
       ),
-      actions: <Drain nodeId={nodeId} name={name} />,
+      actions:
+        code === 'bootstrap-failed' ? (
+          <InlineCodeText text="Run `skein doctor` on its host" />
+        ) : (
+          <Drain nodeId={nodeId} name={name} />
+        ),
     }));
 }
 

@@ -14,7 +14,7 @@ import { hasColour, line, type CliIo } from '../../io.ts';
 import { moduleColumns, progressOfRun, withProgress } from '../module.ts';
 import { printData, isHumanReadable } from '../../output/output.ts';
 import { explainedBlocks, policyLine, summaryBlock, usageBlock } from '../../output/render.ts';
-import { table, type Column } from '../../output/table.ts';
+import { table, tableWidth, type Column } from '../../output/table.ts';
 import { areAllFailuresShown, failureBlocks, type FailureAdvice } from '../../output/failures.ts';
 import { availableRun, reportUnavailable } from '../../client/available.ts';
 import { artifactBlocks } from './artifact-list.ts';
@@ -213,6 +213,7 @@ function describeRun(
       run.moduleList,
       !wide && areAllFailuresShown(run) ? columns.map(withoutErrorMessages) : columns,
       wide,
+      tableWidth(io.stdout),
     ),
     ...artifactBlocks(run, wide),
     ...failureBlocks(run, paint, { advice }),

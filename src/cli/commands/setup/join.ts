@@ -4,6 +4,7 @@ import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
 import { programName } from '../../../io/program-name.ts';
 import { resolveOptions } from '../../../options.ts';
 import { configPath, parseConfig, readConfigText } from '../../../options/config-file.ts';
+import { splitAddresses } from '../../../options/values.ts';
 import { lenientText } from '../../../pipeline/text/decode-text.ts';
 import { joinRunningNode, runningNodeIds } from '../../join/running-nodes.ts';
 import { saveInvitation } from '../../join/save-invitation.ts';
@@ -46,7 +47,10 @@ export const joinCommand = defineCommand({
     const dataDirs = (): string[] => (dataDir === '' ? knownDataDirs(io.env) : [dataDir]);
     const request = await saveInvitation(
       io,
-      { ...invitation, addresses: flags.bootstrap ?? invitation.addresses },
+      {
+        ...invitation,
+        addresses: flags.bootstrap?.flatMap(splitAddresses) ?? invitation.addresses,
+      },
       {
         path,
         keyFile,

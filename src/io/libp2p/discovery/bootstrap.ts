@@ -1,11 +1,15 @@
 /**
  * Dials the `--bootstrap` addresses indefinitely, and resolves DNS names again for each attempt.
  * The first handshake reveals which peer is at an address. The address is not dialled again while
- * that peer stays connected.
+ * that peer stays connected. A node that reaches none of them has the condition `bootstrap-failed`
+ * until it meets its first peer.
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
+import { pluralize } from '../../../core/text/count.ts';
+import { formatList } from '../../../core/text/list.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
+import type { NodeConditions } from '../../../runtime/node-conditions.ts';
 import { addressAt, bareAddress, hostPort, peerOf, webSocketUrl } from '../addresses.ts';
 import { joinAddresses } from '../paths/ranking.ts';
 import { backoffMs } from '../backoff.ts';
@@ -19,6 +23,7 @@ export interface BootstrapInit {
   readonly entries: readonly string[];
   readonly clock: Clock;
   readonly notes: TransportLog;
+  readonly conditions?: Pick<NodeConditions, 'report' | 'clear'> | undefined;
   /** Returns a connected peer that is known to have this address. */
   readonly connectedAt: (address: string) => NodeId | undefined;
   /**
@@ -48,11 +53,13 @@ interface Entry {
 
 /** A bootstrap address is reported if this many attempts fail before any has succeeded. */
 const ATTEMPTS_BEFORE_WARNING = 3;
+const ADDRESSES_NAMED_MAX = 3;
 
 export class Bootstrap {
   readonly #init: BootstrapInit;
   readonly #entries: Entry[];
   #stopped = false;
+  #hasMetPeer = false;
 
   constructor(init: BootstrapInit) {
     this.#init = init;
@@ -67,6 +74,12 @@ export class Bootstrap {
 
   start(): void {
     for (const entry of this.#entries) this.#schedule(entry, 0);
+  }
+
+  /** Handles a new peer, however it was found. If it is lost later, it is reported as offline. */
+  peerUp(): void {
+    this.#hasMetPeer = true;
+    this.#init.conditions?.clear('bootstrap-failed');
   }
 
   /**
@@ -113,7 +126,24 @@ export class Bootstrap {
     const isRejected = addresses.some(this.#init.isRejectedAt);
     if (isUnanswered && !isRejected && entry.failures === ATTEMPTS_BEFORE_WARNING)
       this.#warnUnreachable(entry);
+    if (!this.#hasMetPeer) this.#updateCondition();
     this.#schedule(entry, all ? REDIAL_BACKOFF_MS_MAX : backoffMs(entry.failures, Math.random()));
+  }
+
+  #updateCondition(): void {
+    const { conditions, isRejectedAt } = this.#init;
+    // All hosts may share one list, which then has this node's own address.
+    const others = this.#entries.filter((entry) => entry.failures > 0 || !leadsTo(entry, 'self'));
+    const isUnanswered = ({ failures, addresses }: Entry): boolean =>
+      failures >= ATTEMPTS_BEFORE_WARNING && !addresses.some(isRejectedAt);
+    if (others.length === 0 || !others.every(isUnanswered))
+      return conditions?.clear('bootstrap-failed');
+    const names = others.map(({ text }) => joinAddresses([text])[0] ?? text);
+    const noun = pluralize(names.length, 'address', 'addresses');
+    conditions?.report(
+      'bootstrap-failed',
+      `no node answers at the bootstrap ${noun} ${formatList(names, { max: ADDRESSES_NAMED_MAX })}, so this node works alone`,
+    );
   }
 
   #warnUnreachable({ text }: Entry): void {
@@ -159,6 +189,6 @@ export class Bootstrap {
   }
 }
 
-function leadsTo({ found }: Entry, peer: NodeId): boolean {
+function leadsTo({ found }: Entry, peer: NodeId | 'self'): boolean {
   return [...found.values()].includes(peer);
 }

@@ -177,5 +177,13 @@ function safety(
     ...((quorum || context.init.vote) && takeoverDelay(runtime)),
     ...(replication && { files: replication }),
   });
-  return { advice: losses, safer };
+  return { advice: losses, safer: online.length === 1 && triesToJoin(runtime) ? '' : safer };
+}
+
+/** Whether this node is meant to join another cluster, so that nobody should add nodes to it. */
+function triesToJoin({ context: { troubles, ports } }: NodeRuntime): boolean {
+  return (
+    troubles.list().some(({ code }) => code === 'bootstrap-failed') ||
+    (ports.neighbours?.() ?? []).some(({ source }) => source === 'bootstrap')
+  );
 }

@@ -44,7 +44,8 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       ...(transport && { transport }),
       ...(addressInUse !== undefined && { addressInUse }),
       capabilities: beacon.capabilities,
-      slotsUsed: slotsUsed(runtime, beacon.node) ?? beacon.slotsUsed,
+      slotsUsed:
+        state === 'dead' ? 0 : (slotsUsed(runtime, beacon.node) ?? (isGone ? 0 : beacon.slotsUsed)),
       ...(!isGone && beacon.gpusUsed && { gpusUsed: beacon.gpusUsed }),
       load: beacon.load,
       ...beacon.room,
