@@ -1,4 +1,5 @@
 /** These files share a browser and a single node. */
+import './page-graph.e2e.ts';
 import './page-pipeline.e2e.ts';
 import './page-results.e2e.ts';
 import './page-summary.e2e.ts';

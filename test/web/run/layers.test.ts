@@ -31,7 +31,7 @@ test('the run graph omits transitive edges and routes long edges between cards',
   const long = lines.find(({ from, to }) => from === 5 && to === 4)!;
   assert.equal(long.through.length, 3);
   assert.ok(Math.abs(long.through[1]! - cards[2]!.at) > 0.5);
-  assert.equal(cards[3]!.layer, 2, 'a root is placed just before its dependent');
+  assert.equal(cards[3]!.layer, 0, 'a root is in the first wave');
 });
 
 test('cards in the run graph never overlap, and edges point from dependencies to dependents', () => {

@@ -16,14 +16,15 @@ import type { Box } from '../squares.ts';
 import { sumOf, type Step } from '../steps.ts';
 import type { Size } from './geometry.ts';
 import { MATRIX_ITEMS_MAX, matrixOf, type Matrix } from './matrix.ts';
+import { titleWidth } from './title-width.ts';
 
 /** Groups of up to this many modules list them. */
 const LISTED_MAX = 12;
 /** Longer lists have two columns. */
 const COLUMN_ROWS_MAX = 6;
 const TILES_PER_ROW = 10;
-/** These sizes in pixels mirror the style sheet. The widths of characters are estimates. */
-const PX = { head: 39, row: 36, column: 104, tile: 28, letter: 7.6, code: 6.8 };
+/** These sizes in pixels mirror the style sheet. The width of a character of code is an estimate. */
+const PX = { head: 39, row: 36, column: 104, tile: 28, code: 6.8 };
 
 export type Shape =
   | { readonly kind: 'module' | 'tiles' | 'totals' }
@@ -64,18 +65,16 @@ export function sizeOf(step: Step, shape: Shape, model: RunModel, widthMax?: num
   const fitted = (width: number): number => Math.min(width, widthMax ?? width);
   switch (shape.kind) {
     case 'module': {
-      const text = model.titles[step.members[0]!]!.length * PX.letter;
+      const text = titleWidth(model.titles[step.members[0]!]!);
       const terms = termsText(model.termsOf(step.members[0]!));
-      const widthMin = terms === '' ? 148 : 190;
+      // The second line has the duration, the node and the terms.
+      const widthMin = terms === '' ? 176 : 220;
       return widthMax === undefined
-        ? { width: clamped(widthMin, text + 54, 260), height: 52 }
-        : {
-            width: clamped(110, text + (terms === '' ? 104 : 150), Math.min(300, widthMax)),
-            height: 34,
-          };
+        ? { width: clamped(widthMin, text + 58, 280), height: 52 }
+        : { width: clamped(widthMin - 32, text + 46, Math.min(300, widthMax)), height: 44 };
     }
     case 'totals':
-      return { width: fitted(clamped(250, step.name.length * PX.letter + 170, 340)), height: 92 };
+      return { width: fitted(clamped(250, titleWidth(step.name) + 170, 340)), height: 92 };
     case 'tiles':
       return {
         width: TILES_PER_ROW * PX.tile + 14,
@@ -83,7 +82,7 @@ export function sizeOf(step: Step, shape: Shape, model: RunModel, widthMax?: num
       };
     case 'list': {
       const columns = shape.labels.length > COLUMN_ROWS_MAX ? 2 : 1;
-      const width = columns * clamped(150, longest(shape.labels) * PX.code + 108, 280) + 18;
+      const width = columns * clamped(150, longest(shape.labels) * PX.code + 178, 320) + 18;
       const rows = Math.ceil(shape.labels.length / columns);
       return { width: fitted(Math.max(250, width)), height: PX.head + rows * PX.row + 14 };
     }
@@ -99,6 +98,10 @@ export function sizeOf(step: Step, shape: Shape, model: RunModel, widthMax?: num
   }
 }
 
+function captionWithNode(model: RunModel, module: number): string {
+  return [captionOf(model, module), model.nodeOf(module)].filter(Boolean).join(' · ');
+}
+
 interface CardProps {
   readonly model: RunModel;
   readonly step: Step;
@@ -108,7 +111,7 @@ interface CardProps {
   readonly chosen: string;
   /** The matrix keys of the step's items, or none if they are unknown. */
   readonly keys: readonly string[];
-  /** Names the step's dependencies, for users who cannot see the edges. */
+  /** Names the step's wave and dependencies, for users who cannot see the drawing. */
   readonly description: string;
 }
 
@@ -141,7 +144,7 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
         <span>
           <b class="clip">{model.titles[first]}</b>{' '}
           <span class="sub clip">
-            {status === 'approval' ? 'Approval' : captionOf(model, first)}
+            {status === 'approval' ? 'Approval' : captionWithNode(model, first)}
             {terms === '' ? '' : ` · ${terms}`}
           </span>
         </span>
@@ -155,7 +158,7 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
         {...opener(module)}
         key={module}
         class={`cell ${statuses[status][1]}`}
-        title={model.titles[module]}
+        title={[model.titles[module], model.nodeOf(module)].filter(Boolean).join(' on ')}
       >
         <span class="hidden-label">{model.titles[module]}</span> <StatusIcon state={status} />{' '}
         {label === undefined ? null : (
@@ -163,7 +166,11 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
             {label}
           </code>
         )}
-        {shape.kind === 'tiles' ? null : <span class="clip">{captionOf(model, module)}</span>}
+        {shape.kind === 'tiles' ? null : (
+          <span class="clip">
+            {(shape.kind === 'list' ? captionWithNode : captionOf)(model, module)}
+          </span>
+        )}
       </button>
     );
   };

@@ -6,6 +6,12 @@ export type Size = Pick<Box, 'width' | 'height'>;
 
 export interface Drawing extends Size {
   readonly boxes: readonly Box[];
+  /** Where each layer begins along the graph's direction, its depth, and its cards. */
+  readonly layers: readonly {
+    readonly start: number;
+    readonly depth: number;
+    readonly cards: readonly number[];
+  }[];
   readonly edges: readonly {
     readonly from: number;
     readonly to: number;
@@ -16,7 +22,7 @@ export interface Drawing extends Size {
 }
 
 /** The gaps between layers and between the cards of a layer, for each direction of the graph. */
-const GAPS = { right: { layers: 52, cards: 28 }, down: { layers: 26, cards: 8 } };
+const GAPS = { right: { layers: 52, cards: 28 }, down: { layers: 34, cards: 8 } };
 /** The number of pixels in one card width of the layout. */
 const UNIT = 80;
 const HEAD = 4;
@@ -51,6 +57,11 @@ export function draw(
   return {
     width,
     height,
+    layers: depths.map((depth, layer) => ({
+      start: starts[layer]!,
+      depth,
+      cards: [...layout.cards.keys()].filter((card) => layout.cards[card]!.layer === layer),
+    })),
     boxes: layout.cards.map(({ at }, card) => {
       const [x, y] = pointOf(nearOf(card), sideOf(at) - across[card]! / 2);
       return { x, y, ...sizes[card]! };

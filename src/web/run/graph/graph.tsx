@@ -10,6 +10,7 @@ import { changes } from '../run-store.ts';
 import { around, stepsOf, type Step } from '../steps.ts';
 import { GraphCard, shapeOf, sizeOf } from './cards.tsx';
 import { draw, nearest } from './geometry.ts';
+import { layersOf } from './layers.ts';
 import { useMatrixKeys } from './matrix-keys.ts';
 
 const CARDS_MAX = 150;
@@ -58,6 +59,7 @@ export function Graph({ model, chosen }: { model: RunModel; chosen: string }) {
       shapes: steps.map((step) => shapeOf(step, model)),
     };
   }, [list, centre]);
+  const waves = useMemo(() => layersOf(list.map((step) => step.needs)).map((at) => at + 1), [list]);
   const room = frameWidth.value;
   const drawing = useMemo(() => {
     if (room <= 0) return undefined;
@@ -121,6 +123,19 @@ export function Graph({ model, chosen }: { model: RunModel; chosen: string }) {
                   </g>
                 ))}
               </svg>
+              {drawing.layers.map(({ start, depth, cards }) => (
+                <span
+                  key={start}
+                  class="wave"
+                  style={
+                    drawing.isDown
+                      ? { top: `${start}px` }
+                      : { left: `${start}px`, width: `${depth}px` }
+                  }
+                >
+                  {waveHeading(cards.map((card) => waves[shown[card]!]!))}
+                </span>
+              ))}
               {steps.map((step, card) => (
                 <GraphCard
                   key={step.key}
@@ -130,7 +145,9 @@ export function Graph({ model, chosen }: { model: RunModel; chosen: string }) {
                   box={drawing.boxes[card]!}
                   chosen={chosen}
                   keys={keys?.get(step.key) ?? []}
-                  description={dependenciesOf(step, list)}
+                  description={[`Wave ${waves[shown[card]!]}`, dependenciesOf(step, list)]
+                    .filter(Boolean)
+                    .join('\n')}
                 />
               ))}
             </div>
@@ -170,6 +187,12 @@ export function Graph({ model, chosen }: { model: RunModel; chosen: string }) {
 function firstOfInterest({ phases }: RunModel): number {
   const failed = phases.indexOf('failed');
   return failed === -1 ? Math.max(0, phases.indexOf('running')) : failed;
+}
+
+/** A layer has several waves only if a part of the graph is shown. */
+function waveHeading(waves: readonly number[]): string {
+  const [first, last] = [Math.min(...waves), Math.max(...waves)];
+  return first === last ? `Wave ${first}` : `Waves ${first} to ${last}`;
 }
 
 function isSkipped({ members }: Step, { phases }: RunModel): boolean {

@@ -83,11 +83,8 @@ export function layOut(
   };
 }
 
-/**
- * Assigns each card to a layer by its longest path from a root. A card without dependencies is
- * placed just before its first dependent.
- */
-function layersOf(needs: readonly (readonly number[])[]): number[] {
+/** Assigns each card to a layer by its longest path from a root, which is also a module's wave. */
+export function layersOf(needs: readonly (readonly number[])[]): number[] {
   const layers = needs.map(() => -1);
   const layerOf = (card: number): number => {
     if (layers[card] === -1)
@@ -95,12 +92,7 @@ function layersOf(needs: readonly (readonly number[])[]): number[] {
     return layers[card]!;
   };
   for (const card of needs.keys()) layerOf(card);
-  const nearest = needs.map(() => Infinity);
-  for (const [card, list] of needs.entries())
-    for (const need of list) nearest[need] = Math.min(nearest[need]!, layers[card]!);
-  return layers.map((layer, card) =>
-    needs[card]!.length === 0 && nearest[card] !== Infinity ? nearest[card]! - 1 : layer,
-  );
+  return layers;
 }
 
 /** Returns the edges of the transitive reduction: a → c is omitted if a → b → c exists. */
