@@ -1,5 +1,5 @@
 # A cluster of four nodes. Start it with `docker compose up --build`; see docs/cluster/docker.md.
-# The nodes differ only in their names and volumes, except that node1 publishes its HTTP port on
+# The nodes differ only in their names and volumes, except that two publish their HTTP ports on
 # loopback. To test a failover, kill any of them: `docker compose kill node1`.
 # To add or remove workers: `docker compose up --detach --scale worker=8`.
 
@@ -35,6 +35,8 @@ x-environment: &environment
   SKEIN_HTTP_PORT: '8080'
   SKEIN_HTTP_TOKEN: ${SKEIN_HTTP_TOKEN:-}
   SKEIN_P2P_PORT: '9000'
+  # Without a terminal, a node would log JSON. For a log collector, set SKEIN_LOG_FORMAT=json.
+  SKEIN_LOG_FORMAT: ${SKEIN_LOG_FORMAT:-pretty}
   # All nodes share one machine's cores.
   SKEIN_SLOTS: ${SKEIN_SLOTS:-2}
 
@@ -52,6 +54,8 @@ services:
     container_name: ${COMPOSE_PROJECT_NAME:-skein}-node2-1
     environment: { <<: *environment, SKEIN_NAME: node2 }
     volumes: ['key:/key', 'node2:/data']
+    # Docker chooses a free port, which `docker compose port node2 8080` prints.
+    ports: ['127.0.0.1::8080']
 
   node3:
     <<: *node

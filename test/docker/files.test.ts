@@ -58,7 +58,7 @@ test('the four permanent Docker Compose nodes differ only in name, data volume a
   for (const service of plain) assert.deepEqual(service, plain[0]);
   assert.deepEqual(
     services.filter(([, { ports }]) => ports !== undefined).map(([name]) => name),
-    [names[0]],
+    names.slice(0, 2),
   );
 });
 
@@ -70,7 +70,7 @@ test('Docker Compose does not kill a worker that is still handing over its files
 
 test('Docker Compose publishes HTTP ports only on the loopback address', () => {
   const ports = services.flatMap(([, service]) => service.ports ?? []).map(defaulted);
-  assert.deepEqual(ports, ['127.0.0.1:8080:8080']);
+  assert.deepEqual(ports, ['127.0.0.1:8080:8080', '127.0.0.1::8080']);
 });
 
 test('all Docker Compose volumes are named volumes, not host paths', () => {

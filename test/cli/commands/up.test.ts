@@ -81,7 +81,7 @@ test('on a terminal, the startup banner shows the web UI address and suggests `s
   );
 });
 
-test('`skein up` does not print an existing cluster key', async (t) => {
+test('`skein up` prints no existing cluster key, and no token into a log', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(false);
   const running = bed.start(['up', '--log-format', 'pretty'], {
@@ -92,6 +92,7 @@ test('`skein up` does not print an existing cluster key', async (t) => {
   exit.resolve({ code: 0 });
   const { stdout } = await running.done;
   assert.equal(stdout.includes(secret), false);
+  assert.doesNotMatch(stdout, /new-token-of-http/);
 });
 
 test('the startup banner shows the preferred address, with a warning if it is loopback', async (t) => {

@@ -124,6 +124,12 @@ async function startCluster(): Promise<void> {
     (await shell("docker ps --format '{{.Names}}' | sort")).split('\n'),
     NODES.map((node) => `skein-${node}-1`),
   );
+  const logs = await shell('docker compose logs');
+  const token = await shell(fromGuide('cat /key/http.token'));
+  const key = await shell('docker compose exec node1 cat /key/cluster.key');
+  assert.match(logs, /INFO +this node is now the leader/);
+  assert.doesNotMatch(logs, /"level":/);
+  assert.ok(!logs.includes(token) && !logs.includes(key), 'the log has the token or the key');
 }
 
 async function runOwnPipeline(): Promise<void> {
@@ -142,6 +148,9 @@ async function failOver(): Promise<void> {
   for (const node of others) await api(`nodes/${node}:undrain`, {});
   await shell(kill);
   await shell(`docker compose exec node2 skein runs wait ${runId} --timeout 60s`);
+  const address = await shell(fromGuide('compose port'));
+  assert.match(await (await fetch(`http://${address}/`)).text(), /<title>Skein/);
+  await shell(`skein runs view ${runId} --api http://${address}`);
   await shell(start);
   await untilPhase(runId, 'work', 'succeeded');
   assert.equal((await modulesOf(runId, 'work'))[0]?.losses, 1);
