@@ -20,6 +20,7 @@ import { startShares, type Shares } from '../features/shares/start.ts';
 import { httpAccess, type HttpAccess } from '../http/auth/access.ts';
 import type { CertificateFiles } from '../http/tls/certificate-files.ts';
 import { loadNodeCertificate } from '../http/tls/node-certificate.ts';
+import type { BackupSource } from '../io/backup/create.ts';
 import { isolated, isRehearsalDir, REHEARSAL_TEXT } from '../io/backup/rehearsal.ts';
 import { realClock } from '../io/clock.ts';
 import { acquireDataDir, type DataDir } from '../io/data-dir/data-dir.ts';
@@ -76,7 +77,7 @@ export interface StartExtras {
   /** The search for other nodes, if it began before this file was loaded. */
   readonly earlySearch?: EarlySearch;
   /** Called before the node joins its cluster, while blocking the event loop is still harmless. */
-  readonly beforeJoin?: () => void;
+  readonly beforeJoin?: (node: BackupSource) => void;
   /** Handles `skein stop`. Without it, the node refuses such requests. */
   readonly onStopRequest?: (mode: StopMode) => void;
   /** Handles `skein join`. Without it, the node refuses such requests. */

@@ -77,7 +77,7 @@ async function assemble(
     basis.traces &&
     new (await import('../io/tracing/tracer.ts')).Tracer(basis.traces, runtime, observer);
   await nextTurn();
-  extras.beforeJoin?.();
+  extras.beforeJoin?.(services);
   await nextTurn();
   const preloaded = await inSlices((slice) => preload(runtime.context, slice));
   await nextTurn();

@@ -82,6 +82,7 @@ const runOptions = {
     conflicts: ['local'],
   },
   ...localOption('detach', 'resume', 'keepFailed', 'requestKey'),
+  '--cache-dir <dir>': 'Keep the cached results of `--local` in this directory, for later runs',
   ...followOptions,
   '--keep-failed': KEEP_FAILED_HELP,
   ...outOption,
@@ -120,6 +121,10 @@ export const runCommand = defineCommand({
       'skein run transcode.yaml -p crf=23 --out results',
     ],
     ['Run a pipeline on this host, without a cluster', 'skein run pipeline.yaml --local'],
+    [
+      'Reuse the cached results of earlier local runs',
+      'skein run --local --cache-dir .skein-cache',
+    ],
     ['Run one module and its dependencies', 'skein run pipeline.yaml --only test'],
     ['Run what failed again after fixing a file', 'skein run pipeline.yaml --resume 7f01'],
     ['See what a change would run again', 'skein run pipeline.yaml --dry-run'],
@@ -132,6 +137,10 @@ export const runCommand = defineCommand({
       throw new SkeinError('OPTION_INVALID', '--reuse can only be used with --resume');
     if (flags.out === undefined && flags.oneCopy === true)
       throw new SkeinError('OPTION_INVALID', '--one-copy can only be used with --out');
+    if (flags.local !== true && flags.cacheDir !== undefined)
+      throw new SkeinError('OPTION_INVALID', '--cache-dir can only be used with --local', {
+        hint: 'A cluster keeps cached results by itself.',
+      });
     if (flags.dryRun === true)
       return withClient(io, flags, (client) => dryRun(client, io, file, flags));
     const folder = await outputDirectory(io, flags);

@@ -1,5 +1,6 @@
 /** `--local`: runs a command against a private node that exists only for that command. */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { resolve } from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { hintOf } from '../../error-hints.ts';
 import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
@@ -8,11 +9,13 @@ import type { Client } from '../../client/client.ts';
 import type { EndpointFlags } from '../../client/connection/endpoints.ts';
 import { newRequestKey } from '../../client/request-key.ts';
 import { clientFor } from '../client/connect.ts';
-import type { CliIo } from '../io.ts';
-import type { StartReport } from './private-node.ts';
+import { line, type CliIo } from '../io.ts';
+import { prepareCacheDirectory } from './cache-directory.ts';
+import type { SaveReport, StartReport } from './private-node.ts';
 import type { FlagsOf, OptionRow } from '../flags.ts';
 
-export type LocalFlags = EndpointFlags & FlagsOf<ReturnType<typeof localOption>>;
+export type LocalFlags = EndpointFlags &
+  FlagsOf<ReturnType<typeof localOption>> & { readonly cacheDir?: string | undefined };
 
 /** @param conflicts The command's options that need a node which outlives the command. */
 export function localOption(...conflicts: string[]): Record<'--local', OptionRow> {
@@ -31,13 +34,19 @@ export async function withClient<T>(
     return work(clientFor(io, flags)).catch((error: unknown) => {
       throw suggestingLocal(error);
     });
+  const cacheDir = flags.cacheDir === undefined ? undefined : resolve(io.cwd, flags.cacheDir);
+  if (cacheDir !== undefined) prepareCacheDirectory(cacheDir);
   // The node has its own session, so that Ctrl-C reaches only the command line.
-  const child = spawn(process.execPath, [programPath('local-node')], {
-    env: io.env,
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    detached: true,
-    windowsHide: true,
-  });
+  const child = spawn(
+    process.execPath,
+    [programPath('local-node'), ...(cacheDir === undefined ? [] : [cacheDir])],
+    {
+      env: io.env,
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+      detached: true,
+      windowsHide: true,
+    },
+  );
   const started = Promise.withResolvers<StartReport>();
   const exited = Promise.withResolvers<void>();
   const onEnd = (why: string): void => {
@@ -53,11 +62,28 @@ export async function withClient<T>(
       throw new SkeinError(report.code, `The node of --local did not start: ${report.message}`, {
         hint: 'It needs a writable temporary directory (TMPDIR) and the loopback interface.',
       });
-    return await work(clientFor(io, { dataDir: report.dataDir }));
+    warn(io, report);
+    return await work(clientFor(io, { dataDir: report.dataDir })).finally(async () => {
+      // A run that has failed or timed out may have results too.
+      if (cacheDir !== undefined) warn(io, await saveCache(child, exited.promise));
+    });
   } finally {
     if (child.connected) child.disconnect();
     await exited.promise;
   }
+}
+
+function saveCache(child: ChildProcess, exited: Promise<void>): Promise<SaveReport> {
+  const lost = { warning: 'the cached results were not saved, because the node has stopped' };
+  return new Promise((done) => {
+    child.once('message', done);
+    child.send('save', (error) => error && done(lost));
+    void exited.then(() => done(lost));
+  });
+}
+
+function warn(io: CliIo, { warning }: SaveReport): void {
+  if (warning !== undefined) line(io.stderr, `warning: ${warning}`);
 }
 
 function suggestingLocal(error: unknown): unknown {

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
+import type { BackupSource } from '../../io/backup/create.ts';
 import { markDataAsDisposable } from '../../io/disk/durability.ts';
 import { hasTunableGc, tuneGcForBuffers } from '../../io/gc-tuning.ts';
 import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
@@ -18,9 +19,14 @@ import { startNode } from '../../start/start.ts';
 import { resolveOptions, type NodeOptions } from '../../options.ts';
 import { definitions } from '../../options/definitions.ts';
 
-/** The only message that this process sends. */
+/** The answer to any message from the command line, which requests that the cache be saved. */
+export interface SaveReport {
+  readonly warning?: string | undefined;
+}
+
+/** The first message that this process sends. */
 export type StartReport =
-  | { readonly dataDir: string }
+  | { readonly dataDir: string; readonly warning?: string | undefined }
   | { readonly code: ErrorCode; readonly message: string };
 
 /** The process exits after this long even if the node has not stopped. */
@@ -47,11 +53,17 @@ async function serve(onAssembled?: () => void): Promise<void> {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-local-'));
   process.once('exit', () => remove(dataDir));
   markDataAsDisposable();
+  const cacheDir = process.argv[2];
+  const warning = cacheDir && (await (await savedResults()).loadResults(cacheDir, dataDir));
+  const saving = new AbortController();
+  let saved: Promise<unknown> | undefined;
   const node = await startNode(privateOptions(dataDir), {
     observer: { notify: () => undefined },
     createTransport: createSolitaryTransport,
     isPrivate: true,
-    beforeJoin: () => {
+    beforeJoin: (source) => {
+      if (cacheDir !== undefined)
+        process.once('message', () => (saved = save(cacheDir, source, saving.signal)));
       onAssembled?.();
       module.flushCompileCache?.();
       // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
@@ -59,9 +71,19 @@ async function serve(onAssembled?: () => void): Promise<void> {
       optimiseLater();
     },
   });
-  await report({ dataDir });
+  await report({ dataDir, warning });
   await Promise.race([released, node.exited]);
-  await Promise.race([node.stop('now'), pause(STOP_MS_MAX)]);
+  saving.abort();
+  await Promise.race([Promise.all([saved, node.stop('now')]), pause(STOP_MS_MAX)]);
+}
+
+/** Most commands have no `--cache-dir`, and need not load its code. */
+function savedResults() {
+  return import('./saved-results.ts');
+}
+
+async function save(cacheDir: string, source: BackupSource, signal: AbortSignal): Promise<void> {
+  await report({ warning: await (await savedResults()).saveResults(cacheDir, source, signal) });
 }
 
 /** The node usually exits before the optimised code of a lukewarm function has repaid its cost. */
@@ -72,7 +94,7 @@ function optimiseLater(): void {
     setFlagsFromString(`--invocation-count-for-${compiler}=${calls}`);
 }
 
-function report(message: StartReport): Promise<unknown> {
+function report(message: StartReport | SaveReport): Promise<unknown> {
   return new Promise((resolve) => process.send?.(message, resolve));
 }
 

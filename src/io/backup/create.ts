@@ -4,6 +4,7 @@ import { segmentsOf, type HistorySegment } from '../../features/history/core/seg
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { wholeBytes } from '../../core/lib/patched-bytes.ts';
+import { runToCompletion } from '../../core/lib/slice.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { allRoots, expiredRoots } from '../../runtime/blobs/roots.ts';
@@ -13,7 +14,7 @@ import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import { VERSION } from '../../version.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { encodeBackup, recordOf, type BackupRecord, type BackupSummary } from './format.ts';
-import { SnapshotImage } from '../../runtime/member/snapshot-image.ts';
+import { restoreImage, SnapshotImage } from '../../runtime/member/snapshot-image.ts';
 import { inTurns } from '../../runtime/turns.ts';
 
 /** A padding record is sent after this much silence, so that the client does not time out. */
@@ -42,13 +43,23 @@ interface CapturedState {
   readonly segments: readonly HistorySegment[];
 }
 
-/** @throws SkeinError REQUEST_INVALID if this node does not store the state, NO_QUORUM */
-export function createBackup(source: BackupSource, signal: AbortSignal): AsyncIterable<Uint8Array> {
+/** Removes parts of a copy of the state, and returns the blobs to save, as in `refs`. */
+type Reduce = (state: CellState) => Map<Cid, boolean>;
+
+/**
+ * @param reduce Makes a partial backup.
+ * @throws SkeinError REQUEST_INVALID if this node does not store the state, NO_QUORUM
+ */
+export function createBackup(
+  source: BackupSource,
+  signal: AbortSignal,
+  reduce?: Reduce,
+): AsyncIterable<Uint8Array> {
   // A waiting node has not applied its log, so its backup would lack the latest runs.
   const { keyWait } = source.runtime.context;
   if (keyWait.isWaiting) throw keyWait.refusal();
   if (source.runtime.shown === undefined) throw noState();
-  return encodeBackup(padded(recordsOf(source, signal)));
+  return encodeBackup(padded(recordsOf(source, signal, reduce)));
 }
 
 function noState(): SkeinError {
@@ -57,10 +68,15 @@ function noState(): SkeinError {
   });
 }
 
-async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGenerator<BackupRecord> {
+async function* recordsOf(
+  source: BackupSource,
+  signal: AbortSignal,
+  reduce: Reduce | undefined,
+): AsyncGenerator<BackupRecord> {
   const { api, blobs, runtime } = source;
   const stale = !(await catchUp(source, signal));
-  const { sections, runs, refs, expired, segments } = await capture(runtime);
+  const whole = await capture(runtime);
+  const { sections, runs, refs, expired, segments } = reduce ? reduced(whole, reduce) : whole;
   const createdAt = new Date().toISOString();
   for (const section of sections) yield recordOf('section', section);
 
@@ -168,6 +184,13 @@ function captured(
     expired: expiredRoots(state, retentionMsOf(context), ageOf),
     segments: segmentsOf(state),
   };
+}
+
+function reduced(whole: CapturedState, reduce: Reduce): CapturedState {
+  const state = restoreImage(whole.sections);
+  const refs = reduce(state);
+  const sections = runToCompletion((slice) => new SnapshotImage().encode(state, slice));
+  return { sections, runs: state.runs.size, refs, expired: new Set(), segments: segmentsOf(state) };
 }
 
 /**

@@ -1,0 +1,62 @@
+/**
+ * Loads and saves the cached results of the private node. Their file is a signature line, followed
+ * by a backup that has nothing else. The signature keeps the backup of a real cluster from being
+ * loaded, whose triggers would fire.
+ */
+import { createReadStream, createWriteStream, existsSync } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { keepOnlyCache } from '../../core/cell/cache/cache-only.ts';
+import { errorMessage } from '../../errors.ts';
+import { createBackup, type BackupSource } from '../../io/backup/create.ts';
+import { restoreBackup } from '../../io/backup/restore.ts';
+import { RESULTS_FILE } from './cache-directory.ts';
+
+const SIGNATURE = 'skein results 1\n';
+
+/**
+ * Restores the results into an empty data directory.
+ * @returns A warning if the file is unusable, which leaves the directory empty.
+ */
+export async function loadResults(cacheDir: string, dataDir: string): Promise<string | undefined> {
+  const file = join(cacheDir, RESULTS_FILE);
+  if (!existsSync(file)) return undefined;
+  try {
+    if ((await text(createReadStream(file, { end: SIGNATURE.length - 1 }))) !== SIGNATURE)
+      throw new Error('it is damaged, or has another format');
+    const backup = createReadStream(file, { start: SIGNATURE.length });
+    await restoreBackup(backup, dataDir, process.env, Date.now());
+    return undefined;
+  } catch (error) {
+    return `starting with an empty cache, because ${file} cannot be read: ${errorMessage(error)}`;
+  }
+}
+
+/**
+ * Replaces the file once the new one is complete.
+ * @returns A warning if that fails.
+ */
+export async function saveResults(
+  cacheDir: string,
+  node: BackupSource,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  // The command has ended before the node was ready, so nothing has run.
+  if (node.runtime.shown === undefined) return undefined;
+  const file = join(cacheDir, RESULTS_FILE);
+  const partial = `${file}.${node.runtime.context.self.slice(-8)}.partial`;
+  async function* content(): AsyncGenerator<Uint8Array> {
+    yield Buffer.from(SIGNATURE);
+    yield* createBackup(node, signal, keepOnlyCache);
+  }
+  try {
+    await pipeline(content, createWriteStream(partial, { mode: 0o600 }), { signal });
+    await rename(partial, file);
+    return undefined;
+  } catch (error) {
+    await rm(partial, { force: true }).catch(() => undefined);
+    return `the cached results were not saved in ${cacheDir}: ${errorMessage(error)}`;
+  }
+}

@@ -1,0 +1,67 @@
+/** Reduces a copy of the state to its result cache, for `--cache-dir`. */
+import type { Cid } from '../../lib/ids.ts';
+import { apply } from '../cell.ts';
+import { forgetRun } from '../rules/retention.ts';
+import { forgetResult } from '../rules/reuse/cache.ts';
+import { rootsOf } from '../state/files/blob-refs.ts';
+import { editModule } from '../state/mutate.ts';
+import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { emptyTables } from '../tables/snapshot.ts';
+
+/**
+ * The results of this many runs of each pipeline are kept. A result belongs to the run that used it
+ * last, so only unused ones are dropped. Age would not do, because it counts only while a node runs.
+ */
+const RUNS_PER_PIPELINE_MAX = 5;
+
+/**
+ * Removes everything that a later run cannot reuse, including secrets and pending notifications.
+ * @returns The blobs of the remaining results. The value is true for a file list.
+ */
+export function keepOnlyCache(state: CellState): Map<Cid, boolean> {
+  cancelUnfinished(state);
+  for (const run of state.runs.values())
+    for (const module of run.modules) {
+      // Each private node has new versions of the secrets, so such a result is never reused.
+      if (module.outcome?.secretsVersion !== undefined) forgetResult(state, module);
+      if (!isCached(module)) forgetOutput(state, module);
+    }
+  const kept = newestWithResults([...state.finished.values()]);
+  for (const run of [...state.finished.values()]) if (!kept.has(run)) forgetRun(state, run, true);
+  // The epochs say which results `--no-cache` has replaced.
+  Object.assign(state.tables, { ...emptyTables(), epochs: state.tables.epochs });
+
+  const blobs = new Map<Cid, boolean>();
+  for (const run of state.runs.values())
+    for (const { index } of run.modules.filter(isCached))
+      for (const { cid, tree } of rootsOf(run, index))
+        blobs.set(cid, tree || blobs.get(cid) === true);
+  return blobs;
+}
+
+function isCached({ cacheKey }: ModuleRecord): boolean {
+  return cacheKey !== '';
+}
+
+function cancelUnfinished(state: CellState): void {
+  const unfinished = [...state.runs.values()].filter(({ phase }) => !isRunFinal(phase));
+  const [now, reason] = [state.now, 'its node has stopped'];
+  // The second cancel stops the clean-up that the first one starts.
+  for (const { number: run } of [...unfinished, ...unfinished])
+    apply(state, state.appliedIndex + 1, { type: 'cancel', now, run, reason });
+}
+
+/** Drops the values and the last lines of a module, which may be derived from a secret. */
+function forgetOutput(state: CellState, module: ModuleRecord): void {
+  const { outcome, executions } = module;
+  const writable = editModule(state, module);
+  if (outcome !== null) writable.outcome = { ...outcome, values: {}, tail: '' };
+  writable.executions = executions.map((execution) => ({ ...execution, tail: '' }));
+}
+
+/** @param finished The runs in the order in which they ended. */
+function newestWithResults(finished: readonly RunRecord[]): Set<RunRecord> {
+  const useful = finished.filter(({ modules }) => modules.some(isCached));
+  const byPipeline = Map.groupBy(useful, ({ spec }) => spec.name);
+  return new Set([...byPipeline.values()].flatMap((runs) => runs.slice(-RUNS_PER_PIPELINE_MAX)));
+}
