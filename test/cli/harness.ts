@@ -30,6 +30,8 @@ export interface CliOptions {
   /** @default the home directory */
   readonly cwd?: string;
   readonly tty?: boolean;
+  /** The width of the terminal. */
+  readonly columns?: number;
   readonly startNode?: StartNode;
   readonly ignoresHangup?: boolean;
   /**
@@ -93,7 +95,7 @@ export class TestBed {
   }
 
   start(argv: readonly string[], options: CliOptions = {}): Running {
-    const out = new Capture(options.tty === true);
+    const out = new Capture(options.tty === true, options.columns);
     const err = new Capture(options.tty === true);
     const listeners = new Map<StopSignal, Set<() => void>>();
     const io: CliIo = {
@@ -136,13 +138,14 @@ export class TestBed {
 class Capture extends Writable {
   text = '';
   readonly isTTY: boolean;
-  readonly columns = 100;
+  readonly columns: number;
   readonly rows = 30;
   readonly onText = new Set<() => void>();
 
-  constructor(isTTY: boolean) {
+  constructor(isTTY: boolean, columns = 100) {
     super();
     this.isTTY = isTTY;
+    this.columns = columns;
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {

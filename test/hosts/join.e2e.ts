@@ -159,7 +159,13 @@ test(
           'the warning',
           () => alone.text().includes('bootstrap-unreachable') || undefined,
         );
-        const joined = await b.start(['join'], {}, invitation).done;
+        const { checks } = await b.doctor([], {});
+        assert.match(checks.find(({ check }) => check === 'bootstrap')?.detail ?? '', /:9001/);
+        assert.ok(
+          checks.some(({ advice }) => advice?.includes(`answers at ${a.host.address}:9000`)),
+        );
+        const addresses = `${a.host.address}:9001,${a.host.address}`;
+        const joined = await b.start(['join', '--bootstrap', addresses], {}, invitation).done;
         assert.equal(joined.code, 0, joined.text);
         assert.match(joined.text, /branta has joined the cluster "birds"/);
         assert.equal(statSync(join(b.home, '.config/skein/cluster.key')).mode & 0o777, 0o600);

@@ -359,3 +359,14 @@ test('the library accepts the default options and `httpAllowHost`', () => {
   const all = { ...defaultOptions(), httpAllowHost: ['skein.example.org'] };
   assert.deepEqual(checkLibraryOptions(all), all);
 });
+
+test('flags for addresses take comma-separated lists, and other flags keep their commas', () => {
+  const { bootstrap, announce, shares } = resolveOptions(
+    { bootstrap: ['a:1, b:2', 'c:3'], announce: ['d:4,e:5'], share: ['nas=/mnt/a,b'] },
+    {},
+  );
+  assert.deepEqual(bootstrap, ['/dns/a/tcp/1', '/dns/b/tcp/2', '/dns/c/tcp/3']);
+  assert.deepEqual(announce, ['/dns/d/tcp/4', '/dns/e/tcp/5']);
+  assert.match(JSON.stringify(shares), /\/mnt\/a,b/);
+  assert.throws(() => resolveOptions({ bootstrap: [','] }, {}), { code: 'OPTION_INVALID' });
+});

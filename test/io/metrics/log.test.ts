@@ -154,3 +154,14 @@ test('metrics track only a limited number of distinct event types', () => {
   assert.equal(counts.counts().size, EVENT_KINDS_MAX + 1);
   assert.equal(counts.counts().get(OTHER_EVENTS), 10);
 });
+
+test('pretty logs omit the fields that the message has, except at debug level', () => {
+  const ended = {
+    ...note,
+    event: 'module-ended',
+    message: 'module a of ci failed after 1.5 s',
+    data: { runId: 'r', module: 'a', result: 'failed', durationMs: 1500, code: 'fail' },
+  };
+  assert.match(log([ended], { format: 'pretty', level: 'info' }), /1\.5 s code=fail\n$/);
+  assert.match(log([ended], { format: 'pretty', level: 'debug' }), /module=a result=failed/);
+});

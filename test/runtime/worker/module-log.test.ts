@@ -50,3 +50,18 @@ test('a node logs only summaries of short modules once its logging rate limit is
     'module build of ci started',
   ]);
 });
+
+test('a node logs an item under its value', () => {
+  const { world, log } = fixture();
+  for (const value of ['linux', { os: 'linux', python: '3.13' }, null])
+    log.started({
+      ...execution,
+      spec: { name: 'build[0]' },
+      item: { index: 0, value, file: null },
+    });
+  assert.deepEqual(world.lines, [
+    'module build (linux) of ci started',
+    'module build (linux, 3.13) of ci started',
+    'module build[0] of ci started',
+  ]);
+});

@@ -35,3 +35,25 @@ test('names the bootstrap address instead of a node that was found earlier, unle
     );
   }
 });
+
+test('replaces the warning about the key, and expects an invitation, only while the node is alone', (t) => {
+  const status = { nodes: 1, neighbours: [{ address: 'given:9000', source: 'bootstrap' }] };
+  const joiner = new Joiner({
+    io: { stdout: { isTTY: false } } as CliIo,
+    flags: {},
+    options: { bootstrap: ['given:9000'] } as unknown as NodeOptions,
+    observer: { notify: () => undefined },
+    restart: () => undefined,
+  });
+  t.after(joiner.watch({ api: { status: () => status } } as unknown as RunningNode));
+  const replaced = (): string[] =>
+    ['key-mismatch', 'leader-elected', 'disk-full'].filter((event) =>
+      joiner.replaces({ level: 'warn', event, message: '' }),
+    );
+  assert.deepEqual(
+    [replaced(), joiner.expectsInvitation],
+    [['key-mismatch', 'leader-elected'], true],
+  );
+  status.nodes = 2;
+  assert.deepEqual([replaced(), joiner.expectsInvitation], [[], false]);
+});
