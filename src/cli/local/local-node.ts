@@ -11,11 +11,14 @@ import { newRequestKey } from '../../client/request-key.ts';
 import { clientFor } from '../client/connect.ts';
 import { line, type CliIo } from '../io.ts';
 import { prepareCacheDirectory } from './cache-directory.ts';
-import type { SaveReport, StartReport } from './private-node.ts';
+import type { SaveReport, SaveRequest, StartReport } from './private-node.ts';
 import type { FlagsOf, OptionRow } from '../flags.ts';
 
 export type LocalFlags = EndpointFlags &
   FlagsOf<ReturnType<typeof localOption>> & { readonly cacheDir?: string | undefined };
+
+/** The run that `prepareLocalRun` has prepared each client's private node for. */
+const preparedRuns = new WeakMap<Client, RunSpec>();
 
 /** @param conflicts The command's options that need a node which outlives the command. */
 export function localOption(...conflicts: string[]): Record<'--local', OptionRow> {
@@ -63,9 +66,12 @@ export async function withClient<T>(
         hint: 'It needs a writable temporary directory (TMPDIR) and the loopback interface.',
       });
     warn(io, report);
-    return await work(clientFor(io, { dataDir: report.dataDir })).finally(async () => {
+    const client = clientFor(io, { dataDir: report.dataDir });
+    return await work(client).finally(async () => {
+      const spec = preparedRuns.get(client);
       // A run that has failed or timed out may have results too.
-      if (cacheDir !== undefined) warn(io, await saveCache(child, exited.promise));
+      if (cacheDir !== undefined && spec !== undefined)
+        warn(io, await saveCache(child, spec, exited.promise));
     });
   } finally {
     if (child.connected) child.disconnect();
@@ -73,11 +79,18 @@ export async function withClient<T>(
   }
 }
 
-function saveCache(child: ChildProcess, exited: Promise<void>): Promise<SaveReport> {
+function saveCache(
+  child: ChildProcess,
+  { modules }: RunSpec,
+  exited: Promise<void>,
+): Promise<SaveReport> {
+  const usingSecrets = modules.flatMap(({ name, secrets = [] }) =>
+    secrets.length > 0 ? [name] : [],
+  );
   const lost = { warning: 'the cached results were not saved, because the node has stopped' };
   return new Promise((done) => {
     child.once('message', done);
-    child.send('save', (error) => error && done(lost));
+    child.send({ usingSecrets } satisfies SaveRequest, (error) => error && done(lost));
     void exited.then(() => done(lost));
   });
 }
@@ -128,4 +141,5 @@ export async function prepareLocalRun(io: CliIo, client: Client, spec: RunSpec):
       requestKey: newRequestKey(io.now()),
     });
   }
+  preparedRuns.set(client, spec);
 }

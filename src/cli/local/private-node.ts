@@ -19,7 +19,13 @@ import { startNode } from '../../start/start.ts';
 import { resolveOptions, type NodeOptions } from '../../options.ts';
 import { definitions } from '../../options/definitions.ts';
 
-/** The answer to any message from the command line, which requests that the cache be saved. */
+/** The only message that the command line sends. It requests that the cached results be saved. */
+export interface SaveRequest {
+  /** The names of the run's modules that have secrets. */
+  readonly usingSecrets: readonly string[];
+}
+
+/** The answer to a `SaveRequest`. */
 export interface SaveReport {
   readonly warning?: string | undefined;
 }
@@ -63,7 +69,9 @@ async function serve(onAssembled?: () => void): Promise<void> {
     isPrivate: true,
     beforeJoin: (source) => {
       if (cacheDir !== undefined)
-        process.once('message', () => (saved = save(cacheDir, source, saving.signal)));
+        process.once('message', (request: SaveRequest) => {
+          saved = save(cacheDir, source, request, saving.signal);
+        });
       onAssembled?.();
       module.flushCompileCache?.();
       // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
@@ -82,8 +90,14 @@ function savedResults() {
   return import('./saved-results.ts');
 }
 
-async function save(cacheDir: string, source: BackupSource, signal: AbortSignal): Promise<void> {
-  await report({ warning: await (await savedResults()).saveResults(cacheDir, source, signal) });
+async function save(
+  cacheDir: string,
+  source: BackupSource,
+  { usingSecrets }: SaveRequest,
+  signal: AbortSignal,
+): Promise<void> {
+  const { saveResults } = await savedResults();
+  await report({ warning: await saveResults(cacheDir, source, usingSecrets, signal) });
 }
 
 /** The node usually exits before the optimised code of a lukewarm function has repaid its cost. */

@@ -8,7 +8,7 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { keepOnlyCache } from '../../core/cell/cache/cache-only.ts';
+import { keepOnlyCache } from '../../core/cell/cache-only.ts';
 import { errorMessage } from '../../errors.ts';
 import { createBackup, type BackupSource } from '../../io/backup/create.ts';
 import { restoreBackup } from '../../io/backup/restore.ts';
@@ -41,15 +41,14 @@ export async function loadResults(cacheDir: string, dataDir: string): Promise<st
 export async function saveResults(
   cacheDir: string,
   node: BackupSource,
+  usingSecrets: readonly string[],
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  // The command has ended before the node was ready, so nothing has run.
-  if (node.runtime.shown === undefined) return undefined;
   const file = join(cacheDir, RESULTS_FILE);
   const partial = `${file}.${node.runtime.context.self.slice(-8)}.partial`;
   async function* content(): AsyncGenerator<Uint8Array> {
     yield Buffer.from(SIGNATURE);
-    yield* createBackup(node, signal, keepOnlyCache);
+    yield* createBackup(node, signal, (state) => keepOnlyCache(state, usingSecrets));
   }
   try {
     await pipeline(content, createWriteStream(partial, { mode: 0o600 }), { signal });

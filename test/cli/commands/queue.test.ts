@@ -318,7 +318,7 @@ test('`node view` shows the details of a node', async (t) => {
   assert.match(stdout, /^Running: {3}1 module\n {2}7f01\/FetchData for 60s$/m);
   assert.match(
     stdout,
-    /^Node: {6}node2 \(12D3Koo\w+\)\nState: {5}alive, voter, last seen 1s ago\nSlots: {5}0 of 4 in use, load 0.25\nDownload: {2}1 MiB\/s\nUpload: {4}speed not measured yet\nLatency: {3}not measured yet\nMemory: {4}8 GiB\n/,
+    /^Node: {6}node2 \(12D3Koo\w+\)\nState: {5}alive, voter, last seen 1s ago\nSlots: {5}0 of 4 in use, load 0.25\nDownload: {2}1 MiB\/s\nUpload: {4}speed not measured yet\nLatency: {3}not measured yet; to measure it, run `skein bench`\nMemory: {4}8 GiB\n/,
   );
   assert.match(stdout, /^Labels: {4}gpu,disk=ssd\nTools: {5}git=2.43.0\nGPUs: {6}none$/m);
   assert.equal((await bed.run(['node', 'view', 'nobody'])).code, 2);

@@ -1,12 +1,13 @@
 /** Reduces a copy of the state to its result cache, for `--cache-dir`. */
-import type { Cid } from '../../lib/ids.ts';
-import { apply } from '../cell.ts';
-import { forgetRun } from '../rules/retention.ts';
-import { forgetResult } from '../rules/reuse/cache.ts';
-import { rootsOf } from '../state/files/blob-refs.ts';
-import { editModule } from '../state/mutate.ts';
-import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { emptyTables } from '../tables/snapshot.ts';
+import type { Cid } from '../lib/ids.ts';
+import { apply } from './cell.ts';
+import { forgetRun } from './rules/retention.ts';
+import { forgetResult } from './rules/reuse/cache.ts';
+import { specOf } from './state/accessors.ts';
+import { rootsOf } from './state/files/blob-refs.ts';
+import { editModule } from './state/mutate.ts';
+import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from './state/state.ts';
+import { emptyTables } from './tables/snapshot.ts';
 
 /**
  * The results of this many runs of each pipeline are kept. A result belongs to the run that used it
@@ -16,18 +17,23 @@ const RUNS_PER_PIPELINE_MAX = 5;
 
 /**
  * Removes everything that a later run cannot reuse, including secrets and pending notifications.
+ * @param usingSecrets The names of the newest run's modules that have secrets. A finished run no
+ * longer knows them.
  * @returns The blobs of the remaining results. The value is true for a file list.
  */
-export function keepOnlyCache(state: CellState): Map<Cid, boolean> {
+export function keepOnlyCache(
+  state: CellState,
+  usingSecrets: readonly string[],
+): Map<Cid, boolean> {
   cancelUnfinished(state);
+  // Each private node has new versions of the secrets, so these results would never be reused.
+  for (const module of state.runs.get(Math.max(...state.runs.keys()))?.modules ?? [])
+    if (usingSecrets.includes(specOf(module).name)) forgetResult(state, module);
   for (const run of state.runs.values())
-    for (const module of run.modules) {
-      // Each private node has new versions of the secrets, so such a result is never reused.
-      if (module.outcome?.secretsVersion !== undefined) forgetResult(state, module);
-      if (!isCached(module)) forgetOutput(state, module);
-    }
-  const kept = newestWithResults([...state.finished.values()]);
-  for (const run of [...state.finished.values()]) if (!kept.has(run)) forgetRun(state, run, true);
+    for (const module of run.modules) if (!isCached(module)) forgetOutput(state, module);
+  const finished = [...state.finished.values()];
+  const kept = newestWithResults(finished);
+  for (const run of finished) if (!kept.has(run)) forgetRun(state, run, true);
   // The epochs say which results `--no-cache` has replaced.
   Object.assign(state.tables, { ...emptyTables(), epochs: state.tables.epochs });
 
