@@ -38,12 +38,12 @@ test('the simulator accepts every documented command', () => {
     assert.doesNotThrow(() => parseArguments(words(text)), `${file}: ${text}`);
 });
 
-test('the example pipelines run, and the first one prints the documented output [full]', async (t) => {
+test('the example pipelines run, and the first of the README and of the guide print the documented output [full]', async (t) => {
   const own = shown.filter(({ text }) => text.includes('--pipeline examples/'));
   assert.ok(own.length >= 2);
   const folder = mkdtempSync(path.join(tmpdir(), 'skein-docs-'));
   t.after(() => rmSync(folder, { recursive: true }));
-  for (const [index, { text }] of own.entries()) {
+  for (const [index, { file, text }] of own.entries()) {
     const { pipeline, ...args } = parseArguments(
       words(text.replace('examples/', `${repository}/examples/`)),
     );
@@ -58,16 +58,17 @@ test('the example pipelines run, and the first one prints the documented output 
       EXIT_OK,
       lines.join('\n'),
     );
-    if (index > 0) continue;
+    const isFirstOfPage = own.findIndex((each) => each.file === file) === index;
+    if (!isFirstOfPage || !['README.md', 'docs/behaviour/simulate.md'].includes(file)) continue;
     const page =
       pages
-        .find(({ file }) => file === 'docs/behaviour/simulate.md')
-        ?.blocks.find(({ language }) => language === 'text')
+        .find((each) => each.file === file)
+        ?.blocks.find((block) => block.text.startsWith('pipeline '))
         ?.text.split('\n') ?? [];
     // Times and execution counts change with the code, so they are not compared.
     const plain = (all: readonly string[]): string[] =>
       all
-        .filter((line) => /^(?:pipeline|fault|result|modules|leaders) /.test(line))
+        .filter((line) => /^(?:pipeline|fault|result|modules|leaders|takeover) /.test(line))
         .map((line) =>
           line
             .replaceAll(/[\d.]+ (?:ms|s)\b/g, 'TIME')
