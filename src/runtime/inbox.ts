@@ -40,6 +40,7 @@ export interface InboxParts {
   readonly diskReports: DiskReports;
   readonly images: ClusterImages;
   readonly leaver: Leaver;
+  readonly answerLeave: (from: NodeId, request: Extract<WorkMessage, { type: 'leave' }>) => void;
   readonly logs: Logs;
   readonly pins: PinClient;
   readonly receiveShare: (from: NodeId, message: ShareMessage) => void;
@@ -213,6 +214,8 @@ export class Inbox {
         parts.gateway.answered(from, message);
         return;
       case 'leave':
+        parts.answerLeave(from, message);
+        return;
       case 'leaveReply':
         parts.leaver.receive(from, message);
         return;

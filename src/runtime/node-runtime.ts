@@ -50,6 +50,7 @@ import { Inbox } from './inbox.ts';
 import type { NodeRuntimeInit } from './init.ts';
 import { exitWhenIdle, type IdleExitParts } from './cluster/idle-exit.ts';
 import { IdleWatch } from './cluster/idle-watch.ts';
+import { answerLeave } from './cluster/answer-leave.ts';
 import { Leaver, type Departure } from './cluster/leaver.ts';
 import { Logs } from './logs/logs.ts';
 import type { Replica } from './member/replica.ts';
@@ -253,7 +254,6 @@ export class NodeRuntime {
     });
     this.#leaver = new Leaver(this.context, {
       target: () => this.#finder.target(),
-      host: this.host,
       worker: this.worker,
       session: () => this.worker.sessionId,
     });
@@ -272,6 +272,8 @@ export class NodeRuntime {
       gateway: this.#gateway,
       host: this.host,
       leaver: this.#leaver,
+      answerLeave: (from, request) =>
+        answerLeave(this.context, this.host, () => this.#finder.target().node, from, request),
       logs: this.logs,
       pins: this.#pins,
       progress: this.#progress,

@@ -1,15 +1,14 @@
 /**
  * Graceful departure of a node: it stops taking work, finishes or requeues its modules, is removed
  * from the configuration and ends its session, so that the cluster does not wait for it afterwards.
- * This file implements both the leaving node's side and the leader's.
+ * The leader's side is in `answer-leave.ts`.
  */
-import type { CellId, NodeId, SessionId } from '../../core/lib/ids.ts';
-import type { WorkMessage } from '../../protocol/messages.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
 import { HAND_OVER_MS, HAND_OVER_NOW_MS, TEMPORARY_HAND_OVER_MS } from '../blobs/limits.ts';
-import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Worker } from '../worker/worker.ts';
+import { LeaveRequests, type LeaveReply, type LeaveRequestsParts } from './leave-requests.ts';
 
 /** How long running modules may take to finish before they are requeued. */
 const FINISH_MS = 30_000;
@@ -35,41 +34,25 @@ export interface Departure {
   readonly lastCopies: number;
 }
 
-export interface LeaverParts {
-  readonly host: CellHost;
+export interface LeaverParts extends LeaveRequestsParts {
   readonly worker: Worker;
-  target(): { readonly cell: CellId | ''; readonly node: NodeId | '' };
-  session(): SessionId;
 }
 
 export class Leaver {
   readonly #context: NodeContext;
   readonly #parts: LeaverParts;
-  readonly #firstId: number;
-  #lastId: number;
-  /** The node that received the last leave request. Only its reply can release this node. */
-  #requestedNode: NodeId | '' = '';
-  /** When a leader last replied to a leave request. */
-  #repliedAt = -Infinity;
-  #isReleased = false;
+  readonly #requests: LeaveRequests;
   #hasRequeued = false;
-  /** The number of modules whose artifacts exist only on this node. */
-  #lastCopies = 0;
-  /** Whether files remained to be copied at the leader's last reply before the release. */
-  #hasFilesLeft = false;
-  #isConfirmed = false;
-  /** Whether a request was sent before all results were recorded, so the leader may miss files. */
-  #hasRequestedEarly = false;
 
   constructor(context: NodeContext, parts: LeaverParts) {
     this.#context = context;
     this.#parts = parts;
-    this.#firstId = this.#lastId = context.firstId();
+    this.#requests = new LeaveRequests(context, parts);
   }
 
   /** Whether this temporary node has left, and its cluster is known to need none of its files. */
   get isHandedOver(): boolean {
-    return this.#isReleased && this.#isConfirmed && !this.#hasRequestedEarly;
+    return this.#requests.isHandedOver;
   }
 
   /**
@@ -115,41 +98,23 @@ export class Leaver {
           requestingSince = at;
         }
         // Once a temporary node's hand-over has begun, it must outlast elections and restarts.
-        const isHandingOver = leavesForGood && this.#repliedAt >= requestingSince;
+        const isHandingOver = leavesForGood && this.#requests.repliedAt >= requestingSince;
         const unansweredMs = isPatient || isHandingOver ? TEMPORARY_PATIENCE_MS : DEPART_MS;
         // Only a leader can hand over files, so without one there is nothing to wait for.
-        const isUnanswered = at - Math.max(requestingSince, this.#repliedAt) >= unansweredMs;
+        const isUnanswered =
+          at - Math.max(requestingSince, this.#requests.repliedAt) >= unansweredMs;
         const isOutside = this.#parts.target().cell === '' || this.#context.keyWait.isWaiting;
-        if (this.#isReleased || isUnanswered || at >= departAt || isOutside) {
+        if (this.#requests.isReleased || isUnanswered || at >= departAt || isOutside) {
           timer.cancel();
-          this.#warnOfLastCopies();
-          done({ isReleased: this.#isReleased, lastCopies: this.#lastCopies });
+          this.#requests.warnOfLastCopies();
+          done({ isReleased: this.#requests.isReleased, lastCopies: this.#requests.lastCopies });
           return;
         }
         if (at - requestedAt < REQUEST_INTERVAL_MS) return;
         requestedAt = at;
-        this.#sendRequest(at < handOverUntil);
+        this.#requests.send(at < handOverUntil);
       },
     );
-  }
-
-  /** Once the session has ended, `lastCopies` omits checkpoints and logs, so 0 proves nothing. */
-  #warnOfLastCopies(): void {
-    const isTemporary = this.#context.capabilities.temporary === true;
-    const mayHaveFiles = this.#hasFilesLeft || this.#parts.worker.claimsReceived > 0;
-    if (this.#lastCopies > 0)
-      this.#context.note(
-        'warn',
-        'copies-not-handed-over',
-        `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time. To make them available, start this node again with the same data directory`,
-        { modules: this.#lastCopies },
-      );
-    else if (isTemporary && mayHaveFiles && !this.isHandedOver)
-      this.#context.note(
-        'warn',
-        'hand-over-unconfirmed',
-        'this node may be leaving with the only copy of a checkpoint, artifact or log: the leader has not confirmed that other nodes have them all. If one is missing, start this node again with the same data directory',
-      );
   }
 
   /** A temporary node stays much longer, because it will not return with the files that it keeps. */
@@ -158,68 +123,7 @@ export class Leaver {
     return this.#hasRequeued ? HAND_OVER_NOW_MS : HAND_OVER_MS;
   }
 
-  /**
-   * Sends a leave request.
-   * @param handOver Whether to stay until other nodes have copied the files that only this node
-   * has.
-   */
-  #sendRequest(handOver: boolean): void {
-    const { cell, node } = this.#parts.target();
-    if (cell === '' || node === '') return;
-    this.#lastId += 1;
-    this.#requestedNode = node;
-    if (!handOver) this.#parts.worker.isHandingOver = false;
-    this.#hasRequestedEarly ||= !this.#parts.worker.idle;
-    this.#context.sendWork(node, {
-      type: 'leave',
-      id: this.#lastId,
-      cell,
-      node: this.#context.self,
-      session: this.#parts.session(),
-      handOver,
-    });
-  }
-
-  /**
-   * A leader reports a complete hand-over before it ends the session. A release without that report
-   * means only that the session has expired, so a temporary node stays and opens another.
-   */
-  #updateRelease(from: NodeId, reply: Extract<WorkMessage, { type: 'leaveReply' }>): void {
-    const { worker } = this.#parts;
-    const isComplete = reply.hint.node === from && reply.lastCopies === 0 && !reply.done;
-    if (isComplete) worker.isHandingOver = false;
-    if (reply.done && !worker.isHandingOver) this.#isReleased = true;
-  }
-
-  receive(from: NodeId, message: Extract<WorkMessage, { type: 'leave' | 'leaveReply' }>): void {
-    if (message.type === 'leaveReply') {
-      const own = message.id > this.#firstId && message.id <= this.#lastId;
-      if (own) this.#lastCopies = message.lastCopies;
-      if (own && message.hint.node === from) {
-        this.#repliedAt = this.#context.now();
-        if (!message.done) this.#hasFilesLeft = message.lastCopies > 0;
-      }
-      if (own && message.lastCopies > 0) this.#isConfirmed = false;
-      // The other side of a partition may need files about which this cell knows nothing.
-      if (own && message.isHandedOver === true)
-        this.#isConfirmed = this.#parts.worker.hasWorkedOnlyFor(message.hint.cell);
-      if (own && from === this.#requestedNode) this.#updateRelease(from, message);
-      return;
-    }
-    if (message.node !== from) return;
-    const { leader, autopilot, cell } = this.#parts.host;
-    const isLeader = leader !== undefined && autopilot !== undefined && message.cell === cell;
-    const lastCopies = isLeader ? leader.handOver(from, autopilot.isClosing()) : 0;
-    const isHandedOver = isLeader && lastCopies === 0 && leader.canConfirmHandOver(from);
-    const done = isLeader && (lastCopies === 0 || !message.handOver) && autopilot.release(from);
-    const { node } = this.#parts.target();
-    this.#context.sendWork(from, {
-      type: 'leaveReply',
-      id: message.id,
-      done,
-      lastCopies,
-      hint: { cell: message.cell, node, addresses: [] },
-      ...(isHandedOver && { isHandedOver }),
-    });
+  receive(from: NodeId, reply: LeaveReply): void {
+    this.#requests.receive(from, reply);
   }
 }
