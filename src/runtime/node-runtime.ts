@@ -256,6 +256,7 @@ export class NodeRuntime {
       target: () => this.#finder.target(),
       worker: this.worker,
       session: () => this.worker.sessionId,
+      stopNode: (done) => this.#stopAfterLeaving(done),
     });
     this.#suspend = this.#newSuspendWatch();
     this.context.idle = this.#idle;
@@ -578,14 +579,15 @@ export class NodeRuntime {
   #leave(now: boolean, isPatient: boolean, done: (departure: Departure) => void): void {
     this.#finder.stop();
     this.blobs.stopYielding();
-    const left = (departure: Departure): void => {
-      this.beacons.publish();
-      this.context.after(50, () => {
-        this.stop();
-        done(departure);
-      });
-    };
-    this.#leaver.leave(now, left, isPatient);
+    this.#leaver.leave(now, done, isPatient);
+  }
+
+  #stopAfterLeaving(done: () => void): void {
+    this.beacons.publish();
+    this.context.after(50, () => {
+      this.stop();
+      done();
+    });
   }
 
   get replica(): Replica | undefined {

@@ -2,9 +2,21 @@
  * Graceful departure of a node: it stops taking work, finishes or requeues its modules, is removed
  * from the configuration and ends its session, so that the cluster does not wait for it afterwards.
  * The leader's side is in `answer-leave.ts`.
+ *
+ * | Phase                       | Ends when                                   | Next           |
+ * |-----------------------------|---------------------------------------------|----------------|
+ * | `finishing`                 | The worker is idle                          | `handing-over` |
+ * |                             | Its time is up, or a second signal arrives  | `requeueing`   |
+ * | `requeueing`                | The worker is idle, or its time is up       | `handing-over` |
+ * | `handing-over`              | Its time is up                              | `departing`    |
+ * | `handing-over`, `departing` | The node is released or outside a cell, or  | `left`         |
+ * |                             | the leader stays silent                     |                |
+ * | `departing`                 | Its time is up                              | `left`         |
  */
+import { assert } from '../../core/lib/assert.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
+import type { Timer } from '../../ports/clock.ts';
 import { HAND_OVER_MS, HAND_OVER_NOW_MS, TEMPORARY_HAND_OVER_MS } from '../blobs/limits.ts';
 import type { NodeContext } from '../context.ts';
 import type { Worker } from '../worker/worker.ts';
@@ -35,14 +47,46 @@ export interface Departure {
 }
 
 export interface LeaverParts extends LeaveRequestsParts {
-  readonly worker: Worker;
+  readonly worker: LeaveRequestsParts['worker'] & Pick<Worker, 'drain' | 'kill' | 'graceMs'>;
+  /** Stops the node after it has left. */
+  stopNode(done: () => void): void;
+}
+
+/** All times are in monotonic ms. `until` is the deadline of the phase. */
+type Phase =
+  | { readonly name: 'staying' }
+  | { readonly name: 'finishing'; readonly until: number }
+  | Requeueing
+  | Requesting
+  | { readonly name: 'left' };
+
+interface Requeueing {
+  readonly name: 'requeueing';
+  readonly until: number;
+  /** When the modules are killed, if that is still to come. Otherwise their own grace applies. */
+  readonly killAt?: number;
+}
+
+/** The phases in which the node asks to be released. In the first, it stays for its files. */
+interface Requesting {
+  readonly name: 'handing-over' | 'departing';
+  readonly until: number;
+  /** When the hand-over began. */
+  readonly since: number;
 }
 
 export class Leaver {
   readonly #context: NodeContext;
   readonly #parts: LeaverParts;
   readonly #requests: LeaveRequests;
-  #hasRequeued = false;
+  readonly #callers: ((departure: Departure) => void)[] = [];
+  #phase: Phase = { name: 'staying' };
+  #timer: Timer | undefined;
+  #requestedAt = -Infinity;
+  /** Whether the node is temporary and in no hurry. It will not return with the files it keeps. */
+  #leavesForGood = false;
+  /** Whether no caller is waiting for the node to exit. */
+  #isPatient = true;
 
   constructor(context: NodeContext, parts: LeaverParts) {
     this.#context = context;
@@ -56,74 +100,140 @@ export class Leaver {
   }
 
   /**
-   * Starts leaving the cluster.
-   * @param now Whether to requeue running modules immediately. Passing true also speeds up a
-   * departure that is already in progress.
+   * Starts leaving the cluster, or joins the departure that is in progress.
+   * @param now Whether to requeue running modules immediately. That also speeds up a departure that
+   * is already in progress.
+   * @param done Called when the node has left and stopped.
    * @param isPatient Whether to wait much longer for an unreachable leader, because nobody is
    * waiting for the node to exit.
    */
   leave(now: boolean, done: (departure: Departure) => void, isPatient = false): void {
-    const leavesForGood = !now && this.#context.capabilities.temporary === true;
-    const { worker } = this.#parts;
-    const started = this.#context.now();
-    worker.isHandingOver = leavesForGood && worker.claimsReceived > 0;
-    worker.drain(now);
-    this.#hasRequeued ||= now;
-    let requeueAt = now ? started : started + FINISH_MS;
-    let requeueMs = GRACE_MS + REPORT_MS;
-    /** When leaving immediately, modules get no more than the default grace period. */
-    let killAt = now ? started + GRACE_MS : Infinity;
-    let departAt = Infinity;
-    let handOverUntil = Infinity;
-    let requestingSince = Infinity;
-    let requestedAt = -Infinity;
-    const timer = this.#context.every(
-      () => POLL_MS,
-      () => {
-        const at = this.#context.now();
-        if (this.#hasRequeued) requeueAt = Math.min(requeueAt, at);
-        if (departAt === Infinity) {
-          if (at >= requeueAt && !this.#hasRequeued) {
-            this.#hasRequeued = true;
-            requeueMs = worker.graceMs + REPORT_MS;
-            worker.drain(true);
-          }
-          if (at >= killAt) {
-            killAt = Infinity;
-            worker.kill();
-          }
-          if (!worker.idle && at < requeueAt + requeueMs) return;
-          handOverUntil = at + this.#handOverMs(leavesForGood);
-          departAt = handOverUntil + DEPART_MS;
-          requestingSince = at;
-        }
-        // Once a temporary node's hand-over has begun, it must outlast elections and restarts.
-        const isHandingOver = leavesForGood && this.#requests.repliedAt >= requestingSince;
-        const unansweredMs = isPatient || isHandingOver ? TEMPORARY_PATIENCE_MS : DEPART_MS;
-        // Only a leader can hand over files, so without one there is nothing to wait for.
-        const isUnanswered =
-          at - Math.max(requestingSince, this.#requests.repliedAt) >= unansweredMs;
-        const isOutside = this.#parts.target().cell === '' || this.#context.keyWait.isWaiting;
-        if (this.#requests.isReleased || isUnanswered || at >= departAt || isOutside) {
-          timer.cancel();
-          this.#requests.warnOfLastCopies();
-          done({ isReleased: this.#requests.isReleased, lastCopies: this.#requests.lastCopies });
-          return;
-        }
-        if (at - requestedAt < REQUEST_INTERVAL_MS) return;
-        requestedAt = at;
-        this.#requests.send(at < handOverUntil);
-      },
-    );
-  }
-
-  /** A temporary node stays much longer, because it will not return with the files that it keeps. */
-  #handOverMs(leavesForGood: boolean): number {
-    if (leavesForGood) return TEMPORARY_HAND_OVER_MS;
-    return this.#hasRequeued ? HAND_OVER_NOW_MS : HAND_OVER_MS;
+    this.#callers.push(done);
+    this.#isPatient &&= isPatient;
+    if (this.#phase.name === 'staying') this.#begin(now);
+    else if (now) this.#hurry();
   }
 
   receive(from: NodeId, reply: LeaveReply): void {
     this.#requests.receive(from, reply);
+  }
+
+  /** Makes the transitions that are due. One call may pass through several phases. */
+  #poll(): void {
+    const at = this.#context.now();
+    const { worker } = this.#parts;
+    if (this.#phase.name === 'finishing') {
+      if (at >= this.#phase.until) this.#requeue(this.#phase.until);
+      else if (worker.idle) this.#handOver(HAND_OVER_MS);
+    }
+    if (this.#phase.name === 'requeueing') {
+      this.#killIfDue(this.#phase);
+      if (worker.idle || at >= this.#phase.until) this.#handOver(HAND_OVER_NOW_MS);
+    }
+    if (this.#phase.name === 'handing-over' && at >= this.#phase.until) this.#depart(this.#phase);
+    if (this.#phase.name === 'handing-over' || this.#phase.name === 'departing') {
+      if (at >= this.#phase.until || this.#hasNothingToWaitFor(this.#phase)) this.#end();
+      else this.#requestIfDue(this.#phase);
+    }
+  }
+
+  #begin(now: boolean): void {
+    const { worker } = this.#parts;
+    this.#become({ name: 'finishing', until: this.#context.now() + FINISH_MS }, 'staying');
+    if (now) this.#hurry();
+    else {
+      this.#leavesForGood = this.#context.capabilities.temporary === true;
+      worker.isHandingOver = this.#leavesForGood && worker.claimsReceived > 0;
+      worker.drain(false);
+    }
+    this.#timer = this.#context.every(
+      () => POLL_MS,
+      () => this.#poll(),
+    );
+  }
+
+  /** Requeues the modules that have not finished in time. They get their own grace period. */
+  #requeue(since: number): void {
+    const { worker } = this.#parts;
+    this.#become({ name: 'requeueing', until: since + worker.graceMs + REPORT_MS }, 'finishing');
+    worker.drain(true);
+  }
+
+  /** Requeues the modules with at most the default grace period, and shortens the hand-over. */
+  #hurry(): void {
+    const phase = this.#phase;
+    if (phase.name === 'staying' || phase.name === 'left') return;
+    const at = this.#context.now();
+    this.#leavesForGood = false;
+    this.#parts.worker.isHandingOver = false;
+    this.#parts.worker.drain(true);
+    const killAt = at + GRACE_MS;
+    switch (phase.name) {
+      case 'finishing':
+        return this.#become({ name: 'requeueing', until: killAt + REPORT_MS, killAt }, 'finishing');
+      case 'requeueing':
+        this.#phase = {
+          name: 'requeueing',
+          until: Math.min(phase.until, killAt + REPORT_MS),
+          killAt: phase.killAt ?? killAt,
+        };
+        return;
+      case 'handing-over':
+        this.#phase = { ...phase, until: Math.min(phase.until, at + HAND_OVER_NOW_MS) };
+        return;
+      case 'departing':
+        return;
+    }
+  }
+
+  /** @param usualMs How long a node that may return stays for its files. */
+  #handOver(usualMs: number): void {
+    const since = this.#context.now();
+    const until = since + (this.#leavesForGood ? TEMPORARY_HAND_OVER_MS : usualMs);
+    this.#become({ name: 'handing-over', since, until }, 'finishing', 'requeueing');
+  }
+
+  #depart({ since, until }: Requesting): void {
+    this.#become({ name: 'departing', since, until: until + DEPART_MS }, 'handing-over');
+  }
+
+  #end(): void {
+    this.#become({ name: 'left' }, 'handing-over', 'departing');
+    this.#timer?.cancel();
+    this.#requests.warnOfLastCopies();
+    const { isReleased, lastCopies } = this.#requests;
+    this.#parts.stopNode(() => {
+      for (const done of this.#callers) done({ isReleased, lastCopies });
+    });
+  }
+
+  #become(next: Phase, ...from: readonly Phase['name'][]): void {
+    const { name } = this.#phase;
+    assert(from.includes(name), `invalid transition of a departure from ${name} to ${next.name}`);
+    this.#phase = next;
+  }
+
+  #killIfDue({ killAt, ...phase }: Requeueing): void {
+    if (killAt === undefined || this.#context.now() < killAt) return;
+    this.#phase = phase;
+    this.#parts.worker.kill();
+  }
+
+  #requestIfDue({ name }: Requesting): void {
+    const at = this.#context.now();
+    if (at - this.#requestedAt < REQUEST_INTERVAL_MS) return;
+    this.#requestedAt = at;
+    this.#requests.send(name === 'handing-over');
+  }
+
+  /** Only a leader can hand over files, so without one there is nothing to wait for. */
+  #hasNothingToWaitFor({ since }: Requesting): boolean {
+    const { isReleased, repliedAt } = this.#requests;
+    const isOutside = this.#parts.target().cell === '' || this.#context.keyWait.isWaiting;
+    // Once a temporary node's hand-over has begun, it must outlast elections and restarts.
+    const isHandingOver = this.#leavesForGood && repliedAt >= since;
+    const patienceMs = this.#isPatient || isHandingOver ? TEMPORARY_PATIENCE_MS : DEPART_MS;
+    const isLeaderSilent = this.#context.now() - Math.max(since, repliedAt) >= patienceMs;
+    return isReleased || isOutside || isLeaderSilent;
   }
 }

@@ -119,8 +119,7 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
       const { context } = runtime;
       return new Promise((resolve) => {
         if (context.stopped) return resolve();
-        // Also resolve when the node stops. If `leave` is called concurrently, the first call to
-        // finish stops the node, and the other calls never get their callbacks.
+        // The node may stop for another reason before it has left.
         context.onStop(resolve);
         runtime.leave(options.now === true, resolve);
       });
