@@ -1,9 +1,10 @@
 /** Copies a blob that takes over a part of the replicated state to the other members. */
 import { nodeOfMember, type Cid, type NodeId } from '../../core/lib/ids.ts';
-import type { CopyOutcome, CopyRequests } from '../blobs/copy-requests.ts';
+import type { CopyRequests } from '../blobs/copy-requests.ts';
+import { copyToAny } from '../blobs/copy-to-any.ts';
 import { COPIES } from '../blobs/limits.ts';
 import type { NodeContext } from '../context.ts';
-import { wait, type Flow } from '../flow.ts';
+import type { Flow } from '../flow.ts';
 import type { Replica } from './replica.ts';
 
 export interface MemberCopiesInit {
@@ -28,15 +29,9 @@ export function* copyToMembers(init: MemberCopiesInit, cid: Cid): Flow<Error | u
   const { context, replica, requests } = init;
   const { voters } = replica.config;
   const others = otherMembersOnline(init);
-  const request = { refs: [{ cid, tree: false }], holders: [context.self] };
-  let copies = 1;
-  for (const node of others) {
-    if (copies >= Math.max(COPIES, voters.length)) break;
-    const outcome = yield* wait<CopyOutcome>((done) =>
-      requests.ask({ ...request, node, check: false, urgent: false, done }),
-    );
-    if (outcome === 'whole') copies++;
-  }
+  const request = { refs: [{ cid, tree: false }], holders: [context.self], urgent: false };
+  const keepers = yield* copyToAny(requests, request, others, Math.max(COPIES, voters.length) - 1);
+  const copies = 1 + keepers.length;
   if (copies >= COPIES || (others.length === 0 && voters.length === 1)) return undefined;
   return new Error(
     `no node besides ${context.nameOf(context.self)} could store a copy. Check that the other nodes are online and have space within their --blob-quota`,

@@ -8,11 +8,11 @@ import { SkeinError } from '../../../errors.ts';
 import { utf8 } from '../../../protocol/encoding/bytes.ts';
 import { WORKER_SILENCE_MS } from '../../../records/http-workers.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
-import type { CopyOutcome } from '../../../runtime/blobs/copy-requests.ts';
+import { copyToAny } from '../../../runtime/blobs/copy-to-any.ts';
 import type { WriteOptions } from '../../../runtime/api/requests.ts';
 import { audited, withTarget } from '../../../runtime/client/audited.ts';
 import { writeId } from '../../../runtime/client/write-ids.ts';
-import { run, wait, type Flow } from '../../../runtime/flow.ts';
+import { run, type Flow } from '../../../runtime/flow.ts';
 import type { LogResponse } from '../../../runtime/logs/requests.ts';
 import type {
   Claim,
@@ -200,13 +200,8 @@ export class HttpWorkers implements HttpWorkersApi {
 
   *#copy(cid: Cid): Flow {
     const { context, blobs } = this.#init;
-    const request = { refs: [{ cid, tree: false }], holders: [context.self], check: false };
-    for (const node of this.#init.others().slice(0, COPY_TRIES_MAX)) {
-      const end = yield* wait<CopyOutcome>((done) =>
-        blobs.requests.ask({ ...request, node, urgent: true, done }),
-      );
-      if (end === 'whole') return;
-    }
+    const request = { refs: [{ cid, tree: false }], holders: [context.self], urgent: true };
+    yield* copyToAny(blobs.requests, request, this.#init.others().slice(0, COPY_TRIES_MAX));
   }
 
   complete(claim: string, completion: Completion, done: Done<ResultReply>): void {

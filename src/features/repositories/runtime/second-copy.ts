@@ -4,8 +4,10 @@ import type { CellState } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { Repositories } from '../../../ports/repositories.ts';
 import type { CopyRequests } from '../../../runtime/blobs/copy-requests.ts';
+import { copyToAny, type CopyToAnyRequest } from '../../../runtime/blobs/copy-to-any.ts';
 import { temporaryLast } from '../../../runtime/blobs/ranked-nodes.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
+import { run } from '../../../runtime/flow.ts';
 
 /** If these nodes take no copy, the run starts with one. */
 const NODES_TRIED_MAX = 2;
@@ -26,18 +28,14 @@ export function withSecondCopy(
       let abandon = port.prepare(request, (result) => {
         if (result instanceof Error || result.outcome.type !== 'run') return done(result);
         const refs = [...submittedBlobs(result.outcome.spec)].flatMap((one) => [...blobsOf(one)]);
-        const copyTo = ([node, ...rest]: readonly NodeId[]): void => {
-          if (node === undefined || refs.length === 0) return done(result);
-          abandon = requests.ask({
-            node,
-            refs,
-            holders: [context.self],
-            check: false,
-            urgent: true,
-            done: (end) => copyTo(end === 'whole' ? [] : rest),
-          });
+        if (refs.length === 0) return done(result);
+        const copy: CopyToAnyRequest = {
+          refs,
+          holders: [context.self],
+          urgent: true,
+          onRequest: (cancel) => (abandon = cancel),
         };
-        copyTo(others());
+        run(copyToAny(requests, copy, others()), { done: () => done(result) });
       });
       return () => abandon();
     },

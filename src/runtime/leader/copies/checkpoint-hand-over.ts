@@ -7,7 +7,7 @@
 import { blobsOf } from '../../../core/cell/spec/files/files.ts';
 import { isFinal, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
-import type { CopyOutcome } from '../../blobs/copy-requests.ts';
+import { copyToAny } from '../../blobs/copy-to-any.ts';
 import { inventoryBlob, keyOf, type InventoryRequests } from '../../blobs/inventory-requests.ts';
 import { COPY_BACKOFF_MS } from '../../blobs/limits.ts';
 import { slowLast } from '../../blobs/links/slow-nodes.ts';
@@ -81,18 +81,8 @@ export class CheckpointHandOver {
     const { files } = checkpoint;
     const order = (nodes: NodeId[]): NodeId[] =>
       slowLast(rankedNodes(nodes, number, index), files.size, rateTo);
-    const request = {
-      refs: [...blobsOf(files)],
-      holders: [this.#leaver],
-      check: false,
-      urgent: true,
-    };
-    for (const node of couldKeep(this.#leaver, order)) {
-      const outcome = yield* wait<CopyOutcome>(
-        (done) => void requests.ask({ ...request, node, done }),
-      );
-      if (outcome === 'whole') return true;
-    }
-    return false;
+    const request = { refs: [...blobsOf(files)], holders: [this.#leaver], urgent: true };
+    const keepers = yield* copyToAny(requests, request, couldKeep(this.#leaver, order));
+    return keepers.length > 0;
   }
 }

@@ -16,6 +16,7 @@ import type { ResultItem, RunningClaim } from '../../../core/cell/spec/types.ts'
 import type { Fence, NodeId } from '../../../core/lib/ids.ts';
 import type { WorkMessage } from '../../../protocol/messages.ts';
 import type { CopiesInit } from '../copies/copies-init.ts';
+import { copyToAny, type CopyToAnyRequest } from '../../blobs/copy-to-any.ts';
 import {
   HAND_OVER_NOW_MS,
   TEMPORARY_HAND_OVER_MS,
@@ -23,6 +24,7 @@ import {
 } from '../../blobs/limits.ts';
 import { slowLast } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
+import { run as runFlow } from '../../flow.ts';
 
 type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
 
@@ -183,35 +185,30 @@ export class CheckpointIntake {
         slowLast(rankedNodes(nodes, run, module), size, this.#init.rateTo);
       this.#asked++;
       pending.giveUp = () => undefined;
-      this.#ask(
-        fence,
-        pending,
-        this.#init.couldKeep(pending.from, order).slice(0, ASKED_FOR_ONE_MAX),
-      );
+      const candidates = this.#init.couldKeep(pending.from, order).slice(0, ASKED_FOR_ONE_MAX);
+      if (candidates.length === 0) this.#copied(fence, pending, false);
+      else this.#copy(fence, pending, candidates);
     }
   }
 
-  #ask(fence: Fence, pending: Pending, [node, ...others]: readonly NodeId[]): void {
-    const { from, copied } = pending;
-    // No other node can store a copy, so record the checkpoint with a single copy if its node is
-    // still connected.
-    if (node === undefined)
-      return this.#copied(fence, pending, this.#init.context.isConnected(from));
-    pending.giveUp = this.#init.requests.ask({
-      node,
-      refs: [...blobsOf(copied.files)],
-      holders: [from],
-      check: false,
+  #copy(fence: Fence, pending: Pending, candidates: readonly NodeId[]): void {
+    const request: CopyToAnyRequest = {
+      refs: [...blobsOf(pending.copied.files)],
+      holders: [pending.from],
       urgent: false,
-      done: (end) => {
-        if (end === 'whole') this.#copied(fence, pending, true);
-        else this.#ask(fence, pending, others);
+      onRequest: (cancel) => (pending.giveUp = cancel),
+    };
+    runFlow(copyToAny(this.#init.requests, request, candidates), {
+      done: (keepers) => {
+        this.#copied(fence, pending, keepers.length > 0);
         this.#askNext();
       },
     });
   }
 
-  #copied(fence: Fence, pending: Pending, isKept: boolean): void {
+  #copied(fence: Fence, pending: Pending, hasCopy: boolean): void {
+    // If no other node can store a copy, the original is enough while its node is connected.
+    const isKept = hasCopy || this.#init.context.isConnected(pending.from);
     const { copied, newer } = pending;
     this.#close(fence, pending);
     if (isKept) this.#record(copied);
