@@ -19,6 +19,7 @@ import type { Actor } from '../records/access.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
+import { copyOrder } from './blobs/copy-order.ts';
 import { copyTargets } from './blobs/copy-targets.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
 import type { AnswerOf, Read, RowAnswerOf } from './client/queries.ts';
@@ -386,8 +387,7 @@ export class NodeRuntime {
       link: () => this.blobs.link,
       lostBlobs: () => this.blobs.losses,
       others: () => copyTargets(this),
-      rateTo: (node) =>
-        this.blobs.rateTo(node) ?? this.beacons.node(node)?.beacon.receiveBytesPerSecond ?? 0,
+      rateTo: (node) => this.#rateTo(node),
       specOf: (run) => this.#specOf(run),
       place: (claims, done) => {
         const argument = { node: this.context.self, claims };
@@ -485,7 +485,15 @@ export class NodeRuntime {
       read: (query, argument, timeoutMs, done) =>
         this.#gateway.read(query, argument, true, timeoutMs, done),
       others: () => copyTargets(this),
+      inCopyOrder: copyOrder({
+        rateTo: (node) => this.#rateTo(node),
+        isFull: (node) => this.blobs.requests.isFull(node),
+      }),
     });
+  }
+
+  #rateTo(node: NodeId): number {
+    return this.blobs.rateTo(node) ?? this.beacons.node(node)?.beacon.receiveBytesPerSecond ?? 0;
   }
 
   #newSuspendWatch(): SuspendWatch {

@@ -40,7 +40,7 @@ class Fixture {
       checkSuspended: () => undefined,
       hasJustWoken: () => false,
       readSizes: () => undefined,
-      requests: { ask: () => () => undefined },
+      requests: { ask: () => () => undefined, isFull: () => false },
       packs: noPacks,
       stateBlobs: noStateBlobs,
       inventory: noInventory,

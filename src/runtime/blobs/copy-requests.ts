@@ -7,7 +7,7 @@ import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
-import { COPY_RESPONSE_MS, COPY_RESEND_MS, COPY_STALL_MS } from './limits.ts';
+import { COPY_RESPONSE_MS, COPY_RESEND_MS, COPY_STALL_MS, FULL_NODE_BACKOFF_MS } from './limits.ts';
 import { OutputReaders } from './output-readers.ts';
 import type { Pushes } from './transfer/pushes.ts';
 
@@ -41,11 +41,24 @@ const POLICY = {
 export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: 'kept' }>> {
   readonly readers = new OutputReaders();
   readonly #pushes: Pushes;
+  /** The nodes that have answered `full`, and until when that counts, in monotonic ms. */
+  readonly #fullUntil = new Map<NodeId, number>();
 
   constructor(context: NodeContext, pushes: Pushes) {
     // These messages carry no request ID, so the first one need not be random.
     super(context, POLICY, 0);
     this.#pushes = pushes;
+  }
+
+  /** Whether a node has recently had no disk space for a copy that this node requested. */
+  isFull(node: NodeId): boolean {
+    return (this.#fullUntil.get(node) ?? -Infinity) > this.context.now();
+  }
+
+  #markFull(node: NodeId): void {
+    for (const other of this.#fullUntil.keys())
+      if (!this.isFull(other)) this.#fullUntil.delete(other);
+    this.#fullUntil.set(node, this.context.now() + FULL_NODE_BACKOFF_MS);
   }
 
   /**
@@ -85,6 +98,7 @@ export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: '
           waiting.delete(cid);
           return waiting.size === 0 ? 'final' : 'progress';
         }
+        if (state === 'full') this.#markFull(node);
         failure = state;
         return 'final';
       },

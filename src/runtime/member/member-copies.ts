@@ -1,8 +1,10 @@
 /** Copies a blob that takes over a part of the replicated state to the other members. */
-import { nodeOfMember, type Cid, type NodeId } from '../../core/lib/ids.ts';
+import { nodeOfMember, type NodeId } from '../../core/lib/ids.ts';
+import type { CopyOrder } from '../blobs/copy-order.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
 import { copyToAny } from '../blobs/copy-to-any.ts';
 import { COPIES } from '../blobs/limits.ts';
+import type { WrittenBlob } from '../blobs/state-blobs.ts';
 import type { NodeContext } from '../context.ts';
 import type { Flow } from '../flow.ts';
 import type { Replica } from './replica.ts';
@@ -11,6 +13,7 @@ export interface MemberCopiesInit {
   readonly context: NodeContext;
   readonly replica: Replica;
   readonly requests: Pick<CopyRequests, 'ask'>;
+  readonly inCopyOrder: CopyOrder;
 }
 
 /** Returns the other voters and standbys that are online. */
@@ -25,10 +28,13 @@ export function otherMembersOnline({ context, replica }: MemberCopiesInit): Node
  * Copies a blob to as many members as there are voters, so that it is as safe as the state was.
  * @returns An error unless it has a second copy, or no other member is online to take one.
  */
-export function* copyToMembers(init: MemberCopiesInit, cid: Cid): Flow<Error | undefined> {
-  const { context, replica, requests } = init;
+export function* copyToMembers(
+  init: MemberCopiesInit,
+  { cid, size }: WrittenBlob,
+): Flow<Error | undefined> {
+  const { context, replica, requests, inCopyOrder } = init;
   const { voters } = replica.config;
-  const others = otherMembersOnline(init);
+  const others = inCopyOrder(otherMembersOnline(init), size);
   const request = { refs: [{ cid, tree: false }], holders: [context.self], urgent: false };
   const keepers = yield* copyToAny(requests, request, others, Math.max(COPIES, voters.length) - 1);
   const copies = 1 + keepers.length;

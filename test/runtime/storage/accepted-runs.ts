@@ -30,7 +30,7 @@ export function hostOf(context: NodeContext): CellHost {
     knownNode: () => undefined,
     checkSuspended: () => undefined,
     hasJustWoken: () => false,
-    requests: { ask: () => () => undefined },
+    requests: { ask: () => () => undefined, isFull: () => false },
     packs: noPacks,
     stateBlobs: noStateBlobs,
     readSizes: (_list, _holders, done) => done(),

@@ -42,7 +42,7 @@ export class SegmentWriter {
       );
       const blob = yield* store.write(bytes);
       if (blob instanceof Error) return blob;
-      const error = yield* copyToMembers(this.#init, blob.cid);
+      const error = yield* copyToMembers(this.#init, blob);
       if (error !== undefined) return error;
       segments.push({ ...blob, ...facts });
     }

@@ -57,8 +57,8 @@ export const claimFileOperations = [
       const caller = workersOf(request);
       await claims.assertLive(caller, claim);
       checkOutputPath(await claims.outputs(caller, claim), path);
-      const { cid } = await blobs.put(body, { isOutput: true });
-      await caller.call('copyUpload', cid);
+      const { cid, size } = await blobs.put(body, { isOutput: true });
+      await caller.call('copyUpload', cid, size);
       const receipt = caller.api.receiptFor(claim, cid);
       return { path, cid, executable: query.executable === 'true', receipt };
     },

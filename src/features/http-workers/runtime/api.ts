@@ -164,7 +164,7 @@ export interface HttpWorkersApi {
   receiptFor(claim: string, cid: string): string;
   isReceipt(claim: string, cid: string, receipt: string): boolean;
   /** Copies an uploaded blob to a second node if one takes it, so that it outlives this node. */
-  copyUpload(cid: Cid, done: Done): void;
+  copyUpload(cid: Cid, size: number, done: Done): void;
   /** Fails with CLAIM_STALE if the result does not count, or differs from the recorded one. */
   complete(claim: string, completion: Completion, done: Done<ResultReply>): void;
   fail(claim: string, failure: Failure, done: Done<ResultReply>): void;

@@ -194,14 +194,15 @@ export class HttpWorkers implements HttpWorkersApi {
     return openText(this.#init.context.ports.sealer, uploadPlace(claim, cid), receipt) === RECEIPT;
   }
 
-  copyUpload(cid: Cid, done: Done): void {
-    this.#start(this.#copy(cid), done);
+  copyUpload(cid: Cid, size: number, done: Done): void {
+    this.#start(this.#copy(cid, size), done);
   }
 
-  *#copy(cid: Cid): Flow {
+  *#copy(cid: Cid, size: number): Flow {
     const { context, blobs } = this.#init;
     const request = { refs: [{ cid, tree: false }], holders: [context.self], urgent: true };
-    yield* copyToAny(blobs.requests, request, this.#init.others().slice(0, COPY_TRIES_MAX));
+    const candidates = this.#init.inCopyOrder(this.#init.others(), size).slice(0, COPY_TRIES_MAX);
+    yield* copyToAny(blobs.requests, request, candidates);
   }
 
   complete(claim: string, completion: Completion, done: Done<ResultReply>): void {

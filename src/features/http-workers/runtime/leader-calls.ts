@@ -2,6 +2,7 @@
 import type { Json, Outcome } from '../../../core/cell/spec/types.ts';
 import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
 import { SkeinError } from '../../../errors.ts';
+import type { CopyOrder } from '../../../runtime/blobs/copy-order.ts';
 import type { Blobs } from '../../../runtime/blobs/blobs.ts';
 import type { GatewayDone } from '../../../runtime/client/gateway.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
@@ -19,6 +20,7 @@ export interface HttpWorkersInit {
   read(query: string, argument: Json, timeoutMs: number, done: GatewayDone<Json>): void;
   /** Returns the other nodes that appear to be in the same cell. */
   others(): readonly NodeId[];
+  readonly inCopyOrder: CopyOrder;
 }
 
 export function* callLeader<C extends Call>(

@@ -5,8 +5,8 @@ import { Followers } from './followers.ts';
 import { withSecondCopy } from './second-copy.ts';
 
 export function repositoryDuties(leadership: Leadership): Record<string, Duty> {
-  const { context, requests, state, propose } = leadership;
+  const { context, state, propose } = leadership;
   if (context.ports.repositories === undefined) return {};
-  const port = withSecondCopy(context.ports.repositories, context, requests, state);
+  const port = withSecondCopy(context.ports.repositories, leadership);
   return { followers: new Followers({ context, port, state, propose }) };
 }

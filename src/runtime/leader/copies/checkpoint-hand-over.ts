@@ -10,8 +10,6 @@ import type { NodeId } from '../../../core/lib/ids.ts';
 import { copyToAny } from '../../blobs/copy-to-any.ts';
 import { inventoryBlob, keyOf, type InventoryRequests } from '../../blobs/inventory-requests.ts';
 import { COPY_BACKOFF_MS } from '../../blobs/limits.ts';
-import { slowLast } from '../../blobs/links/slow-nodes.ts';
-import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { run, wait, type Flow } from '../../flow.ts';
 import type { CheckpointIntakeInit } from '../results/checkpoint-intake.ts';
 
@@ -77,12 +75,11 @@ export class CheckpointHandOver {
   /** Returns whether the module can do without the leaving node. */
   *#copy({ checkpoint, run: { number }, index }: ModuleRecord): Flow<boolean> {
     if (checkpoint === null) return true;
-    const { couldKeep, rateTo, requests } = this.#init;
+    const { couldKeep, requests } = this.#init;
     const { files } = checkpoint;
-    const order = (nodes: NodeId[]): NodeId[] =>
-      slowLast(rankedNodes(nodes, number, index), files.size, rateTo);
+    const candidates = couldKeep(this.#leaver, { run: number, module: index, size: files.size });
     const request = { refs: [...blobsOf(files)], holders: [this.#leaver], urgent: true };
-    const keepers = yield* copyToAny(requests, request, couldKeep(this.#leaver, order));
+    const keepers = yield* copyToAny(requests, request, candidates);
     return keepers.length > 0;
   }
 }

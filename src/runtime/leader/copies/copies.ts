@@ -31,7 +31,8 @@ import {
 import type { HolderItem, LostItem, ResultItem } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { Routine } from '../../routine.ts';
-import { CheckpointIntake } from '../results/checkpoint-intake.ts';
+import type { CopyOrder } from '../../blobs/copy-order.ts';
+import { CheckpointIntake, type CheckpointOf } from '../results/checkpoint-intake.ts';
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
 import { CheckpointHandOver, type CheckpointHandOverInit } from './checkpoint-hand-over.ts';
 import { Confirmations } from './confirmations.ts';
@@ -55,7 +56,8 @@ import { slowLast, totalSize } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { producersFor } from '../../../core/cell/state/lists/same-row.ts';
 
-type Init = CopiesInit & Pick<CheckpointHandOverInit, 'inventory'>;
+type Init = CopiesInit &
+  Pick<CheckpointHandOverInit, 'inventory'> & { readonly inCopyOrder: CopyOrder };
 
 /** A module whose artifacts are under-replicated. */
 interface Short {
@@ -127,7 +129,7 @@ export class Copies {
     this.#init = init;
     this.checkpoints = new CheckpointIntake({
       ...init,
-      couldKeep: (node, order) => this.#rankOthers(this.staying(), node, order),
+      couldKeep: (node, checkpoint) => this.#couldKeepCheckpoint(this.staying(), node, checkpoint),
     });
     this.#loose = new UntrackedCopies(init);
     this.#confirmations = new Confirmations({
@@ -310,7 +312,8 @@ export class Copies {
       leaving.checkpoints = new CheckpointHandOver(
         {
           ...this.#init,
-          couldKeep: (from, order) => this.#rankOthers(this.keepers(), from, order),
+          couldKeep: (from, checkpoint) =>
+            this.#couldKeepCheckpoint(this.keepers(), from, checkpoint),
         },
         node,
       );
@@ -332,16 +335,21 @@ export class Copies {
     return this.#rankOthers(this.#init.state().sessionOfNode.keys(), node);
   }
 
-  /** Sorts the candidates other than `source` by `order`, but with full disks last. */
-  #rankOthers(
+  #couldKeepCheckpoint(
     candidates: Iterable<NodeId>,
     source: NodeId,
-    order = (nodes: NodeId[]): NodeId[] => nodes,
+    { run, module, size }: CheckpointOf,
   ): NodeId[] {
+    const others = [...candidates].filter((other) => other !== source);
+    return this.#init.inCopyOrder(rankedNodes(others, run, module), size).slice(0, UNABLE_MAX);
+  }
+
+  /** Returns the candidates other than `source`, with full disks last. */
+  #rankOthers(candidates: Iterable<NodeId>, source: NodeId): NodeId[] {
     const now = this.#init.context.now();
     const others = temporaryLast(
       this.#init.state(),
-      order([...candidates].filter((other) => other !== source)),
+      [...candidates].filter((other) => other !== source),
     );
     const isFull = (other: NodeId): number => ((this.#fullUntil.get(other) ?? 0) > now ? 1 : 0);
     return others.toSorted((a, b) => isFull(a) - isFull(b)).slice(0, UNABLE_MAX);

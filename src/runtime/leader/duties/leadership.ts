@@ -5,6 +5,7 @@ import type { CellState } from '../../../core/cell/state/state.ts';
 import { assert } from '../../../core/lib/assert.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { PlannableSession } from '../../../core/plan/planner.ts';
+import type { CopyOrder } from '../../blobs/copy-order.ts';
 import type { CopyRequests } from '../../blobs/copy-requests.ts';
 import type { StateBlobAccess } from '../../blobs/state-blobs.ts';
 import type { KnownNode } from '../../cluster/beacons.ts';
@@ -26,6 +27,7 @@ export interface Leadership {
   readonly replica: Replica;
   readonly sessions: LeaderSessions;
   readonly requests: Pick<CopyRequests, 'ask'>;
+  readonly inCopyOrder: CopyOrder;
   readonly store: StateBlobAccess;
   readonly state: () => CellState;
   readonly propose: (command: Unstamped, done?: ProposalDone) => void;

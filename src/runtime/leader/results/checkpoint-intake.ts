@@ -13,7 +13,7 @@ import { liveFences, moduleName } from '../../../core/cell/state/accessors.ts';
 import { blobsOf } from '../../../core/cell/spec/files/files.ts';
 import { moduleAt, type Checkpoint } from '../../../core/cell/state/state.ts';
 import type { ResultItem, RunningClaim } from '../../../core/cell/spec/types.ts';
-import type { Fence, NodeId } from '../../../core/lib/ids.ts';
+import type { Fence, NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { WorkMessage } from '../../../protocol/messages.ts';
 import type { CopiesInit } from '../copies/copies-init.ts';
 import { copyToAny, type CopyToAnyRequest } from '../../blobs/copy-to-any.ts';
@@ -22,8 +22,6 @@ import {
   TEMPORARY_HAND_OVER_MS,
   UNTRACKED_REQUESTS_MAX,
 } from '../../blobs/limits.ts';
-import { slowLast } from '../../blobs/links/slow-nodes.ts';
-import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { run as runFlow } from '../../flow.ts';
 
 type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
@@ -35,11 +33,15 @@ type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
 const ASKED_FOR_ONE_MAX = 3;
 
 export interface CheckpointIntakeInit extends CopiesInit {
-  /**
-   * Returns the nodes other than `node` that could store a copy. They are sorted by `order`, except
-   * that nodes with full disks come last.
-   */
-  readonly couldKeep: (node: NodeId, order: (nodes: NodeId[]) => NodeId[]) => readonly NodeId[];
+  /** Returns the nodes other than `node` that could store a copy, in the order in which to ask. */
+  readonly couldKeep: (node: NodeId, checkpoint: CheckpointOf) => readonly NodeId[];
+}
+
+/** The module that a checkpoint belongs to, and its size in bytes. */
+export interface CheckpointOf {
+  readonly run: RunNumber;
+  readonly module: number;
+  readonly size: number;
 }
 
 interface Pending {
@@ -181,11 +183,11 @@ export class CheckpointIntake {
       if (pending.giveUp !== undefined) continue;
       const { run, module } = pending.copied.claim;
       const { size } = pending.copied.files;
-      const order = (nodes: NodeId[]): NodeId[] =>
-        slowLast(rankedNodes(nodes, run, module), size, this.#init.rateTo);
       this.#asked++;
       pending.giveUp = () => undefined;
-      const candidates = this.#init.couldKeep(pending.from, order).slice(0, ASKED_FOR_ONE_MAX);
+      const candidates = this.#init
+        .couldKeep(pending.from, { run, module, size })
+        .slice(0, ASKED_FOR_ONE_MAX);
       if (candidates.length === 0) this.#copied(fence, pending, false);
       else this.#copy(fence, pending, candidates);
     }

@@ -84,7 +84,8 @@ export class HistoryBed {
       propose: (command: Command, done: (answer: { reply: Reply }) => void) =>
         done({ reply: this.apply(command) }),
     };
-    const init = { context, replica, store: this.store, auditSoon: () => undefined };
+    const inCopyOrder = (nodes: unknown): unknown => nodes;
+    const init = { context, replica, inCopyOrder, store: this.store, auditSoon: () => undefined };
     return (this.#archiver = new Archiver(init as unknown as SegmentWriterInit));
   }
 

@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { copyOrder } from '../../../../src/runtime/blobs/copy-order.ts';
 import type { CopyRequest } from '../../../../src/runtime/blobs/copy-requests.ts';
 import type { NodeContext } from '../../../../src/runtime/context.ts';
 import { withSecondCopy } from '../../../../src/features/repositories/runtime/second-copy.ts';
 import { module, spec, TestCell } from '../../../core/cell/support/cells.ts';
 import { branch, FakeServer, settings } from './following.ts';
 
-test('a build is ready only once another node has its files', () => {
+test('a build is ready only once another node has its files, and full or slow nodes come last', () => {
   const cell = new TestCell();
-  for (const node of ['a', 'b', 'c']) cell.open(node);
-  const source = { kind: 'tree', cid: `bafkrei${'a'.repeat(52)}`, name: '', size: 1, count: 1 };
+  for (const node of ['a', 'full', 'slow', 'b', 'c']) cell.open(node);
+  const source = { kind: 'tree', cid: `bafkrei${'a'.repeat(52)}`, name: '', size: 1000, count: 1 };
   const server = new FakeServer();
   server.outcome = () => ({
     type: 'run',
@@ -25,12 +26,15 @@ test('a build is ready only once another node has its files', () => {
       return () => undefined;
     };
   const context = { self: 'a', isConnected: () => true } as unknown as NodeContext;
-  const port = withSecondCopy(
-    server.port(keep(answers)),
+  const port = withSecondCopy(server.port(keep(answers)), {
     context,
-    { ask: keep(asked) },
-    () => cell.state,
-  );
+    requests: { ask: keep(asked) },
+    state: () => cell.state,
+    inCopyOrder: copyOrder({
+      rateTo: (node) => (node === 'slow' ? 1 : 0),
+      isFull: (node) => node === 'full',
+    }),
+  });
   const results: unknown[] = [];
   const trigger = { name: 't', id: 'i', version: 'v' };
   port.prepare(

@@ -34,6 +34,7 @@ class Bench {
   constructor(...nodes: readonly string[]) {
     for (const name of nodes) this.cell.open(name);
     this.copies = new Copies({
+      inCopyOrder: (nodes) => [...nodes],
       inventory: { ask: () => assert.fail('no temporary node leaves in these tests') },
       context: this.fake.context,
       requests: {

@@ -8,6 +8,7 @@ import type { Command, FilesRef } from '../../../../src/core/cell/spec/types.ts'
 import { nodeId, type Fence, type NodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { cidOf } from '../../../../src/protocol/blobs/cid.ts';
 import { CheckpointIntake } from '../../../../src/runtime/leader/results/checkpoint-intake.ts';
+import { copyOrder } from '../../../../src/runtime/blobs/copy-order.ts';
 import type { CopyOutcome, CopyRequest } from '../../../../src/runtime/blobs/copy-requests.ts';
 import { UNTRACKED_REQUESTS_MAX } from '../../../../src/runtime/blobs/limits.ts';
 import { cellName, module, TestCell } from '../../../core/cell/support/cells.ts';
@@ -28,14 +29,17 @@ class Bench {
   asked: CopyRequest[] = [];
   readonly recorded: (Command & { type: 'checkpoint' })[] = [];
   others: NodeId[] = ['b', 'c'].map(nodeId);
-  /** If it is set, the intake orders the nodes, and this one has a very slow link. */
+  /** A node with a very slow link. */
   slow: NodeId | undefined;
   readonly intake = new CheckpointIntake({
     context: this.fake.context,
     state: () => this.cell.state,
     stamp: () => 1,
-    couldKeep: (_node, order) => (this.slow === undefined ? this.others : order(this.others)),
-    rateTo: (node) => (node === this.slow ? 1 : 0),
+    couldKeep: (_node, { size }) =>
+      copyOrder({ rateTo: (node) => (node === this.slow ? 1 : 0), isFull: () => false })(
+        this.others,
+        size,
+      ),
     requests: {
       ask: (request) => {
         this.asked.push(request);
