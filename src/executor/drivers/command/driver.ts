@@ -49,8 +49,7 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
         ...(services.length > 0 &&
           execution.sharesServiceLogs === true && { sharesServiceLogs: true }),
         ...containers,
-        ...(execution.spec.sandbox === true ? { sandbox: true } : {}),
-        ...(execution.spec.temporaryHome === true ? { temporaryHome: true } : {}),
+        ...shellSettingsOf(execution.spec),
       };
       return startJob({ head, body: JSON.stringify(execution.params) });
     },
@@ -67,6 +66,11 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   // This covers the containers of modules with steps, too.
   sweep: sweepContainers,
 };
+
+/** Returns the module's settings that apply to a command and to steps alike. */
+export function shellSettingsOf({ sandbox, temporaryHome }: Execution['spec']): Partial<RunHead> {
+  return { ...(sandbox && { sandbox }), ...(temporaryHome && { temporaryHome }) };
+}
 
 export function toolsOfJob(head: RunHead, common: CommandTools): CommandTools {
   const { sandbox, temporaryHome, shareRoots } = head;

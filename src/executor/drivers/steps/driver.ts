@@ -5,7 +5,12 @@
 import { decodeServices } from '../../../records/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import { CommandJob } from '../command/command-job.ts';
-import { commandEnvironment, commandToolsOf, toolsOfJob } from '../command/driver.ts';
+import {
+  commandEnvironment,
+  commandToolsOf,
+  shellSettingsOf,
+  toolsOfJob,
+} from '../command/driver.ts';
 import { requestContainers } from '../container/request.ts';
 import type { ActionOf, Driver } from '../driver.ts';
 import { StepSequence, type StepsHead } from './step-sequence.ts';
@@ -21,8 +26,7 @@ export const stepsDriver: Driver<ActionOf<'steps'>> = {
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
         ...containers,
-        ...(execution.spec.sandbox === true ? { sandbox: true } : {}),
-        ...(execution.spec.temporaryHome === true ? { temporaryHome: true } : {}),
+        ...shellSettingsOf(execution.spec),
         action,
         context: expressionContext(),
       };
