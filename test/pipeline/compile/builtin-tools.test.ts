@@ -7,8 +7,12 @@ import test from 'node:test';
 import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { lacking, requirementOf } from '../../../src/core/cell/spec/matching.ts';
 import { ownTools, SOURCE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
+import * as builtinTools from '../../../src/core/cell/spec/builtin-tools.ts';
+import { withBuiltinTools } from '../../../src/pipeline/compile/builtin-tools.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { moduleTemplate } from '../../../src/records/module.ts';
 import { capabilities } from '../../core/cell/support/cells.ts';
+import { addedFields, sampleOf } from '../../records/sample-values.ts';
 import { load } from '../helpers.ts';
 
 test('an older node does not meet the requirements of modules that use newer features', async () => {
@@ -49,4 +53,41 @@ modules:
     ['items', [darwin, newer]],
   ]);
   assert.deepEqual(lacks(now), [['items', [darwin]]]);
+});
+
+test('a module field that older cells refuse requires a tool, unless only the leader acts on it', () => {
+  // A worker may be older than its cell, and is sent modules without the fields that it lacks.
+  const ofLeader = `after condition continueOnError excusedItems failedValues together wait wait.approvers
+    foreach.source.list.requires foreach.source.value.matrix retry.memoryFactor retry.never retry.only`;
+  // These get their tools in `publishers.ts`.
+  const ofPublishers = ['publishes', 'publishes.leftovers'];
+  const withoutTool = addedFields(moduleTemplate, 'module', (module) => module)
+    .filter(({ shape }) => shape.olderLevels?.type === 'refuse')
+    .filter(({ shape, set }) => {
+      const toolsOf = (value: unknown): string =>
+        JSON.stringify(withBuiltinTools({ ...set(value), name: 'a', needs: [] }).requires.tools);
+      return toolsOf(sampleOf(shape)) === toolsOf(undefined);
+    });
+  assert.deepEqual(
+    withoutTool.map(({ path }) => path.slice('module.'.length)).toSorted(),
+    [...ofLeader.split(/\s+/), ...ofPublishers].toSorted(),
+    'give the field a tool in src/pipeline/compile/builtin-tools.ts, or add it to `ofLeader`',
+  );
+});
+
+test('every node advertises each built-in tool that does not depend on its host', () => {
+  const ofSomeHosts = [
+    'ENGINE',
+    'SANDBOX',
+    'PACKAGES',
+    'MUSL',
+    'GLIBC',
+    'NODE_ABI',
+    'NODE',
+    'ON_BACKLOG',
+  ];
+  const missing = Object.entries(builtinTools)
+    .filter(([name, tool]) => name.endsWith('_TOOL') && !Object.hasOwn(ownTools, tool as string))
+    .map(([name]) => name.slice(0, -'_TOOL'.length));
+  assert.deepEqual(missing.toSorted(), ofSomeHosts.toSorted(), 'add the tool to `ownTools`');
 });

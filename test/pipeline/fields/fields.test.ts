@@ -11,6 +11,7 @@ import { moduleFields, moduleKeys } from '../../../src/pipeline/fields/module/re
 import type { retryErrors } from '../../../src/pipeline/fields/module/retry.ts';
 import { pipelineKeys } from '../../../src/pipeline/fields/pipeline/registry.ts';
 import type { Key, Keys } from '../../../src/pipeline/fields/value-types.ts';
+import type { ModuleOptions } from '../../../src/tasks/types.ts';
 import { problemsOf } from '../helpers.ts';
 
 /** The members that only one of two unions has. */
@@ -23,6 +24,44 @@ export type BuilderMatchesFields = [
   None<Difference<keyof PipelineDefinition | 'jobs' | '$schema', keyof typeof pipelineKeys>>,
   None<Difference<Exclude<RetryEnd, number>, (typeof retryErrors)[number]>>,
 ];
+
+/** The module keys that tasks lack, or that they give a form of their own. */
+type NotPassedOnByTasks =
+  | 'name'
+  | 'run'
+  | 'steps'
+  | 'output-values'
+  | 'shell'
+  | 'working-directory'
+  | 'services'
+  | 'uses'
+  | 'with'
+  | 'call'
+  | 'worker'
+  | 'container'
+  | 'packages'
+  | 'sandbox'
+  | 'home'
+  | 'needs'
+  | 'dependsOn'
+  | 'after'
+  | 'timeout-minutes'
+  | 'inputs'
+  | 'outputs'
+  | 'if'
+  | 'continue-on-error'
+  | 'failed-values'
+  | 'foreach'
+  | 'group-by'
+  | 'strategy'
+  | 'offline'
+  | 'wait'
+  | 'todo';
+
+/** Add a new key to `moduleKeys` in src/tasks/types.ts, or to the list above. */
+export type TasksMatchFields = None<
+  Difference<keyof ModuleOptions | NotPassedOnByTasks, keyof typeof moduleKeys>
+>;
 
 function withNested(keys: Keys): [string, Key][] {
   return Object.entries(keys).flatMap(([name, key]) => [
