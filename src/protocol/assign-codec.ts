@@ -14,7 +14,7 @@ import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef } from '../core/cell/spec/types.ts';
 import { assert } from '../core/lib/assert.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
-import { appendTrailingFields, type TrailingField } from '../records/trailing-fields.ts';
+import { TrailingFields } from '../records/trailing-fields.ts';
 import type { Reader } from './encoding/reader.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 import { readParsedValue, readValues, valuesFields } from './values-codec.ts';
@@ -113,61 +113,33 @@ export function assignFields(item: AssignItem): unknown[] {
     item.checkpoint === null ? null : filesRefFields(item.checkpoint),
     itemFields(item.item),
   ];
-  return appendTrailingFields(fields, trailingFields, item);
+  return withTrailingFields(fields, item);
 }
 
-/** The optional fields of an assignment. Append a new one here, and read it in `readAssign`. */
-const trailingFields: readonly TrailingField<AssignItem>[] = [
-  {
-    isSet: (claim) => (valueItemOf(claim)?.written ?? null) !== null,
-    encode: (claim) => [valueItemOf(claim)?.written ?? null],
-  },
-  {
-    isSet: ({ needEnds }) => needEnds !== undefined,
-    encode: ({ needEnds = [] }) => [needEnds.map(endFields)],
-  },
-  { isSet: ({ memory }) => memory !== undefined, encode: ({ memory = 0 }) => [memory] },
-  {
-    isSet: ({ idempotencyKey }) => idempotencyKey !== undefined,
-    encode: ({ idempotencyKey = '' }) => [idempotencyKey],
-  },
-  {
-    isSet: ({ secrets }) => secrets !== undefined,
-    encode: ({ secrets }) => [secrets?.version ?? '', secrets?.list.map(secretFields) ?? []],
-  },
-  {
-    isSet: ({ reusablePackages }) => reusablePackages !== undefined,
-    encode: ({ reusablePackages = [] }) => [reusablePackages],
-  },
-  {
-    isSet: ({ submitter }) => submitter !== undefined,
-    encode: ({ submitter = '' }) => [submitter],
-  },
-  {
-    isSet: (claim) => valueItemOf(claim)?.types !== undefined,
-    encode: (claim) => [valueItemOf(claim)?.types ?? null],
-  },
-  { isSet: ({ needsKey }) => needsKey !== undefined, encode: ({ needsKey = '' }) => [needsKey] },
-  {
-    isSet: ({ submittedAt }) => submittedAt !== undefined,
-    encode: ({ submittedAt = 0 }) => [submittedAt],
-  },
-  {
-    isSet: ({ inputItems }) => inputItems !== undefined,
-    encode: ({ inputItems = [] }) => [inputItems],
-  },
-  {
-    isSet: ({ booleanColumns }) => booleanColumns !== undefined,
-    encode: ({ booleanColumns = [] }) => [booleanColumns],
-  },
-  {
-    isSet: ({ isFirstExecution }) => isFirstExecution === true,
-    encode: ({ isFirstExecution = false }) => [isFirstExecution],
-  },
-];
-
-function valueItemOf({ item }: AssignItem): Extract<ItemSource, { type: 'value' }> | undefined {
-  return item?.source.type === 'value' ? item.source : undefined;
+/**
+ * Appends the optional fields of an assignment. Add a new one last, and read it in `readAssign`.
+ */
+function withTrailingFields(fields: unknown[], claim: AssignItem): unknown[] {
+  const { needEnds, memory, idempotencyKey, secrets, reusablePackages, submitter, needsKey } =
+    claim;
+  const { submittedAt, inputItems, booleanColumns, isFirstExecution = false } = claim;
+  const source = claim.item?.source.type === 'value' ? claim.item.source : undefined;
+  const written = source?.written ?? null;
+  return new TrailingFields(fields)
+    .row(written !== null, written)
+    .row(needEnds !== undefined, needEnds?.map(endFields) ?? [])
+    .row(memory !== undefined, memory ?? 0)
+    .row(idempotencyKey !== undefined, idempotencyKey ?? '')
+    .row(secrets !== undefined, secrets?.version ?? '', secrets?.list.map(secretFields) ?? [])
+    .row(reusablePackages !== undefined, reusablePackages ?? [])
+    .row(submitter !== undefined, submitter ?? '')
+    .row(source?.types !== undefined, source?.types ?? null)
+    .row(needsKey !== undefined, needsKey ?? '')
+    .row(submittedAt !== undefined, submittedAt ?? 0)
+    .row(inputItems !== undefined, inputItems ?? [])
+    .row(booleanColumns !== undefined, booleanColumns ?? [])
+    .row(isFirstExecution, isFirstExecution)
+    .cut();
 }
 
 function secretFields({ name, count, sealed }: SealedSecret): unknown {

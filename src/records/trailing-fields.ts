@@ -2,24 +2,32 @@
  * Encodes the optional fields at the end of a record that has a hand-written codec. They are
  * written up to the last one that is set, so a record without newer fields has the bytes of earlier
  * versions. `positional.ts` does the same for declared records.
+ *
+ * A record's table is a chain of `row` calls in the order of the encoding. A list of rows would be
+ * slower, and the leader encodes such records for every claim.
  */
+export class TrailingFields<V> {
+  readonly #encoded: V[];
+  /** The length of the list up to the last row that is set. */
+  #length: number;
 
-/** A row of a record's table of trailing fields. The rows are in the order of the encoding. */
-export interface TrailingField<T, V = unknown> {
-  readonly isSet: (record: T) => boolean;
-  /** Returns the field's encoded values, or placeholders if only a later field is set. */
-  readonly encode: (record: T) => readonly V[];
-}
+  /** @param encoded The record's other fields, to which the rows are appended. */
+  constructor(encoded: V[]) {
+    this.#encoded = encoded;
+    this.#length = encoded.length;
+  }
 
-/** Appends the trailing fields of a record to `encoded`, and returns that list. */
-export function appendTrailingFields<T, V>(
-  encoded: V[],
-  table: readonly TrailingField<T, V>[],
-  record: T,
-): V[] {
-  let count = table.length;
-  while (count > 0 && !table[count - 1]!.isSet(record)) count--;
-  for (let row = 0; row < count; row++)
-    for (const value of table[row]!.encode(record)) encoded.push(value);
-  return encoded;
+  /** Appends one or two values. A field that is not set gives placeholders. */
+  row(isSet: boolean, value: V, second?: V): this {
+    this.#encoded.push(value);
+    if (second !== undefined) this.#encoded.push(second);
+    if (isSet) this.#length = this.#encoded.length;
+    return this;
+  }
+
+  /** Removes the rows after the last one that is set, and returns the whole record. */
+  cut(): V[] {
+    while (this.#encoded.length > this.#length) this.#encoded.pop();
+    return this.#encoded;
+  }
 }

@@ -3,7 +3,7 @@
  * section per run, so only changed runs need to be encoded again. Derived fields are omitted, and
  * `restore.ts` rebuilds them.
  */
-import { appendTrailingFields, type TrailingField } from '../../../records/trailing-fields.ts';
+import { TrailingFields } from '../../../records/trailing-fields.ts';
 import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
@@ -280,26 +280,24 @@ export function encodeModule(
     module.staleFence,
     module.inputsMissed,
   ];
-  return appendTrailingFields(fields, trailingModuleFields, module);
+  return withTrailingFields(fields, module);
 }
 
 /**
- * The optional fields of a module. They are all absent below level 2, and `memoryRaised` is absent
- * below level 3, so that older versions can read the snapshot. Append a new one here, and restore it
- * in `restore.ts`.
+ * Appends the optional fields of a module. They are all absent below level 2, and `memoryRaised` is
+ * absent below level 3, so that older versions can read the snapshot. Add a new one last, and
+ * restore it in `restore.ts`.
  */
-const trailingModuleFields: readonly TrailingField<ModuleRecord, EncodedValue>[] = [
-  {
-    isSet: ({ readyAt, past }) => readyAt !== 0 || past.length > 0,
-    encode: ({ readyAt, past }) => [readyAt, past.map(pastPlain)],
-  },
-  { isSet: ({ memoryRaised }) => memoryRaised !== 0, encode: ({ memoryRaised }) => [memoryRaised] },
-  {
-    isSet: ({ workerClaim }) => workerClaim !== null,
-    encode: (module) => [workerClaimPlain(module)],
-  },
-  { isSet: areCodesStored, encode: (module) => [areCodesStored(module) ? module.noteCodes : 0] },
-];
+function withTrailingFields(fields: EncodedValue[], module: ModuleRecord): EncodedValue[] {
+  const { readyAt, past, memoryRaised, workerClaim, noteCodes } = module;
+  const hasCodes = areCodesStored(module);
+  return new TrailingFields(fields)
+    .row(readyAt !== 0 || past.length > 0, readyAt, past.map(pastPlain))
+    .row(memoryRaised !== 0, memoryRaised)
+    .row(workerClaim !== null, workerClaimPlain(module))
+    .row(hasCodes, hasCodes ? noteCodes : 0)
+    .cut();
+}
 
 function workerClaimPlain({ workerClaim }: ModuleRecord): EncodedValue {
   if (workerClaim === null) return null;

@@ -1,6 +1,6 @@
 /** The encoded form of an outcome in a snapshot. */
 import { isRecord } from '../../../../records/json.ts';
-import { appendTrailingFields, type TrailingField } from '../../../../records/trailing-fields.ts';
+import { TrailingFields } from '../../../../records/trailing-fields.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../../lib/encoded-value.ts';
 import {
   encodeDigests,
@@ -51,7 +51,7 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
     encodeLogRef(log),
     encodeDigests(digests),
   ];
-  return appendTrailingFields(fields, trailingFields, outcome);
+  return withTrailingFields(fields, outcome);
 }
 
 /** Keeps the order of the outputs, and of the keys inside their values. */
@@ -62,46 +62,25 @@ function orderedText(values: Outcome['values']): string {
   return `{${members.join()}}`;
 }
 
-/** The optional fields of an outcome. Append a new one here, and read it in `readOutcome`. */
-const trailingFields: readonly TrailingField<Outcome, EncodedValue>[] = [
-  {
-    isSet: ({ beginning }) => beginning !== undefined,
-    encode: ({ beginning }) => [encodeBeginning(beginning)],
-  },
-  {
-    isSet: ({ names }) => names !== undefined,
-    encode: ({ names }) => [names === undefined ? null : sortedPairs(names)],
-  },
-  {
-    isSet: ({ memoryUsed }) => memoryUsed !== undefined,
-    encode: ({ memoryUsed = 0, memoryAsked = 0 }) => [memoryUsed, memoryAsked],
-  },
-  { isSet: ({ logIndex }) => logIndex !== undefined, encode: ({ logIndex = '' }) => [logIndex] },
-  {
-    isSet: ({ packedValues, packedLog }) => (packedValues ?? packedLog) !== undefined,
-    encode: ({ packedValues, packedLog }) => [
-      encodePackRef(packedValues),
-      encodePackRef(packedLog),
-    ],
-  },
-  { isSet: ({ unread }) => unread !== undefined, encode: ({ unread = 0 }) => [unread] },
-  {
-    isSet: ({ memoryExact }) => memoryExact !== undefined,
-    encode: ({ memoryExact }) => [memoryExact === true],
-  },
-  {
-    isSet: ({ cpuMs }) => cpuMs !== undefined,
-    encode: ({ cpuMs = null, milliCpuAsked = 0 }) => [cpuMs, milliCpuAsked],
-  },
-  {
-    isSet: ({ inputsDiffered }) => inputsDiffered === true,
-    encode: ({ inputsDiffered }) => [inputsDiffered === true],
-  },
-  {
-    isSet: ({ keepsOrder }) => keepsOrder === true,
-    encode: ({ keepsOrder }) => [keepsOrder === true],
-  },
-];
+/** Appends the optional fields of an outcome. Add a new one last, and read it in `readOutcome`. */
+function withTrailingFields(fields: EncodedValue[], outcome: Outcome): EncodedValue[] {
+  const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
+  const { packedValues, packedLog, unread, memoryExact, cpuMs, milliCpuAsked = 0 } = outcome;
+  const { inputsDiffered = false, keepsOrder = false } = outcome;
+  const isPacked = (packedValues ?? packedLog) !== undefined;
+  return new TrailingFields(fields)
+    .row(beginning !== undefined, encodeBeginning(beginning))
+    .row(names !== undefined, names === undefined ? null : sortedPairs(names))
+    .row(memoryUsed !== undefined, memoryUsed ?? 0, memoryAsked)
+    .row(logIndex !== undefined, logIndex ?? '')
+    .row(isPacked, encodePackRef(packedValues), encodePackRef(packedLog))
+    .row(unread !== undefined, unread ?? 0)
+    .row(memoryExact !== undefined, memoryExact === true)
+    .row(cpuMs !== undefined, cpuMs ?? null, milliCpuAsked)
+    .row(inputsDiffered, inputsDiffered)
+    .row(keepsOrder, keepsOrder)
+    .cut();
+}
 
 export function encodePackRef(ref: PackRef | undefined): EncodedValue {
   return ref === undefined ? null : [ref.cid, ref.size, ref.key];
