@@ -30,17 +30,17 @@ export class InitialRuns {
    * @throws Error if the cluster does not accept the runs.
    */
   begin(cluster: Cluster, works: SimPipelines): void {
-    const standing = Object.entries(works).filter(([, steps]) =>
+    const standing = Object.entries(works).filter(([, { steps }]) =>
       steps.some(({ running }) => running !== undefined),
     );
     if (standing.length === 0) return;
     const beginMs = cluster.kernel.now + BEFORE_MS;
     this.#isHolding = true;
-    const runs = standing.map(([name, steps], at) => {
+    const runs = standing.map(([name, pipeline], at) => {
       const key = uuidV7(WALL_EPOCH_MS + cluster.kernel.now, new Uint8Array(10).fill(at + 1));
-      const submission = new Submission(cluster, specOf(name, steps, beginMs), key);
+      const submission = new Submission(cluster, specOf(name, pipeline, beginMs), key);
       submission.ask();
-      return { submission, steps };
+      return { submission, steps: pipeline.steps };
     });
     const areAccepted = (): boolean =>
       runs.every(({ submission }) => submission.accepted !== undefined);

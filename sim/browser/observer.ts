@@ -6,7 +6,7 @@ import { runsNewestFirst } from '../../src/core/cell/state/accessors.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { ModulePhase } from '../../src/core/cell/spec/types.ts';
 import { shownReason } from '../../src/core/cell/spec/sentences.ts';
-import { nodeOfMember, type RunId } from '../../src/core/lib/ids.ts';
+import { nodeOfMember } from '../../src/core/lib/ids.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import type { Cluster } from '../cluster.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
@@ -50,7 +50,7 @@ export class Observer {
   /** The runs last shown. They are kept because no state is available while all nodes are down. */
   #shown: readonly (readonly [run: RunRecord, view: RunView])[] = [];
   /** Cached view of each run, valid until the run's revision changes. */
-  readonly #runs = new Map<RunId, { readonly revision: number; readonly view: RunView }>();
+  readonly #runs = new WeakMap<RunRecord, { readonly revision: number; readonly view: RunView }>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -89,6 +89,7 @@ export class Observer {
       machines: nodes.map((node) => this.#machine(node, runs)),
       leader: this.#cluster.leader()?.index ?? -1,
       spare: this.#spare(replica),
+      takeover: this.#takeover(),
       cuts: this.#cuts(),
       traffic: this.#takeTraffic(),
       runs: runs.map(([, view]) => view),
@@ -104,13 +105,23 @@ export class Observer {
     };
   }
 
-  /** Returns the replica that has applied the most entries. */
+  /** Returns the replica that has applied the most entries in the latest cell. */
   #newest(): Replica | undefined {
-    let best: Replica | undefined;
-    for (const { replica } of this.#cluster.nodes)
-      if (replica !== undefined && replica.appliedIndex > (best?.appliedIndex ?? -1))
-        best = replica;
-    return best;
+    const replicas = this.#cluster.nodes.flatMap(({ replica }) => replica ?? []);
+    return replicas.toSorted(
+      (a, b) =>
+        b.state.lineage.generation - a.state.lineage.generation || b.appliedIndex - a.appliedIndex,
+    )[0];
+  }
+
+  #takeover(): SessionView['takeover'] {
+    const standbys = this.#cluster
+      .up()
+      .filter((node) => roleOf(node) === 'standby' && node.replica?.config.voters.length === 1);
+    const [standby] = standbys;
+    if (standby === undefined || standbys.length > 1 || standby.runtime?.isCutOff === true)
+      return undefined;
+    return { machine: standby.index, afterMs: this.#cluster.init.timing.stalledMs };
   }
 
   #machine(
@@ -123,6 +134,7 @@ export class Observer {
       state: stateOf(node),
       role: roleOf(node),
       term: replica?.raft.term ?? 0,
+      cell: node.runtime?.cell ?? '',
       slots: node.capabilities.slots ?? this.#cluster.init.slots,
       turnMs: turnCostMs,
       executions: Array.from(
@@ -183,7 +195,7 @@ export class Observer {
   }
 
   #run(run: RunRecord): RunView {
-    const known = this.#runs.get(run.runId);
+    const known = this.#runs.get(run);
     if (known?.revision === run.revision) return known.view;
     const sinceMs = (wallMs: number): number => wallMs - WALL_EPOCH_MS - this.#originMs;
     const view: RunView = {
@@ -194,7 +206,7 @@ export class Observer {
       endedMs: run.finishedAt === 0 ? -1 : sinceMs(run.finishedAt),
       modules: run.modules.map(({ phase }) => letters[phase]).join(''),
     };
-    this.#runs.set(run.runId, { revision: run.revision, view });
+    this.#runs.set(run, { revision: run.revision, view });
     return view;
   }
 }

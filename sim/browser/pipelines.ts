@@ -5,6 +5,8 @@
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { commandOf } from '../workload/behaviour.ts';
 
+export type { RunSpec };
+
 const MINUTE_MS = 60_000;
 
 /** A simulated module. Nothing is executed; the module only takes time. */
@@ -31,18 +33,26 @@ export interface Step {
     /** How long the step has been running, in ms. */
     readonly ranMs: number;
   };
+  /** The other fields of a user's module. A step that has them takes exactly `durationMs`. */
+  readonly settings?: Partial<Omit<ModuleSpec, 'name' | 'needs' | 'action'>>;
 }
 
-export type SimPipelines = Readonly<Record<string, readonly Step[]>>;
+export interface SimPipeline {
+  readonly steps: readonly Step[];
+  /** The other fields of a user's run, such as its deadline. */
+  readonly settings?: Partial<Omit<RunSpec, 'name' | 'modules'>>;
+}
+
+export type SimPipelines = Readonly<Record<string, SimPipeline>>;
 
 /**
  * Builds a run spec from simulated steps.
  * @param beginMs Virtual time at which the simulation starts for the user. The start times of steps
  * that are already running are relative to it.
  */
-export function specOf(name: string, steps: readonly Step[], beginMs = 0): RunSpec {
+export function specOf(name: string, { steps, settings }: SimPipeline, beginMs = 0): RunSpec {
   const modules = steps.map((step) => moduleOf(step, beginMs));
-  return { name, params: {}, env: {}, bundles: {}, modules };
+  return { params: {}, env: {}, bundles: {}, ...settings, name, modules };
 }
 
 /**
@@ -50,7 +60,7 @@ export function specOf(name: string, steps: readonly Step[], beginMs = 0): RunSp
  * `only` list includes it.
  */
 export function labelsOf(machine: number, works: SimPipelines): Record<string, string> {
-  const all = Object.values(works).flatMap((steps) =>
+  const all = Object.values(works).flatMap(({ steps }) =>
     steps.flatMap(({ only }) => (only?.includes(machine) === true ? [labelOf(only)] : [])),
   );
   return Object.fromEntries(all.map((label) => [label, '']));
@@ -61,7 +71,7 @@ function labelOf(only: readonly number[]): string {
 }
 
 function moduleOf(
-  { name, needs = [], durationMs, effectful = false, cpu = 1, only, running }: Step,
+  { name, needs = [], durationMs, effectful = false, cpu = 1, only, running, settings }: Step,
   beginMs: number,
 ): ModuleSpec {
   // A step marked as running must not finish before the simulation starts, even if it has already
@@ -70,10 +80,8 @@ function moduleOf(
     running === undefined
       ? {}
       : { sinceMs: beginMs - Math.min(running.ranMs, Math.max(0, durationMs - 1)) };
+  const kind = settings === undefined ? 'ok' : 'exact';
   return {
-    name,
-    needs,
-    action: { type: 'run', command: commandOf({ kind: 'ok', durationMs, ...since }) },
     env: {},
     requires: {
       cpu,
@@ -87,6 +95,11 @@ function moduleOf(
     retry: { attempts: 3, backoffMs: 200, factor: 2, jitter: true, capMs: 5000 },
     effectful,
     durationMs: 0,
+    ...settings,
+    ...(settings?.wait && { wait: { ...settings.wait, durationMs } }),
+    name,
+    needs,
+    action: { type: 'run', command: commandOf({ kind, durationMs, ...since }) },
   };
 }
 
@@ -94,18 +107,19 @@ function moduleOf(
  * Builds a fan-out pipeline: `first`, then `pieces` parallel copies of `piece`, then the steps in
  * `last`.
  */
-function fanned(first: Step, piece: Step, pieces: number, last: readonly Step[]): Step[] {
+function fanned(first: Step, piece: Step, pieces: number, last: readonly Step[]): SimPipeline {
   const middle = Array.from({ length: pieces }, (_, at) => ({
     ...piece,
     name: `${piece.name}-${at + 1}`,
     needs: [0],
   }));
   const all = middle.map((_, at) => at + 1);
-  return [
+  const steps = [
     first,
     ...middle,
     ...last.map((step, at) => ({ ...step, needs: at === 0 ? all : [pieces + at] })),
   ];
+  return { steps };
 }
 
 export const EXAMPLE_PIPELINES: SimPipelines = {

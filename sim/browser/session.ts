@@ -3,6 +3,7 @@
  * recorded with its time, so replaying the actions always produces the same events. Rewinding
  * replays them up to the chosen time.
  */
+import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
 import { Cluster } from '../cluster.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
@@ -32,7 +33,7 @@ export class Session {
 
   /**
    * @param works Pipelines that can be submitted in addition to the examples, by name.
-   * @throws Error if the story is invalid.
+   * @throws Error if the story or a pipeline is invalid.
    */
   constructor(story: Story, works: SimPipelines = {}) {
     const { seed, machines, deeds } = story;
@@ -41,6 +42,10 @@ export class Session {
     this.#deeds = deeds;
     this.#works = { ...EXAMPLE_PIPELINES, ...works };
     for (const { action } of deeds) this.#check(action);
+    for (const [name, pipeline] of Object.entries(works)) {
+      const problem = specProblem(specOf(name, pipeline));
+      if (problem !== undefined) throw new Error(`${name} cannot be simulated: ${problem.message}`);
+    }
     const standing = new InitialRuns();
     const cluster = new Cluster({
       ...DEFAULT_SETTINGS,

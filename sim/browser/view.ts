@@ -35,6 +35,8 @@ export interface MachineView {
   readonly role: MachineRole;
   /** The Raft term, or 0 for a node without a log. */
   readonly term: number;
+  /** The ID of the node's cell, or ''. After a takeover, each side of a partition has its own. */
+  readonly cell: string;
   readonly slots: number;
   /** Duration in ms of each event-loop turn of a slow node; normally 0. */
   readonly turnMs: number;
@@ -80,6 +82,8 @@ export interface SessionView {
   readonly leader: number;
   /** How many more voters can fail without losing quorum, or -1 if quorum is already lost. */
   readonly spare: number;
+  /** In a cluster of two, the standby that takes over after `afterMs` without a leader. */
+  readonly takeover: { readonly machine: number; readonly afterMs: number } | undefined;
   /** Blocked directions: nothing sent by `from` reaches `to`. */
   readonly cuts: readonly (readonly [from: number, to: number])[];
   /** Message counts since the previous view. */

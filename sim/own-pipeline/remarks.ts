@@ -8,7 +8,7 @@ import { hasComputedItems, hasUnknownCondition } from './simulated.ts';
 
 const NAMES_MAX = 3;
 
-interface Simplification {
+export interface Simplification {
   readonly appliesTo: (module: ModuleSpec, spec: RunSpec) => boolean;
   /** What the simulation does instead. It follows the names of the modules. */
   readonly text: string;
@@ -72,8 +72,8 @@ const simplifications: readonly Simplification[] = [
 ];
 
 /** Returns one note for each simplification that applies to the run. */
-export function remarksOn(spec: RunSpec): string[] {
-  const remarks = simplifications.flatMap(({ appliesTo, text }) => {
+export function remarksOn(spec: RunSpec, made = simplifications): string[] {
+  const remarks = made.flatMap(({ appliesTo, text }) => {
     const names = spec.modules.filter((module) => appliesTo(module, spec)).map(({ name }) => name);
     return names.length === 0 ? [] : [`${commaList(names, NAMES_MAX)}: ${text}`];
   });

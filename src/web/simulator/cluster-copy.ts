@@ -2,12 +2,20 @@
  * Converts the real cluster and its unfinished runs to a simulator scenario. This file has no side
  * effects.
  */
-import type { Step as Simulated, SimPipelines } from '../../../sim/browser/pipelines.ts';
+import type {
+  RunSpec,
+  Step as Simulated,
+  SimPipeline,
+  SimPipelines,
+} from '../../../sim/browser/pipelines.ts';
+import { without } from '../../../sim/own-pipeline/simulated.ts';
 import { groupedCount } from '../../core/text/count.ts';
 import type { NodeListJson } from '../../http/views/cluster.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
 import { RunModel, stateOf } from '../run/run-model.ts';
 import { inOrder, stepsOf, sumOf } from '../run/steps.ts';
+import { copySettings, type CopiedSettings } from '../../../sim/browser/copied-settings.ts';
+import type { OwnScenario } from './open-scenario.ts';
 
 /** The node count is limited because all simulated nodes run in one browser thread. */
 const MACHINES_MAX = 25;
@@ -34,13 +42,10 @@ const KILLED_AFTER_MS = 1000;
  */
 const LEFT_MS_MIN = 2 * KILLED_AFTER_MS;
 
-/** A simulator scenario derived from the real cluster. */
-export interface ClusterCopy {
-  /** The scenario, encoded as a URL fragment. */
-  readonly story: string;
-  readonly works: SimPipelines;
-  /** Notes for the user on how the simulation differs from the real cluster. */
-  readonly remarks: readonly string[];
+export interface RealRun {
+  readonly table: RunTableJson;
+  /** Undefined if the run finished so long ago that the cluster has dropped its settings. */
+  readonly spec?: RunSpec | undefined;
 }
 
 type Node = NodeListJson['nodes'][number];
@@ -52,15 +57,17 @@ type Node = NodeListJson['nodes'][number];
  */
 export function copyCluster(
   nodes: readonly Node[],
-  tables: readonly RunTableJson[],
+  runs: readonly RealRun[],
   victim: string,
   nowMs: number,
-): ClusterCopy {
+): OwnScenario {
   const rank = ({ nodeId, role }: Node): number =>
     nodeId === victim ? 0 : ['leader', 'voter', 'standby', 'worker'].indexOf(role) + 1;
   const kept = new Set(nodes.toSorted((a, b) => rank(a) - rank(b)).slice(0, MACHINES_MAX));
   const shown = nodes.filter((node) => kept.has(node));
-  const remarks: string[] = [];
+  const remarks = [
+    'Simulated nodes have the default settings, whatever flags yours have, such as --takeover or --roaming. Durations are estimates.',
+  ];
   if (shown.length < nodes.length)
     remarks.push(`Showing ${MACHINES_MAX} of ${groupedCount(nodes.length, 'node')}.`);
   const places = (which: (node: Node) => boolean): number[] =>
@@ -69,9 +76,9 @@ export function copyCluster(
     ...places((node) => node.role === 'leader' && !isAway(node)),
     ...places((node) => node.role === 'voter' && !isAway(node)),
   ];
-  const works = worksOf(tables, shown, nowMs, remarks);
+  const works = worksOf(runs, shown, nowMs, remarks);
   const submitted = Object.keys(works).filter((name) =>
-    works[name]!.every(({ running }) => running === undefined),
+    works[name]!.steps.every(({ running }) => running === undefined),
   );
   if (Object.keys(works).length === 0) {
     remarks.push('There are no unfinished runs, so an example run is simulated.');
@@ -112,15 +119,19 @@ function machinesText(nodes: readonly Node[]): string {
 }
 
 function worksOf(
-  tables: readonly RunTableJson[],
+  runs: readonly RealRun[],
   nodes: readonly Node[],
   nowMs: number,
   remarks: string[],
 ): SimPipelines {
-  const works: Record<string, readonly Simulated[]> = {};
+  const works: Record<string, SimPipeline> = {};
   let room = STEPS_MAX;
-  for (const table of tables) {
-    const steps = stepsLeft(table, nodes, nowMs);
+  for (const { table, spec } of runs) {
+    const { submittedAt, finishedAt } = table.run;
+    const ageMs = finishedAt === null ? nowMs - Date.parse(submittedAt) : 0;
+    const copied = copySettings(spec, ageMs);
+    remarks.push(...copied.remarks.map((remark) => `Note on ${table.run.name}: ${remark}.`));
+    const steps = stepsLeft(table, copied, nodes, nowMs);
     if (steps.length > room)
       remarks.push(
         `Simulating ${room} of ${groupedCount(steps.length, 'module')} in ${table.run.name}.`,
@@ -128,36 +139,55 @@ function worksOf(
     // The modules are in topological order, so truncating the list never removes a dependency of a
     // remaining module.
     if (room > 0 && steps.length > 0)
-      works[`${table.run.name} #${table.run.shortId}`] = steps.slice(0, room);
+      works[`${table.run.name} #${table.run.shortId}`] = {
+        steps: steps.slice(0, room),
+        ...(copied.run && { settings: copied.run }),
+      };
     room -= Math.min(room, steps.length);
   }
-  const all = Object.values(works).flat();
+  const all = Object.values(works).flatMap(({ steps }) => steps);
   const longestMs = Math.max(0, ...all.map(({ durationMs }) => durationMs));
   const quicker = Math.max(1, Math.ceil(longestMs / LONGEST_MS));
-  if (quicker > 1) remarks.push(`Modules run ${quicker} times faster than in reality.`);
-  const scaled = (ms: number): number => Math.round(ms / quicker);
+  if (quicker > 1)
+    remarks.push(
+      `Modules run ${quicker} times faster than in reality, so deadlines and timeouts do not apply.`,
+    );
   return Object.fromEntries(
-    Object.entries(works).map(([name, steps]) => [
-      name,
-      steps.map(({ running, ...step }) => {
-        const durationMs = scaled(step.durationMs);
-        if (running === undefined) return { ...step, durationMs };
-        const ranMs = scaled(running.ranMs);
-        return {
-          ...step,
-          durationMs: Math.max(durationMs, ranMs + LEFT_MS_MIN),
-          running: { ...running, ranMs },
-        };
-      }),
-    ]),
+    Object.entries(works).map(([name, pipeline]) => [name, spedUp(pipeline, quicker)]),
   );
+}
+
+/** Divides all durations by `factor`. A failover takes as long as ever, so no time limit is scaled. */
+function spedUp({ steps, settings }: SimPipeline, factor: number): SimPipeline {
+  const scaled = (ms: number): number => Math.round(ms / factor);
+  const scaledStep = ({ running, ...rest }: Simulated): Simulated => {
+    const isUnlimited = factor > 1 && rest.settings !== undefined;
+    const step = isUnlimited ? { ...rest, settings: { ...rest.settings, timeoutMs: 0 } } : rest;
+    const durationMs = scaled(step.durationMs);
+    if (running === undefined) return { ...step, durationMs };
+    const ranMs = scaled(running.ranMs);
+    return {
+      ...step,
+      durationMs: Math.max(durationMs, ranMs + LEFT_MS_MIN),
+      running: { ...running, ranMs },
+    };
+  };
+  return {
+    steps: steps.map(scaledStep),
+    ...(settings && { settings: factor > 1 ? without(settings, ['deadlineMs']) : settings }),
+  };
 }
 
 /**
  * Returns the unfinished modules of a run, or all modules if the run has finished, in topological
  * order.
  */
-function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): Simulated[] {
+function stepsLeft(
+  table: RunTableJson,
+  copied: CopiedSettings,
+  nodes: readonly Node[],
+  nowMs: number,
+): Simulated[] {
   const { demands = [], modules } = table;
   const model = new RunModel(table);
   const { list, stepOf } = stepsOf(model);
@@ -203,13 +233,22 @@ function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): 
     steps.push({ name: model.names[position]!, ...step });
   };
   for (const position of inOrder(model.needs, model.itemOf)) {
-    const durationMs = typicalMs[stepOf[position]!]!;
+    // The modules of the pipeline come first in the table, in the order of the specification.
+    const settings = copied.modules[position];
+    const durationMs = settings?.wait?.durationMs ?? typicalMs[stepOf[position]!]!;
     const needs = model.needs[position]!.map((need) => places.get(need)!).filter(
       (need) => need !== -1,
     );
     const own = items[position]!;
     const left = (own.length === 0 ? [position] : own).filter(isLeft);
-    for (const one of left) add(one, { needs, durationMs, ...demandsOf(one), ...runningOf(one) });
+    for (const one of left)
+      add(one, {
+        needs,
+        durationMs,
+        ...demandsOf(one),
+        ...runningOf(one),
+        ...(settings && { settings }),
+      });
     if (left.length === 0) places.set(position, -1);
     // Add the `foreach` module as a zero-length step that depends on its items, so that its
     // dependents wait for all of them.

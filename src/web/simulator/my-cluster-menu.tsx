@@ -1,11 +1,13 @@
 /** The "My cluster" menu, which starts a simulation from the real cluster's nodes and runs. */
 import { useEffect, useRef } from 'preact/hooks';
-import { get, nodeNow } from '../api/api.ts';
+import type { RunSpec } from '../../../sim/browser/pipelines.ts';
+import { ApiError, get, nodeNow } from '../api/api.ts';
 import { nodes, runs } from '../api/cluster.ts';
 import { Badge, stateOfRun } from '../ui/components.tsx';
 import { query, setQuery } from '../route.ts';
-import { openClusterCopy } from './open-scenario.ts';
-import { copyCluster } from './cluster-copy.ts';
+import { openOwnScenario } from './open-scenario.ts';
+import { copyCluster, type RealRun } from './cluster-copy.ts';
+import { Menu } from './menu.tsx';
 import type { Player } from './player.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 
@@ -17,11 +19,8 @@ export function MyClusterMenu({ player }: { player: Player }) {
   const begin = async (chosen: readonly string[], dies: string): Promise<void> => {
     box.current!.open = false;
     try {
-      const [{ nodes }, ...tables] = await Promise.all([
-        get('nodes', {}),
-        ...chosen.map((id) => get('runs/{run}/table', { run: id })),
-      ]);
-      await openClusterCopy(player, copyCluster(nodes, tables, dies, nodeNow()));
+      const [{ nodes }, ...real] = await Promise.all([get('nodes', {}), ...chosen.map(realRun)]);
+      await openOwnScenario(player, copyCluster(nodes, real, dies, nodeNow()));
       player.isPlaying.value = true;
     } catch (error) {
       player.errorMessage.value = error instanceof Error ? error.message : String(error);
@@ -34,8 +33,7 @@ export function MyClusterMenu({ player }: { player: Player }) {
   }, [run, victim]);
   const known = (runs.value ?? []).slice(0, RUNS_MAX);
   return (
-    <details ref={box}>
-      <summary class="button">My cluster</summary>
+    <Menu label="My cluster" box={box}>
       <ul>
         <li>
           <button
@@ -56,8 +54,19 @@ export function MyClusterMenu({ player }: { player: Player }) {
           </li>
         ))}
       </ul>
-    </details>
+    </Menu>
   );
+}
+
+async function realRun(run: string): Promise<RealRun> {
+  const [table, spec] = await Promise.all([
+    get('runs/{run}/table', { run }),
+    get('runs/{run}/spec', { run }).catch((error: unknown) => {
+      if (error instanceof ApiError && error.code === 'RUN_SPEC_GONE') return undefined;
+      throw error;
+    }),
+  ]);
+  return { table, spec: spec as RunSpec | undefined };
 }
 
 async function liveRuns(): Promise<string[]> {

@@ -17,7 +17,7 @@ export function appearanceOf({ state, role }: Pick<MachineView, 'state' | 'role'
     case 'candidate':
       return { kind: 'asks', sign: '?', word: 'candidate' };
     case 'voter':
-      return { kind: 'votes', sign: '●', word: 'backup' };
+      return { kind: 'votes', sign: '●', word: 'voter' };
     case 'standby':
       return { kind: 'helps', sign: '○', word: 'standby' };
     case 'worker':

@@ -1,10 +1,19 @@
-/** Starts a simulation from a URL or from a copy of the real cluster. */
-import type { ClusterCopy } from './cluster-copy.ts';
+/** Starts a simulation from a URL, a pipeline file or a copy of the real cluster. */
+import type { SimPipelines } from '../../../sim/browser/pipelines.ts';
 import { packWorkloads, unpackWorkloads } from './packed-workloads.ts';
 import type { StartingPoint, Player } from './player.ts';
 import { addressOf } from './scenarios.ts';
 
 const OWN = '&own=';
+
+/** A scenario with the user's own runs. */
+export interface OwnScenario {
+  /** The scenario, encoded as a URL fragment. */
+  readonly story: string;
+  readonly works: SimPipelines;
+  /** Notes for the user on how the simulation differs from reality. */
+  readonly remarks: readonly string[];
+}
 
 /**
  * Opens the scenario in a URL fragment, or an empty cluster if the fragment is empty or invalid.
@@ -36,6 +45,6 @@ export function addressFor(address: string, { packed = '', works }: StartingPoin
   return packed === '' ? address : `${address}${OWN}${packed}`;
 }
 
-export async function openClusterCopy(player: Player, own: ClusterCopy): Promise<void> {
+export async function openOwnScenario(player: Player, own: OwnScenario): Promise<void> {
   await player.open({ ...own, packed: await packWorkloads(own.works) });
 }

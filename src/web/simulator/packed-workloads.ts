@@ -14,7 +14,6 @@ const UNPACKED_BYTES_MAX = 2_000_000;
  * in which people share them.
  */
 const PACKED_LENGTH_MAX = 12_000;
-const DURATION_MS_MAX = 3_600_000;
 const MACHINES_MAX = 25;
 
 /** A simulated module encoded as a tuple, which takes half as much JSON as an object. */
@@ -30,11 +29,12 @@ type Row = readonly [
  */
 export async function packWorkloads(works: SimPipelines): Promise<string | undefined> {
   if (Object.keys(works).length === 0) return '';
-  const rows = Object.entries(works).map(([name, steps]) => [
+  const rows = Object.entries(works).map(([name, { steps, settings }]) => [
     name,
     steps.map(({ name, needs = [], durationMs, ...rest }): Row =>
       Object.keys(rest).length === 0 ? [name, needs, durationMs] : [name, needs, durationMs, rest],
     ),
+    ...(settings === undefined ? [] : [settings]),
   ]);
   const packed = new Blob([JSON.stringify(rows)])
     .stream()
@@ -56,10 +56,10 @@ export async function unpackWorkloads(text: string): Promise<SimPipelines> {
   if (!Array.isArray(rows)) throw new Error('the workload in the URL is damaged');
   return Object.fromEntries(
     rows.map((row: unknown) => {
-      const [name, steps] = Array.isArray(row) ? (row as unknown[]) : [];
-      if (typeof name !== 'string' || !Array.isArray(steps))
+      const [name, steps, settings] = Array.isArray(row) ? (row as unknown[]) : [];
+      if (typeof name !== 'string' || !Array.isArray(steps) || !isSettings(settings))
         throw new Error('the workload in the URL is damaged');
-      return [name, steps.map(stepOf)];
+      return [name, { steps: steps.map(stepOf), ...(settings && { settings }) }];
     }),
   );
 }
@@ -86,20 +86,29 @@ async function read(text: string): Promise<unknown> {
   }
 }
 
-function stepOf(row: unknown, at: number): Step {
+/** The simulator checks the fields of the settings, as a node does for a submission. */
+function isSettings(value: unknown): value is object | undefined {
+  return value === undefined || (typeof value === 'object' && value !== null);
+}
+
+function stepOf(row: unknown, at: number, { length }: readonly unknown[]): Step {
   const [name, needs, durationMs, rest = {}] = (Array.isArray(row) ? row : []) as unknown[];
-  const { cpu, effectful, only, running } = (rest ?? {}) as Readonly<Record<string, unknown>>;
+  const { cpu, effectful, only, running, settings } = (rest ?? {}) as Readonly<
+    Record<string, unknown>
+  >;
   const { on, ranMs } = (running ?? {}) as Readonly<Record<string, unknown>>;
   const isBelow =
     (limit: number) =>
     (value: unknown): value is number =>
       Number.isInteger(value) && (value as number) >= 0 && (value as number) < limit;
   const isDuration = (value: unknown): value is number =>
-    typeof value === 'number' && value >= 0 && value <= DURATION_MS_MAX;
+    typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER;
   if (
     typeof name !== 'string' ||
     !Array.isArray(needs) ||
-    !needs.every(isBelow(at)) ||
+    !needs.every(isBelow(length)) ||
+    needs.includes(at) ||
+    !isSettings(settings) ||
     !isDuration(durationMs) ||
     !(cpu === undefined || (typeof cpu === 'number' && cpu >= 0)) ||
     !(only === undefined || (Array.isArray(only) && only.every(isBelow(MACHINES_MAX)))) ||
@@ -114,5 +123,6 @@ function stepOf(row: unknown, at: number): Step {
     ...(cpu !== undefined && { cpu }),
     ...(only !== undefined && { only }),
     ...(running !== undefined && { running: { on: on as number, ranMs: ranMs as number } }),
+    ...(settings && { settings }),
   };
 }

@@ -10,7 +10,7 @@ import type { Simulator } from './engine.ts';
 import { Recording } from './recording.ts';
 
 /** Playback speeds, as multiples of real time. */
-export const speeds = [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20] as const;
+export const speeds = [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 100, 500] as const;
 /**
  * One tick advances playback by at most this much real time, so that the simulation does not jump
  * ahead after the browser was paused.

@@ -8,14 +8,19 @@ export interface Scenario {
 }
 
 const MACHINES = ['anser', 'branta', 'chen', 'dafila', 'eider'];
-const SLOTS = 4;
 
-/**
- * Returns the URL fragment for a list of actions. Every scenario uses the same nodes and random
- * seed.
- */
-export function addressOf(deeds = ''): string {
-  const machines = MACHINES.map((name) => `${name}:${SLOTS}`).join(',');
+export interface ClusterSize {
+  readonly nodes: number;
+  /** The CPU slots of each node. */
+  readonly slots: number;
+}
+
+export const DEFAULT_SIZE: ClusterSize = { nodes: MACHINES.length, slots: 4 };
+
+/** Returns the URL fragment for a list of actions. Every scenario uses the same random seed. */
+export function addressOf(deeds = '', { nodes, slots } = DEFAULT_SIZE): string {
+  const nameOf = (at: number): string => (nodes > MACHINES.length ? `n${at + 1}` : MACHINES[at]!);
+  const machines = Array.from({ length: nodes }, (_, at) => `${nameOf(at)}:${slots}`).join(',');
   return `seed=1&machines=${machines}${deeds === '' ? '' : `&do=${deeds}`}`;
 }
 

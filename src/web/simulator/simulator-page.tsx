@@ -1,10 +1,15 @@
 /**
- * The Simulator page of the web UI. Unlike the standalone simulator, it can copy the real cluster.
+ * The Simulator page of the web UI. Unlike the standalone simulator, it can copy the real cluster,
+ * and has a node that compiles pipeline files.
  */
 import { useMemo } from 'preact/hooks';
+import type { RunSpec } from '../../../sim/browser/pipelines.ts';
+import { call, errorText } from '../api/api.ts';
 import { query } from '../route.ts';
 import { startSimulator } from '../simulator.ts';
 import { MyClusterMenu } from './my-cluster-menu.tsx';
+import type { LoadPipeline } from './new-cluster-menu.tsx';
+import { pipelineScenario } from './own-pipeline.ts';
 import { Save } from './save.tsx';
 import { SimulatorView } from './simulator.tsx';
 
@@ -21,12 +26,31 @@ await new Promise((done) => {
   document.head.append(sheet);
 });
 
+const loadPipeline: LoadPipeline = async (file, size) => {
+  const pipeline = await file.text().catch((error: unknown) => {
+    // A browser refuses to read a file that has changed since the user chose it.
+    throw new Error(`${file.name} cannot be read. Choose it again.`, { cause: error });
+  });
+  // This route compiles a pipeline without registering or running anything.
+  const { spec, placeholders = [] } = await call('POST', 'triggers:compile', {
+    body: { pipeline, file: file.name },
+  }).catch((error: unknown) => {
+    throw new Error(errorText(error), { cause: error });
+  });
+  const scenario = pipelineScenario(spec as RunSpec, size);
+  const supplied = placeholders.map(
+    (name) => `Note: the parameter ${name} has a placeholder instead of its trigger's value.`,
+  );
+  return { ...scenario, remarks: [...scenario.remarks, ...supplied] };
+};
+
 export function SimulatorPage() {
   const isLeftToDoor = useMemo(() => query('run') !== '' || query('kill') !== '', []);
   return (
     <SimulatorView
       start={startSimulator}
       isLeftToDoor={isLeftToDoor}
+      loadPipeline={loadPipeline}
       door={(player) => (
         <>
           <MyClusterMenu player={player} />

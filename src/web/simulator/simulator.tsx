@@ -11,6 +11,8 @@ import { StatusIcon } from '../ui/icon.tsx';
 import { Page } from '../ui/layout.tsx';
 import type { Simulator } from './engine.ts';
 import { ClusterDiagram } from './cluster-diagram.tsx';
+import { Menu } from './menu.tsx';
+import { NewClusterMenu, type LoadPipeline } from './new-cluster-menu.tsx';
 import { NodeActions } from './node-actions.tsx';
 import { EventList } from './event-list.tsx';
 import { addressFor, openAddress } from './open-scenario.ts';
@@ -35,6 +37,7 @@ export function SimulatorView({
   start,
   isLeftToDoor = false,
   door,
+  loadPipeline,
 }: {
   start: () => Simulator;
   /**
@@ -44,6 +47,7 @@ export function SimulatorView({
   isLeftToDoor?: boolean;
   /** Renders extra controls, such as the menu that copies the real cluster. */
   door?: (player: Player) => ComponentChildren;
+  loadPipeline?: LoadPipeline;
 }) {
   const player = useMemo(() => new Player(start()), []);
   useEffect(() => {
@@ -79,7 +83,7 @@ export function SimulatorView({
           real cluster.
         </p>
       </header>
-      <ScenarioBar player={player} address={address}>
+      <ScenarioBar player={player} address={address} loadPipeline={loadPipeline}>
         {door?.(player)}
       </ScenarioBar>
       {player.errorMessage.value === '' ? null : (
@@ -104,25 +108,24 @@ export function SimulatorView({
 function ScenarioBar({
   player,
   address,
+  loadPipeline,
   children,
 }: {
   player: Player;
   address: string;
+  loadPipeline: LoadPipeline | undefined;
   children: ComponentChildren;
 }) {
   const stories = useRef<HTMLDetailsElement>(null);
-  const begin = async (deeds?: string): Promise<void> => {
+  const begin = async (deeds: string): Promise<void> => {
     stories.current!.open = false;
     await player.open({ story: addressOf(deeds) });
     player.isPlaying.value = true;
   };
   return (
     <div class="doors">
-      <button type="button" class="button" onClick={() => void begin()}>
-        Empty cluster
-      </button>
-      <details ref={stories}>
-        <summary class="button">Scenarios</summary>
+      <NewClusterMenu player={player} loadPipeline={loadPipeline} />
+      <Menu label="Scenarios" box={stories}>
         <ul>
           {scenarios.map(({ name, text, deeds }) => (
             <li key={name}>
@@ -133,7 +136,7 @@ function ScenarioBar({
             </li>
           ))}
         </ul>
-      </details>
+      </Menu>
       {children}
       <Share address={address} />
     </div>

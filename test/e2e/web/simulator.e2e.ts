@@ -66,7 +66,7 @@ scenario(
       await page.getByText('branta loses power.').waitFor();
       await page.getByRole('button', { name: 'Pause' }).press('Enter');
       await page.getByRole('slider', { name: 'Timeline' }).press('Home');
-      await branta.filter({ hasText: 'backup' }).waitFor();
+      await branta.filter({ hasText: 'voter' }).waitFor();
       await page.getByText('Partition the network').press('Enter');
       await page.getByRole('checkbox', { name: 'anser' }).press('Space');
       await page.getByRole('button', { name: 'Create partition' }).press('Enter');
@@ -105,6 +105,43 @@ scenario(
       await there.page.close();
       await page.close();
       await node.ask('POST', `/api/v1/runs/${runId}:cancel`);
+    });
+
+    await step('simulates a pipeline file on two nodes, of which one takes over', async () => {
+      const { page, wrong } = await openPage(node, '/simulator');
+      const start = async (text: string): Promise<void> => {
+        await page.getByText('New cluster').click();
+        await page.getByLabel('Nodes', { exact: true }).and(page.locator('input')).fill('2');
+        const file = { name: 'own.yaml', mimeType: 'text/yaml', buffer: Buffer.from(text) };
+        await page.getByLabel('Pipeline file').setInputFiles(file);
+        await assertAccessible(page);
+        await page.getByRole('button', { name: 'Start', exact: true }).click();
+      };
+      await start('name: own\nmodules:\n  pack: { run: make, duration: 1m, cache: true }\n');
+      await page.getByText('own starts with 1 module.').waitFor();
+      await page.getByText('Note: pack: no cached result is reused.').waitFor();
+      await page.getByRole('button', { name: /^Kill .*\(leader\)$/ }).click();
+      for (let step = 0; step < 3; step += 1)
+        await page.getByRole('button', { name: 'Faster' }).click();
+      await page.getByText(/takes over without \w+, and continues all runs/).waitFor();
+      assert.deepEqual(wrong, []);
+      await start('name: own\nmodules:\n  pack: { run: make, needs: nothing }\n');
+      await page
+        .getByRole('alert')
+        .getByText(/own\.yaml:3[^]*nothing/)
+        .waitFor();
+      await page.close();
+    });
+
+    await step('only one menu is open at a time', async () => {
+      const { page } = await openPage(node, '/simulator');
+      const open = page.locator('.doors details[open]');
+      await page.getByText('Scenarios').click();
+      await page.getByText('My cluster').press('Enter');
+      assert.deepEqual(await open.locator('summary').allTextContents(), ['My cluster']);
+      await page.keyboard.press('Escape');
+      assert.equal(await open.count(), 0);
+      await page.close();
     });
 
     await step('an invalid URL shows an error and a default cluster', async () => {
