@@ -7,6 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { lanProblem } from '../../sim/hosts/lan.ts';
+import { programsWithoutTools } from '../e2e/support/programs.ts';
 import { TEST_MS_MAX } from '../support/time-limits.ts';
 import { pipelineText, questions } from './simulator/questions.ts';
 import { realAnswer } from './simulator/real-answer.ts';
@@ -37,7 +38,9 @@ for (const question of questions) {
         t.diagnostic(times);
         assert.ok(Math.abs(realMs - simulatedMs) <= DIFFERENCE_MS_MAX, times);
       };
-      return play({ name, what: name, hosts: nodes, slots: 1, body });
+      // Probing tools on all nodes at once could delay a heartbeat, and so change the leader.
+      const env = { PATH: programsWithoutTools() };
+      return play({ name, what: name, hosts: nodes, slots: 1, env, body });
     },
   );
 }

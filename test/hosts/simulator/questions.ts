@@ -41,7 +41,8 @@ export const LIMIT_MS = 70_000;
 /** Returns the pipeline file. Its commands take their declared time, and write to the ledger. */
 export function pipelineText({ settings, modules }: Question, ledger: string): string {
   const entries = Object.entries(modules).map(([name, { seconds, ...keys }]) => {
-    const work = `sleep ${seconds} & while kill -0 $! 2>/dev/null; do note tick; sleep 0.1; done`;
+    const ticks = '& while kill -0 $! 2>/dev/null; do note tick; sleep 0.1; done';
+    const work = `sleep ${seconds} ${keys.effectful === true ? ticks : ''}`;
     const run = `${NOTE}; note begin; ${work}; note end`;
     return [name, { run, duration: `${seconds}s`, ...keys }] as const;
   });
