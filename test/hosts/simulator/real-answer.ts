@@ -5,6 +5,7 @@ import { parseScriptLine, type ScriptLine, type Target } from '../../../sim/own-
 import type { AcceptedJson, RunJson } from '../../../src/http/views/runs.ts';
 import { overlaps, readLedger } from '../../e2e/support/ledger.ts';
 import type { TestNode } from '../../e2e/support/test-node.ts';
+import { PATIENCE_MS } from '../../e2e/support/until.ts';
 import type { World } from '../support/world.ts';
 import { LIMIT_MS, type Answer, type Question } from './questions.ts';
 
@@ -13,11 +14,9 @@ const POLL_MS = 250;
 export async function realAnswer(world: World, question: Question, text: string): Promise<Answer> {
   const { cluster } = world;
   const { nodes, modules, faults = [], limitMs = LIMIT_MS } = question;
-  if (nodes === 2) await cluster.redundant();
+  await warmUp(world, nodes);
   const leader = await cluster.leader();
-  const { status, body } = await leader.ask('POST', '/api/v1/runs', { pipeline: text });
-  assert.equal(status, 202, JSON.stringify(body));
-  const observer = new Observer(world, (body as AcceptedJson).runId);
+  const observer = new Observer(world, await submit(leader, text));
   const script = faults.map((fault) => parseScriptLine(fault, 'fault', nodes));
   let isScriptOver = false;
   const playing = Promise.all(script.map((line) => perform(world, leader, line))).finally(() => {
@@ -47,6 +46,23 @@ export async function realAnswer(world: World, question: Question, text: string)
     overlappingEffects: overlaps(executions.filter(({ module }) => modules[module]!.effectful)),
     durationMs: observer.end?.durationMs,
   };
+}
+
+async function submit(node: TestNode, pipeline: string): Promise<string> {
+  const { status, body } = await node.ask('POST', '/api/v1/runs', { pipeline }, {}, PATIENCE_MS);
+  assert.equal(status, 202, JSON.stringify(body));
+  return (body as AcceptedJson).runId;
+}
+
+/**
+ * Runs a module on every node. A node loads much of its code for its first run, which on a busy
+ * machine can delay its heartbeats and cause an election.
+ */
+async function warmUp({ cluster }: World, nodes: number): Promise<void> {
+  const items = JSON.stringify(Array.from({ length: nodes }, (_, at) => at));
+  const text = `name: warm-up\nmodules:\n  each: { foreach: ${items}, run: sleep 1 }\n`;
+  await cluster.final(await submit(await cluster.leader(), text));
+  await (nodes === 2 ? cluster.redundant() : cluster.ready());
 }
 
 class Observer {
