@@ -128,7 +128,7 @@ function worksOf(
   let room = STEPS_MAX;
   for (const { table, spec } of runs) {
     const { submittedAt, finishedAt } = table.run;
-    const ageMs = finishedAt === null ? nowMs - Date.parse(submittedAt) : 0;
+    const ageMs = finishedAt === null ? nowMs - Date.parse(submittedAt!) : 0;
     const copied = copySettings(spec, ageMs);
     remarks.push(...copied.remarks.map((remark) => `Note on ${table.run.name}: ${remark}.`));
     const steps = stepsLeft(table, copied, nodes, nowMs);

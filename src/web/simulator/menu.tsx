@@ -9,7 +9,7 @@ export function Menu({
 }: {
   label: string;
   /** Lets the owner close the menu. */
-  box: RefObject<HTMLDetailsElement>;
+  box: RefObject<HTMLDetailsElement | null>;
   children: ComponentChildren;
 }) {
   useEffect(() => {
