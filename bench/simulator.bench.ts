@@ -85,7 +85,11 @@ async function measure(
     name: `encode-${at}`,
     durationMs: 3000,
   }));
-  await ask({ type: 'open', story: { seed: '1', machines, deeds: [] }, works: { work } });
+  await ask({
+    type: 'open',
+    story: { seed: '1', machines, deeds: [] },
+    works: { work: { steps: work } },
+  });
   const [thread, formedMs] = [...threadsOf(browser)].find(([folder]) => !before.has(folder))!;
   await ask({ type: 'act', action: { type: 'submit', work: 'work' } });
   const costs: number[] = [];

@@ -43,11 +43,7 @@ const simplifications: readonly Simplification[] = [
 ];
 
 /** @param ageMs The time that has already passed of the run's deadline. */
-export function copySettings(spec: RunSpec | undefined, ageMs: number): CopiedSettings {
-  if (spec === undefined) {
-    const remark = 'the cluster no longer has its settings, such as a deadline or `max-parallel`';
-    return { run: undefined, modules: [], remarks: [remark] };
-  }
+export function copySettings(spec: RunSpec, ageMs: number): CopiedSettings {
   const { modules, deadlineMs, ...run } = simulatedRun(spec, DECLARED_DURATIONS);
   return {
     run: {

@@ -1,7 +1,9 @@
 /** Messages between the web UI and the simulation worker. Each request gets one reply, in order. */
 import type { Action, Story } from './story.ts';
 import type { SessionView } from './view.ts';
-import type { SimPipelines } from './pipelines.ts';
+import type { CopiedSettings } from './copied-settings.ts';
+import type { RunSpec, SimPipelines } from './pipelines.ts';
+import type { UserPipeline } from './user-pipeline.ts';
 
 export type Request =
   /** Starts a new session. A story given as a string is a URL fragment. */
@@ -33,4 +35,12 @@ export type Request =
    */
   | { readonly type: 'wind'; readonly toMs: number };
 
-export type Reply = { readonly view: SessionView } | { readonly error: string };
+/** Converts a real run without affecting the session. The page itself loads no code of nodes. */
+export type Conversion =
+  | { readonly type: 'pipeline'; readonly spec: RunSpec }
+  | { readonly type: 'settings'; readonly spec: RunSpec; readonly ageMs: number };
+
+export type Reply =
+  | { readonly view: SessionView }
+  | { readonly converted: UserPipeline | CopiedSettings }
+  | { readonly error: string };

@@ -11,7 +11,7 @@ import type { Action, TimedAction, Machine, Story } from './story.ts';
 export const LINK_LENGTH_MAX = 8000;
 /** Maximum number of simulated nodes. They all run in one thread. */
 export const MACHINES_MAX = 25;
-export const SLOTS_MAX = 1024;
+const SLOTS_MAX = 1024;
 const SEED_LENGTH_MAX = 64;
 const NAME_LENGTH_MAX = 64;
 /**

@@ -1,12 +1,17 @@
 /** Entry point of the web worker that runs the simulated nodes. */
 import { decodeStory } from './story-link.ts';
-import type { Reply, Request } from './messages.ts';
+import { copySettings } from './copied-settings.ts';
+import type { Conversion, Reply, Request } from './messages.ts';
 import { Session } from './session.ts';
 import type { SimPipelines } from './pipelines.ts';
+import { userPipeline } from './user-pipeline.ts';
 
 /** The subset of a worker's global scope that this file uses. */
 interface Scope {
-  addEventListener(type: 'message', listener: (event: { readonly data: Request }) => void): void;
+  addEventListener(
+    type: 'message',
+    listener: (event: { readonly data: Request | Conversion }) => void,
+  ): void;
   postMessage(reply: Reply, moved: readonly never[]): void;
 }
 
@@ -16,8 +21,11 @@ let works: SimPipelines = {};
 
 scope.addEventListener('message', ({ data }) => scope.postMessage(answer(data), []));
 
-function answer(request: Request): Reply {
+function answer(request: Request | Conversion): Reply {
   try {
+    if (request.type === 'pipeline') return { converted: userPipeline(request.spec) };
+    if (request.type === 'settings')
+      return { converted: copySettings(request.spec, request.ageMs) };
     return { view: perform(request).view() };
   } catch (error) {
     return { error: (error as Error).message };

@@ -3,24 +3,22 @@
  * effects.
  */
 import type {
-  RunSpec,
   Step as Simulated,
   SimPipeline,
   SimPipelines,
 } from '../../../sim/browser/pipelines.ts';
-import { without } from '../../../sim/own-pipeline/simulated.ts';
 import { groupedCount } from '../../core/text/count.ts';
 import type { NodeListJson } from '../../http/views/cluster.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
 import { RunModel, stateOf } from '../run/run-model.ts';
 import { inOrder, stepsOf, sumOf } from '../run/steps.ts';
-import { copySettings, type CopiedSettings } from '../../../sim/browser/copied-settings.ts';
+import type { CopiedSettings } from '../../../sim/browser/copied-settings.ts';
 import type { OwnScenario } from './open-scenario.ts';
 
 /** The node count is limited because all simulated nodes run in one browser thread. */
-const MACHINES_MAX = 25;
+export const MACHINES_MAX = 25;
 const STEPS_MAX = 2000;
-const SLOTS_MAX = 1024;
+export const SLOTS_MAX = 1024;
 const NAME_LENGTH_MAX = 50;
 /** The assumed duration of a module when no similar module has finished. */
 const UNKNOWN_MS = 5000;
@@ -45,8 +43,14 @@ const LEFT_MS_MIN = 2 * KILLED_AFTER_MS;
 export interface RealRun {
   readonly table: RunTableJson;
   /** Undefined if the run finished so long ago that the cluster has dropped its settings. */
-  readonly spec?: RunSpec | undefined;
+  readonly copied?: CopiedSettings;
 }
+
+const NO_SETTINGS: CopiedSettings = {
+  run: undefined,
+  modules: [],
+  remarks: ['the cluster no longer has its settings, such as a deadline or `max-parallel`'],
+};
 
 type Node = NodeListJson['nodes'][number];
 
@@ -126,10 +130,7 @@ function worksOf(
 ): SimPipelines {
   const works: Record<string, SimPipeline> = {};
   let room = STEPS_MAX;
-  for (const { table, spec } of runs) {
-    const { submittedAt, finishedAt } = table.run;
-    const ageMs = finishedAt === null ? nowMs - Date.parse(submittedAt!) : 0;
-    const copied = copySettings(spec, ageMs);
+  for (const { table, copied = NO_SETTINGS } of runs) {
     remarks.push(...copied.remarks.map((remark) => `Note on ${table.run.name}: ${remark}.`));
     const steps = stepsLeft(table, copied, nodes, nowMs);
     if (steps.length > room)
@@ -172,9 +173,10 @@ function spedUp({ steps, settings }: SimPipeline, factor: number): SimPipeline {
       running: { ...running, ranMs },
     };
   };
+  const { deadlineMs: _deadlineMs, ...withoutDeadline } = settings ?? {};
   return {
     steps: steps.map(scaledStep),
-    ...(settings && { settings: factor > 1 ? without(settings, ['deadlineMs']) : settings }),
+    ...(settings && { settings: factor > 1 ? withoutDeadline : settings }),
   };
 }
 

@@ -7,19 +7,23 @@ import { Badge, stateOfRun } from '../ui/components.tsx';
 import { query, setQuery } from '../route.ts';
 import { openOwnScenario } from './open-scenario.ts';
 import { copyCluster, type RealRun } from './cluster-copy.ts';
+import type { RunConverter } from './engine.ts';
 import { Menu } from './menu.tsx';
 import type { Player } from './player.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 
 const RUNS_MAX = 8;
 
-export function MyClusterMenu({ player }: { player: Player }) {
+export function MyClusterMenu({ player, converter }: { player: Player; converter: RunConverter }) {
   const box = useRef<HTMLDetailsElement>(null);
   const [run, victim] = [query('run'), query('kill')];
   const begin = async (chosen: readonly string[], dies: string): Promise<void> => {
     box.current!.open = false;
     try {
-      const [{ nodes }, ...real] = await Promise.all([get('nodes', {}), ...chosen.map(realRun)]);
+      const [{ nodes }, ...real] = await Promise.all([
+        get('nodes', {}),
+        ...chosen.map((id) => realRun(id, converter)),
+      ]);
       await openOwnScenario(player, copyCluster(nodes, real, dies, nodeNow()));
       player.isPlaying.value = true;
     } catch (error) {
@@ -58,7 +62,7 @@ export function MyClusterMenu({ player }: { player: Player }) {
   );
 }
 
-async function realRun(run: string): Promise<RealRun> {
+async function realRun(run: string, converter: RunConverter): Promise<RealRun> {
   const [table, spec] = await Promise.all([
     get('runs/{run}/table', { run }),
     get('runs/{run}/spec', { run }).catch((error: unknown) => {
@@ -66,7 +70,10 @@ async function realRun(run: string): Promise<RealRun> {
       throw error;
     }),
   ]);
-  return { table, spec: spec as RunSpec | undefined };
+  if (spec === undefined) return { table };
+  const { submittedAt, finishedAt } = table.run;
+  const ageMs = finishedAt === null ? nodeNow() - Date.parse(submittedAt!) : 0;
+  return { table, copied: await converter.settingsOf(spec as RunSpec, ageMs) };
 }
 
 async function liveRuns(): Promise<string[]> {

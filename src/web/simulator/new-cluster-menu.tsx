@@ -1,6 +1,6 @@
 /** The "New cluster" menu, which starts a simulation of any size, with or without a pipeline file. */
 import { useRef } from 'preact/hooks';
-import { MACHINES_MAX, SLOTS_MAX } from '../../../sim/browser/story-link.ts';
+import { MACHINES_MAX, SLOTS_MAX } from './cluster-copy.ts';
 import { Menu } from './menu.tsx';
 import { openOwnScenario, type OwnScenario } from './open-scenario.ts';
 import type { Player } from './player.ts';

@@ -8,7 +8,9 @@ import { call, errorText } from '../api/api.ts';
 import { query } from '../route.ts';
 import { startSimulator } from '../simulator.ts';
 import { MyClusterMenu } from './my-cluster-menu.tsx';
-import type { LoadPipeline } from './new-cluster-menu.tsx';
+import type { RunConverter } from './engine.ts';
+import type { OwnScenario } from './open-scenario.ts';
+import type { ClusterSize } from './scenarios.ts';
 import { pipelineScenario } from './own-pipeline.ts';
 import { Save } from './save.tsx';
 import { SimulatorView } from './simulator.tsx';
@@ -26,7 +28,11 @@ await new Promise((done) => {
   document.head.append(sheet);
 });
 
-const loadPipeline: LoadPipeline = async (file, size) => {
+async function loadPipeline(
+  converter: RunConverter,
+  file: File,
+  size: ClusterSize,
+): Promise<OwnScenario> {
   const pipeline = await file.text().catch((error: unknown) => {
     // A browser refuses to read a file that has changed since the user chose it.
     throw new Error(`${file.name} cannot be read. Choose it again.`, { cause: error });
@@ -37,23 +43,24 @@ const loadPipeline: LoadPipeline = async (file, size) => {
   }).catch((error: unknown) => {
     throw new Error(errorText(error), { cause: error });
   });
-  const scenario = pipelineScenario(spec as RunSpec, size);
+  const scenario = pipelineScenario(await converter.pipelineOf(spec as RunSpec), size);
   const supplied = placeholders.map(
     (name) => `Note: the parameter ${name} has a placeholder instead of its trigger's value.`,
   );
   return { ...scenario, remarks: [...scenario.remarks, ...supplied] };
-};
+}
 
 export function SimulatorPage() {
   const isLeftToDoor = useMemo(() => query('run') !== '' || query('kill') !== '', []);
+  const simulator = useMemo(() => startSimulator(), []);
   return (
     <SimulatorView
-      start={startSimulator}
+      start={() => simulator}
       isLeftToDoor={isLeftToDoor}
-      loadPipeline={loadPipeline}
+      loadPipeline={(file, size) => loadPipeline(simulator, file, size)}
       door={(player) => (
         <>
-          <MyClusterMenu player={player} />
+          <MyClusterMenu player={player} converter={simulator} />
           <Save />
         </>
       )}

@@ -80,7 +80,7 @@ test("the simulator reproduces a given cluster's leader, voters, offline nodes a
     away: [6],
     deeds: [],
   };
-  const session = new Session(story, { film: [...running, ...waiting] });
+  const session = new Session(story, { film: { steps: [...running, ...waiting] } });
   const { nowMs, leader, machines: shown, runs } = session.view();
   assert.equal(nowMs, 0);
   assert.equal(leader, 4);
@@ -110,7 +110,9 @@ test("the simulator reproduces a given cluster's leader, voters, offline nodes a
 
 test('a simulated module waits for the only node that meets its requirements', () => {
   const session = new Session(empty, {
-    drawn: [{ name: 'draw', durationMs: 4000, cpu: 2, only: [2], running: { on: 2, ranMs: 0 } }],
+    drawn: {
+      steps: [{ name: 'draw', durationMs: 4000, cpu: 2, only: [2], running: { on: 2, ranMs: 0 } }],
+    },
   });
   session.act({ type: 'power', nodes: [2] });
   session.advance(20_000);

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { copySettings } from '../../../sim/browser/copied-settings.ts';
 import { decodeStory } from '../../../sim/browser/story-link.ts';
 import { Session } from '../../../sim/browser/session.ts';
 import type { NodeListJson } from '../../../src/http/views/cluster.ts';
@@ -118,7 +119,12 @@ test("a copy of the cluster keeps a run's max-parallel and the rest of its deadl
       ['a', 'b'].map((name) => ({ name, phase: 'ready' })),
       live,
     );
-    const { story, works } = copyCluster(nodes, [{ table, spec }], '', nowMs);
+    const { story, works } = copyCluster(
+      nodes,
+      [{ table, copied: copySettings(spec, 4000) }],
+      '',
+      nowMs,
+    );
     const session = new Session(decodeStory(story), works);
     session.advance(11_000);
     return session.view().runs[0]!.phase;

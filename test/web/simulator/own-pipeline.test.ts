@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Session } from '../../../sim/browser/session.ts';
 import { decodeStory } from '../../../sim/browser/story-link.ts';
+import { userPipeline } from '../../../sim/browser/user-pipeline.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { pipelineScenario } from '../../../src/web/simulator/own-pipeline.ts';
@@ -13,7 +14,7 @@ import { statusSummaryOf } from '../../../src/web/simulator/status-summary.ts';
 async function open(lines: string): Promise<Session> {
   const text = `name: own\n${lines}`;
   const spec = await compileRun(await loadPipeline({ text, file: 'own.yaml', directory: null }));
-  const { story, works } = pipelineScenario(spec, { nodes: 2, slots: 1 });
+  const { story, works } = pipelineScenario(userPipeline(spec), { nodes: 2, slots: 1 });
   return new Session(decodeStory(story), await unpackWorkloads((await packWorkloads(works))!));
 }
 
