@@ -2,11 +2,7 @@
  * Converts the real cluster and its unfinished runs to a simulator scenario. This file has no side
  * effects.
  */
-import type {
-  Step as Simulated,
-  SimPipeline,
-  SimPipelines,
-} from '../../../sim/browser/pipelines.ts';
+import type { SimPipeline, SimPipelines, Step } from '../../../sim/browser/pipelines.ts';
 import { groupedCount } from '../../core/text/count.ts';
 import type { NodeListJson } from '../../http/views/cluster.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
@@ -161,7 +157,7 @@ function worksOf(
 /** Divides all durations by `factor`. A failover takes as long as ever, so no time limit is scaled. */
 function spedUp({ steps, settings }: SimPipeline, factor: number): SimPipeline {
   const scaled = (ms: number): number => Math.round(ms / factor);
-  const scaledStep = ({ running, ...rest }: Simulated): Simulated => {
+  const scaledStep = ({ running, ...rest }: Step): Step => {
     const isUnlimited = factor > 1 && rest.settings !== undefined;
     const step = isUnlimited ? { ...rest, settings: { ...rest.settings, timeoutMs: 0 } } : rest;
     const durationMs = scaled(step.durationMs);
@@ -189,7 +185,7 @@ function stepsLeft(
   copied: CopiedSettings,
   nodes: readonly Node[],
   nowMs: number,
-): Simulated[] {
+): Step[] {
   const { demands = [], modules } = table;
   const model = new RunModel(table);
   const { list, stepOf } = stepsOf(model);
@@ -209,14 +205,14 @@ function stepsLeft(
     isOver || ['waiting', 'ready', 'running'].includes(stateOf(model.phases[position]!));
   const placeOf = (name: string | undefined): number =>
     nodes.findIndex((node) => node.name === name);
-  const demandsOf = (position: number): Partial<Simulated> => {
+  const demandsOf = (position: number): Partial<Step> => {
     const demand = demands[modules.demand?.[position] ?? -1];
     if (demand === undefined) return {};
     const { slots, effectful, nodes: fitting } = demand;
     const only = fitting?.map((at) => placeOf(table.nodes[at])).filter((at) => at !== -1);
     return { cpu: slots, effectful, ...(only && { only }) };
   };
-  const runningOf = (position: number): Partial<Simulated> => {
+  const runningOf = (position: number): Partial<Step> => {
     const on = placeOf(model.nodeOf(position));
     return isOver ||
       stateOf(model.phases[position]!) !== 'running' ||
@@ -227,10 +223,10 @@ function stepsLeft(
   };
   const items = model.names.map((): number[] => []);
   for (const [position, of] of model.itemOf.entries()) if (of !== -1) items[of]!.push(position);
-  const steps: Simulated[] = [];
+  const steps: Step[] = [];
   /** Maps a module's position to its index in `steps`, or to -1 if it has finished. */
   const places = new Map<number, number>();
-  const add = (position: number, step: Omit<Simulated, 'name'>): void => {
+  const add = (position: number, step: Omit<Step, 'name'>): void => {
     places.set(position, steps.length);
     steps.push({ name: model.names[position]!, ...step });
   };

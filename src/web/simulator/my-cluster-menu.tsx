@@ -1,6 +1,5 @@
 /** The "My cluster" menu, which starts a simulation from the real cluster's nodes and runs. */
 import { useEffect, useRef } from 'preact/hooks';
-import type { RunSpec } from '../../../sim/browser/pipelines.ts';
 import { ApiError, get, nodeNow } from '../api/api.ts';
 import { nodes, runs } from '../api/cluster.ts';
 import { Badge, stateOfRun } from '../ui/components.tsx';
@@ -73,7 +72,7 @@ async function realRun(run: string, converter: RunConverter): Promise<RealRun> {
   if (spec === undefined) return { table };
   const { submittedAt, finishedAt } = table.run;
   const ageMs = finishedAt === null ? nodeNow() - Date.parse(submittedAt!) : 0;
-  return { table, copied: await converter.settingsOf(spec as RunSpec, ageMs) };
+  return { table, copied: await converter.settingsOf(spec, ageMs) };
 }
 
 async function liveRuns(): Promise<string[]> {

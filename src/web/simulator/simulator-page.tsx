@@ -3,7 +3,6 @@
  * and has a node that compiles pipeline files.
  */
 import { useMemo } from 'preact/hooks';
-import type { RunSpec } from '../../../sim/browser/pipelines.ts';
 import { call, errorText } from '../api/api.ts';
 import { query } from '../route.ts';
 import { startSimulator } from '../simulator.ts';
@@ -43,7 +42,7 @@ async function loadPipeline(
   }).catch((error: unknown) => {
     throw new Error(errorText(error), { cause: error });
   });
-  const scenario = pipelineScenario(await converter.pipelineOf(spec as RunSpec), size);
+  const scenario = pipelineScenario(await converter.pipelineOf(spec), size);
   const supplied = placeholders.map(
     (name) => `Note: the parameter ${name} has a placeholder instead of its trigger's value.`,
   );
