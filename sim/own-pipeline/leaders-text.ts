@@ -3,7 +3,7 @@ import { formatDuration } from '../../src/core/text/duration.ts';
 import { formatList } from '../../src/core/text/list.ts';
 import type { LeaderPeriod } from '../timeline/leadership.ts';
 
-/** Of a longer history, only the first periods and the last one are shown. */
+/** A longer history is shortened to its first periods and its last one. */
 const PERIODS_MAX = 16;
 /** A shorter time without a leader is a hand-over, and is not mentioned. */
 const GAP_MS_MIN = 10;

@@ -5,7 +5,7 @@ import type { Cluster } from '../cluster.ts';
 import { Timeline } from '../timeline/timeline.ts';
 import type { Scenario } from './scenario.ts';
 
-/** Of a longer history, only the beginning and the end are shown. */
+/** A longer history is shortened to its beginning and its end. */
 const LINES_MAX = 30;
 
 export class ScenarioSummary {

@@ -24,7 +24,7 @@ export function Menu({
     box.current!.open = false;
     box.current!.querySelector('summary')!.focus();
   };
-  // Of the elements with one name, the browser keeps only one open.
+  // The browser closes the other menus, because they have the same name.
   return (
     <details ref={box} name="simulator-menu" onKeyDown={closeOnEscape}>
       <summary class="button">{label}</summary>

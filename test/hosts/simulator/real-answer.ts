@@ -5,7 +5,7 @@ import { parseScriptLine, type ScriptLine, type Target } from '../../../sim/own-
 import type { AcceptedJson, RunJson } from '../../../src/http/views/runs.ts';
 import { overlaps, readLedger } from '../../e2e/support/ledger.ts';
 import type { TestNode } from '../../e2e/support/test-node.ts';
-import { PATIENCE_MS } from '../../e2e/support/until.ts';
+import { PATIENCE_MS, until } from '../../e2e/support/until.ts';
 import type { World } from '../support/world.ts';
 import { LIMIT_MS, type Answer, type Question } from './questions.ts';
 
@@ -29,7 +29,7 @@ export async function realAnswer(world: World, question: Question, text: string)
       await sleep(POLL_MS);
     }
   };
-  await Promise.all([playing, watching()]);
+  const [startUpsMs] = await Promise.all([playing, watching()]);
   const outcome = observer.end?.outcome ?? 'unfinished';
   if (script.some(({ forMs }) => forMs !== undefined)) {
     // The nodes form one cell again, and that does not change the outcome.
@@ -44,7 +44,8 @@ export async function realAnswer(world: World, question: Question, text: string)
     leaderChanged: [...observer.leaders].some((name) => name !== leader.name),
     repeated: new Set(executions.map(({ module }) => module)).size < executions.length,
     overlappingEffects: overlaps(executions.filter(({ module }) => modules[module]!.effectful)),
-    durationMs: observer.end?.durationMs,
+    // A simulated node starts at once.
+    durationMs: observer.end && observer.end.durationMs - Math.max(0, ...startUpsMs),
   };
 }
 
@@ -96,7 +97,8 @@ class Observer {
   }
 }
 
-async function perform(world: World, leader: TestNode, line: ScriptLine): Promise<void> {
+/** @returns The time in ms that restarted nodes took to start. */
+async function perform(world: World, leader: TestNode, line: ScriptLine): Promise<number> {
   const { cluster } = world;
   const { atMs, forMs, action } = line;
   const nodeOf = (target: Target): TestNode => {
@@ -106,16 +108,20 @@ async function perform(world: World, leader: TestNode, line: ScriptLine): Promis
   await sleep(atMs);
   if (action.type === 'kill') {
     const victims = action.nodes.map(nodeOf);
-    await cluster.kill(...victims);
-    if (forMs === undefined) return;
-    await sleep(forMs);
-    for (const { name } of victims) await cluster.launch(name);
-    return;
+    await Promise.all([cluster.kill(...victims), sleep(forMs ?? 0)]);
+    if (forMs === undefined) return 0;
+    const launchedAt = performance.now();
+    for (const { name } of victims) {
+      const node = await cluster.launch(name);
+      await until(`${name} has started`, () => node.event('node-started'));
+    }
+    return Math.round(performance.now() - launchedAt);
   }
   assert.ok(action.type === 'cut' && action.groups.length === 1, `unsupported: ${line.text}`);
   const side = action.groups[0]!.map(nodeOf);
   world.cut(side, cluster.others(...side));
-  if (forMs === undefined) return;
+  if (forMs === undefined) return 0;
   await sleep(forMs);
   world.lan.heal();
+  return 0;
 }
