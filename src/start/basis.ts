@@ -45,6 +45,7 @@ import type { Observer } from '../ports/observer.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
 import type { StopMode } from './running-node.ts';
 import { detectGroupKill } from '../executor/capabilities/group-kill.ts';
+import { jsonParseBug } from './json-parse-bug.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -169,6 +170,8 @@ export async function settle(
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);
   if (isRehearsal) troubles.report('rehearsal', REHEARSAL_TEXT);
+  const runtimeBug = jsonParseBug();
+  if (runtimeBug !== '') troubles.report('nodejs-bug', runtimeBug);
   const offered = offeredResources(options.slots, options.reserve, options.memory);
   const { slots, why } = slotsAllowed(offered.slots);
   if (why !== '') troubles.report('slots-limited', why);

@@ -14,9 +14,16 @@ export interface NodeCondition {
   readonly forMs: number;
 }
 
-const notices = new Set(['off-hours', 'on-battery', 'kept-awake', 'going-to-sleep', 'rehearsal']);
+const notices = new Set([
+  'off-hours',
+  'on-battery',
+  'kept-awake',
+  'going-to-sleep',
+  'rehearsal',
+  'nodejs-bug',
+]);
 
-/** Whether a condition is the intended effect of an option, and so does not degrade health. */
+/** Whether a condition leaves the cluster healthy, as the intended effect of an option does. */
 export function isNotice({ code }: { readonly code: string }): boolean {
   return notices.has(code);
 }
