@@ -323,14 +323,8 @@ export class SimBlobStore implements BlobStore {
     this.#later(0, () => {
       const whole = this.#shelf.whole.get(cid);
       if (whole?.written === true) done('broken');
-      else
-        done(
-          whole === undefined ||
-            whole.unsealed === true ||
-            (whole.loose === true && !this.#loose.has(cid))
-            ? 'missing'
-            : 'whole',
-        );
+      else if (whole === undefined || whole.unsealed === true) done('missing');
+      else done(whole.loose === true && !this.#loose.has(cid) ? 'unsynced' : 'whole');
     });
   }
 

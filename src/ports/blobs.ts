@@ -93,10 +93,10 @@ export interface BlobStore {
 
 /**
  * The integrity of a stored file. `whole`: unchanged since it was stored. `broken`: modified since
- * then. `missing`: absent or untrusted. A file is untrusted between `unseal` and `seal`, or if the
- * process that wrote it exited before syncing it.
+ * then. `missing`: absent, or untrusted between `unseal` and `seal`. `unsynced`: the process that
+ * wrote it exited before syncing it, so a power cut may have destroyed its content.
  */
-export type SealState = 'whole' | 'missing' | 'broken';
+export type SealState = 'whole' | 'missing' | 'broken' | 'unsynced';
 
 /**
  * When small files that are imported become durable. `now`: before the import ends. `later`: when

@@ -501,7 +501,8 @@ export class DirectoryBlobStore implements BlobStore {
 
   #sealOf(cid: Cid, times: Pick<fs.Stats, 'mtimeMs'>): SealState {
     if (isSealed(times) || (isUnsynced(times) && this.#unsynced.has(cid))) return 'whole';
-    return isUnsynced(times) || isUnsealed(times) ? 'missing' : 'broken';
+    if (isUnsynced(times)) return 'unsynced';
+    return isUnsealed(times) ? 'missing' : 'broken';
   }
 
   unseal(cid: Cid, done: BlobDone): void {

@@ -81,6 +81,8 @@ export class Blobs implements LocalBlobs {
   readonly #verified: VerifiedTimes;
   /** Blobs that are being verified because they may be corrupt, and not as a matter of routine. */
   readonly #suspects = new Set<Cid>();
+  /** The blobs being verified that an earlier process had not synced. A power cut may have hit them. */
+  readonly #neverSynced = new Set<Cid>();
   /** Blobs that were stored again while they were being verified. */
   readonly #renewed = new Set<Cid>();
   /**
@@ -511,6 +513,7 @@ export class Blobs implements LocalBlobs {
           ),
         );
       else {
+        if (seal === 'unsynced') this.#neverSynced.add(cid);
         if (seal === 'broken')
           this.#context.note(
             'warn',
@@ -606,10 +609,14 @@ export class Blobs implements LocalBlobs {
   scrub(cid: Cid, done: VerifyDone): void {
     const blob = this.#here.get(cid);
     if (blob === undefined) return done(false);
+    this.#store.sealed(cid, (seal) => {
+      if (seal === 'unsynced' && this.isVerifying(cid)) this.#neverSynced.add(cid);
+    });
     let failedReads = 0;
     this.#verifier.verify(blob, done, ({ fits, error, report, again }) => {
       const tell: VerifyDone = (isIntact, failure) => {
         this.#suspects.delete(cid);
+        this.#neverSynced.delete(cid);
         if (isIntact) this.#verified.record(cid);
         report(isIntact, failure);
       };
@@ -628,14 +635,17 @@ export class Blobs implements LocalBlobs {
         this.#withdraw(now, error);
         return tell(false);
       }
-      this.#context.note(
-        'error',
-        'blob-damaged',
-        `removed blob ${cid} because its content on disk does not match its CID`,
-        { cid },
-      );
+      this.#noteMismatch(cid);
       this.discard(now, () => tell(false));
     });
+  }
+
+  /** A copy that was never synced was never counted on, so losing it says nothing about the disk. */
+  #noteMismatch(cid: Cid): void {
+    const [level, event, why] = this.#neverSynced.has(cid)
+      ? (['debug', 'blob-unsynced', 'the node stopped before it was written to disk'] as const)
+      : (['error', 'blob-damaged', 'its content on disk does not match its CID'] as const);
+    this.#context.note(level, event, `removed blob ${cid} because ${why}`, { cid });
   }
 
   /**

@@ -421,7 +421,7 @@ test('a small blob is readable immediately but is trusted after a restart only o
   const sealed = (other: DirectoryBlobStore): Promise<string> =>
     new Promise((resolve) => other.sealed(cid, resolve));
   assert.equal(await sealed(store), 'whole', 'by the process that wrote it');
-  assert.equal(await sealed(testBlobs(path).store), 'missing', 'by the next one');
+  assert.equal(await sealed(testBlobs(path).store), 'unsynced', 'by the next one');
   await new Promise<void>((resolve, reject) =>
     store.sync(cid, (error) => (error === undefined ? resolve() : reject(error))),
   );

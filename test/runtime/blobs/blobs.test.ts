@@ -341,6 +341,9 @@ test('a small blob survives a power failure if it was synced, and is refetched o
       ),
     );
     lab.until('the blob', () => arrived, 5000, 0.1);
+    const alarms: string[] = [];
+    lab.cluster.onNote = (_node, { level, event }) =>
+      void (level === 'error' && alarms.push(event));
     lab.crash(b, 'power');
     lab.boot(b);
     lab.run(3000);
@@ -350,6 +353,7 @@ test('a small blob survives a power failure if it was synced, and is refetched o
     lab.until('it again', () => again.ended, 5000, 1);
     assert.equal(again.error, undefined);
     lab.assertWhole(b, one);
+    assert.deepEqual(alarms, [], 'a power cut is not reported as disk damage');
   }
 });
 
