@@ -63,6 +63,8 @@ export interface HealthFacts {
   readonly takeover?: { readonly inMs: number; readonly yields: boolean } | undefined;
   /** Set after a takeover, until the named nodes return or are confirmed to be off. */
   readonly apart?: { readonly names: readonly string[]; readonly yields: boolean } | undefined;
+  /** The names that both an online node and an absent or offline one have. */
+  readonly reusedNames?: readonly string[];
   /** Other problems, each in a few words. */
   readonly problems: readonly string[];
 }
@@ -151,7 +153,35 @@ function partitioned(facts: HealthFacts): Health | undefined {
   const { isRoaming, quorum, apart } = facts;
   if (isRoaming === true && (!quorum || apart?.yields === true)) return away(facts);
   if (!quorum) return withoutQuorum(facts);
-  return apart && (apart.yields ? cutOff(facts, apart.names) : takenOver(facts, apart.names));
+  if (apart === undefined) return undefined;
+  const replaced = apart.names.filter((name) => facts.reusedNames?.includes(name));
+  const others = apart.names.filter((name) => !replaced.includes(name));
+  if (replaced.length > 0 && others.length === 0) return awaitsReplaced(replaced, apart.yields);
+  const health = apart.yields ? cutOff(facts, others) : takenOver(facts, others);
+  if (replaced.length === 0) return health;
+  return {
+    ...health,
+    details: [...health.details, `It also waits for ${earlierNodes(replaced)}.`],
+  };
+}
+
+/** The nodes lost their disks, and have come back as new nodes under their old names. */
+function awaitsReplaced(names: readonly string[], yields: boolean): Health {
+  const [they, have] =
+    names.length === 1
+      ? ['it is', 'node that has this name now is a new one']
+      : ['they are', 'nodes that have these names now are new ones'];
+  const waiting = yields
+    ? 'New runs start here; earlier runs wait.'
+    : 'Exclusive modules are on hold.';
+  return error(yields ? 'cut-off' : 'taken-over', `This node waits for ${earlierNodes(names)}`, [
+    `The ${have}. ${waiting}`,
+    `If ${they} permanently lost: skein cluster recover --vouch`,
+  ]);
+}
+
+function earlierNodes(names: readonly string[]): string {
+  return `the earlier ${names.length === 1 ? 'node' : 'nodes'} named ${listed(names)}`;
 }
 
 /** The named nodes are running, so the advice must not suggest confirming that they are off. */
@@ -225,10 +255,11 @@ function takenOver({ online, offline }: HealthFacts, absent: readonly string[]):
   );
 }
 
-function nodesOffline({ online, offline, leftOut = [] }: HealthFacts): Health {
+function nodesOffline({ online, offline, leftOut = [], reusedNames = [] }: HealthFacts): Health {
   const names = offline.map(({ name }) => name);
   const isOne = names.length === 1;
-  return error('node-offline', `${listed(names)} ${isOrAre(names.length)} offline`, [
+  const shown = names.map((name) => (reusedNames.includes(name) ? `an earlier ${name}` : name));
+  return error('node-offline', `${listed(shown)} ${isOrAre(names.length)} offline`, [
     `Runs continue on ${listed(online)}.`,
     ...rejoinAdvice(offline, leftOut),
     `If ${isOne ? 'it' : 'a node'} will not return: skein node remove ${isOne ? names[0] : 'NODE'}`,

@@ -48,6 +48,17 @@ const cases: readonly (readonly [Partial<HealthFacts>, string, RegExp?])[] = [
     'error: c is offline. This node has taken over.',
     /skein node vouch c$/,
   ],
+  [
+    { reusedNames: ['a', 'b'], apart: { names: ['a', 'b'], yields: true } },
+    'error: This node waits for the earlier nodes named a and b',
+    /are new ones.*skein cluster recover --vouch$/,
+  ],
+  [
+    { reusedNames: ['b'], apart: { names: ['b', 'c'], yields: true } },
+    'error: This node is cut off from c',
+    /also waits for the earlier node named b/,
+  ],
+  [{ reusedNames: ['b'], offline: offline('b') }, 'error: an earlier b is offline'],
   [{ apart: { names: ['c'], yields: false } }, 'warning: c may still be running', /vouch c$/],
   [
     { offline: offline('c', 'd'), apart: { names: ['c', 'd'], yields: true } },

@@ -24,6 +24,12 @@ export function healthView(
   const rejecting = offline
     .filter(({ nodeId }) => runtime.context.ports.isRejectedBy?.(nodeId) === true)
     .map(({ name }) => name);
+  const onlineIds = new Set(
+    nodes.filter((one) => !isOffline(runtime, one)).map(({ nodeId }) => nodeId),
+  );
+  const reusedNames = [...offline, ...(apart?.nodes ?? [])]
+    .filter(({ nodeId, name }) => online.includes(name) && !onlineIds.has(nodeId))
+    .map(({ name }) => name);
   const coming = quorum ? undefined : runtime.comingTakeover(offline.map(({ nodeId }) => nodeId));
   const health = healthOf({
     isStarting: node.phase === 'seeking' || (node.phase === 'joining' && offline.length === 0),
@@ -40,6 +46,7 @@ export function healthView(
     offline,
     takeover: coming,
     apart: apart && { names: apart.nodes.map(({ name }) => name), yields: apart.yields },
+    reusedNames,
     problems: [...problemsOf(status), ...triggerConflicts(runtime.current?.state)],
   });
   const asleep = nodes.filter((one) => one.asleep).map(({ name }) => name);
