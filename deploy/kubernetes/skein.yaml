@@ -130,7 +130,9 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            # A new voter that has not found the others is a cluster of its own, and must get no
+            # clients. With `replicas: 1`, use the path /readyz instead.
+            httpGet: { path: '/readyz?members=2', port: http }
             periodSeconds: 5
             timeoutSeconds: 5
             # This gives a restarted node time to get its vote back. An update on Kubernetes 1.32

@@ -81,12 +81,12 @@ test("the StatefulSet's pods have valid options, list each other as peers and ke
 });
 
 test(
-  'by default, the chart is the plain manifest with an empty worker pool and stricter readiness [full]',
+  'by default, the chart is the plain manifest with an empty worker pool [full]',
   { skip },
   () => {
     const { 'Deployment/skein-worker': workers, ...others } = renderChart('skein');
     // The manifest may be scaled down to one node, so it cannot require a second.
-    const expected = JSON.stringify(readManifest()).replace('"/readyz"', '"/readyz?members=2"');
+    const expected = JSON.stringify(readManifest());
     assert.deepEqual(others, JSON.parse(expected));
     assert.equal(workers?.spec.replicas, 0);
   },
