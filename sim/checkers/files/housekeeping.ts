@@ -30,6 +30,10 @@ export class HousekeepingChecker implements Checker {
   readonly #cells = new LiveCells();
   /** Every node that has had a session. */
   readonly #nodes = new Set<NodeId>();
+  /** The cells that each node has been in. */
+  readonly #joined = new Map<NodeId, Set<CellId>>();
+  /** The predecessors of each cell, and the cells that it has imported from. */
+  readonly #sources = new Map<CellId, Set<CellId>>();
   /** For each node, the blobs needed when its last sweep started and the runs that needed them. */
   readonly #needed = new Map<NodeView, Needed>();
   sweeps = 0;
@@ -49,6 +53,7 @@ export class HousekeepingChecker implements Checker {
   applied(applied: Applied): void {
     const { node, command } = applied;
     this.#cells.applied(applied);
+    this.#noteHistory(applied);
     this.#nodes.add(command?.type === 'sessionOpen' ? command.node : node.id);
   }
 
@@ -87,9 +92,35 @@ export class HousekeepingChecker implements Checker {
       firstThatApplies({
         'damaged-copy': isDamaged,
         'several-cells': !isNeededHere && this.#hasOtherCopy(node, cid),
+        'unrelated-cell':
+          runIn(cells.filter((cell) => this.#sharesHistory(node, cell))) === undefined,
         'confirmed-off': runIn(this.#cellsNotGivenUp(node)) === undefined,
       }),
     );
+  }
+
+  /** Whether the node has been in the cell, or in one that has a predecessor or an import in common. */
+  #sharesHistory(node: NodeView, cell: CellId): boolean {
+    const own = [cellOf(node), ...(this.#joined.get(node.id) ?? [])];
+    const theirs = this.#historyOf(cell);
+    return own.some((one) => [...this.#historyOf(one as CellId)].some((id) => theirs.has(id)));
+  }
+
+  #historyOf(cell: CellId): Set<CellId> {
+    const history = new Set([cell]);
+    for (const one of history)
+      for (const earlier of this.#sources.get(one) ?? []) history.add(earlier);
+    return history;
+  }
+
+  #noteHistory({ node, cell, command, first }: Applied): void {
+    const joiner = command?.type === 'sessionOpen' ? command.node : node.id;
+    this.#joined.set(joiner, (this.#joined.get(joiner) ?? new Set<CellId>()).add(cell));
+    if (!first) return;
+    const former = node.replica?.state.lineage.former.map(({ id }) => id);
+    const sources = this.#sources.get(cell) ?? new Set(former);
+    if (command?.type === 'adopt') sources.add(command.cell);
+    this.#sources.set(cell, sources);
   }
 
   /** An operator gives up another cell by confirming that all its members are off. */

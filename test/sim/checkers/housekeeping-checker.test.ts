@@ -92,8 +92,9 @@ test('S32: a node may delete a blob that is corrupt or was not known to be neede
 });
 
 /** Starts a sweep while another cell needs the file. */
-function besideAnotherCell({ hasCopy = false, isNeededHere = false }): Story {
+function besideAnotherCell({ hasCopy = false, isNeededHere = false, isRelated = true }): Story {
   const story = new Story();
+  if (isRelated) story.other.state.lineage.former.push({ id: CELL, last: 1, agreed: 1 });
   story.applied(cellId('d'.repeat(32)), story.other);
   story.run(1, 'running', 0, story.other);
   if (isNeededHere) story.run(2, 'running');
@@ -109,6 +110,13 @@ test('S32: another cell excuses only the deletion of a spare copy that it alone 
   const decayed = besideAnotherCell({ hasCopy: true });
   decayed.other.blobs.flip(decayed.file.cid, 0);
   decayed.removed().only('S32');
+});
+
+test('S32: a node cannot know what a cell needs that shares no history with its own', () => {
+  const stranger = besideAnotherCell({ isRelated: false });
+  stranger.removed().none();
+  assert.deepEqual(stranger.reports.excused, ['S32/unrelated-cell']);
+  besideAnotherCell({ isRelated: false, isNeededHere: true }).removed().only('S32');
 });
 
 test('S32: a cell that has closed or lost all its members needs nothing', () => {
