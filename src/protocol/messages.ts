@@ -10,6 +10,7 @@
 import { replyShape, resultVerdict } from '../core/cell/spec/reply.ts';
 import { UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/spec/types.ts';
+import { TERMS_KEPT_MAX } from '../core/cell/state/lineage/term-history.ts';
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import { WANTED_TOOLS_MAX } from '../core/lib/wanted-tool.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
@@ -129,6 +130,16 @@ const fenceMs = added(7, count);
 
 /** What a node has measured of its link, besides its download rate. 0 means not measured yet. */
 const linkReport = struct({ sendBytesPerSecond: count, roundTripMs: number(0, Infinity) });
+
+/** The wire form of `CellTerms` in `core/cell/state/lineage/term-history.ts`. */
+const cellTerms = struct({
+  cell,
+  starts: list(
+    struct({ index: count, term: count, soleVoter: text<NodeId | ''>(NAME_LENGTH_MAX) }),
+    TERMS_KEPT_MAX,
+  ),
+  upTo: count,
+});
 
 export const workMessage = union({
   sessionOpen: struct({
@@ -444,6 +455,19 @@ export const workMessage = union({
   askDigest: struct({ cell, index: count }),
   /** See `MemberDigest` in `runtime/comparison/verdict.ts`. */
   stateDigest: struct({ cell, member, index: count, build: name, digest: name }),
+  /** The terms of the sender's committed entries (`runtime/forks`). From level 9 on. */
+  termHistory: struct({
+    cell,
+    /** Whether the sender leads `cell`, and has committed an entry of its own term. */
+    isLeader: flag,
+    /** Whether the sender wants the recipient's terms in return. */
+    isRequest: flag,
+    /** Whether the sender has found that it was restored, and is leaving `cell`. */
+    isLeaving: flag,
+    /** The node that has the only vote according to the sender's log, or ''. */
+    soleVoter: text<NodeId | ''>(NAME_LENGTH_MAX),
+    history: list(cellTerms, TERMS_KEPT_MAX),
+  }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

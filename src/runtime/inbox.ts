@@ -18,6 +18,7 @@ import type { Leaver } from './cluster/leaver.ts';
 import type { StateDigests } from './comparison/digest.ts';
 import type { DiskReports } from './disk-usage/disk-reports.ts';
 import type { ClusterImages } from './images/cluster-images.ts';
+import type { ForkWatch } from './forks/fork-watch.ts';
 import type { NodeContext } from './context.ts';
 import type { Logs } from './logs/logs.ts';
 import type { PinClient } from './pins/pin-client.ts';
@@ -35,6 +36,7 @@ export interface InboxParts {
   readonly digests: StateDigests;
   readonly elastic: Elastic;
   readonly mergeClient: MergeClient;
+  readonly forks: ForkWatch;
   readonly gateway: Gateway;
   readonly host: CellHost;
   readonly diskReports: DiskReports;
@@ -184,6 +186,8 @@ export class Inbox {
         return;
       case 'pollVoter':
         return answerPoll(this.#context, parts.host, from, message);
+      case 'termHistory':
+        return parts.forks.receive(from, message);
       case 'askDigest':
         return parts.digests.receive(from, message);
       case 'stateDigest':

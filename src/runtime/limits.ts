@@ -60,3 +60,5 @@ export const VIEW_TAILS_BYTES_MAX = 32 * 1024 * 1024;
 // The shares in a node's options must fit its capabilities.
 export { SHARE_NAME } from '../core/cell/spec/shares/share-path.ts';
 export { SHARE_ROOT_LENGTH_MAX, SHARES_MAX } from '../records/limits.ts';
+/** How long `skein status` names a node that came back from an older state. */
+export const OLDER_STATE_SHOWN_MS = 60 * 60_000;

@@ -36,6 +36,7 @@ import { MergeClient } from './cluster/merge-client.ts';
 import { MergeSource } from './cluster/merge-source.ts';
 import { CellHost } from './cell-host.ts';
 import { StateDigests } from './comparison/digest.ts';
+import { ForkWatch } from './forks/fork-watch.ts';
 import { NodeContext } from './context.ts';
 import { DiskReports } from './disk-usage/disk-reports.ts';
 import { Beacons } from './cluster/beacons.ts';
@@ -144,6 +145,7 @@ export class NodeRuntime {
   readonly #room: DiskSpaceWatch;
   readonly #finder: CellFinder;
   readonly cutOff: CutOff;
+  readonly forks: ForkWatch;
   /** The state that events are presented from while this node is cut off with an unapplied log. */
   #cutOffFeedState: CellState | undefined;
   readonly mergeSource: MergeSource;
@@ -180,6 +182,7 @@ export class NodeRuntime {
     });
     this.#finder = new CellFinder(this.context, () => this);
     this.cutOff = this.#newCutOff();
+    this.forks = this.#newForkWatch();
     this.beacons = this.#newBeacons();
     this.context.mesh = this.#mesh = new Mesh(this);
     this.#addressBook = init.ports.addressStore && new AddressBook(this, init.ports.addressStore);
@@ -228,6 +231,7 @@ export class NodeRuntime {
       leader: () => this.host.leader,
       leaderOf,
       votersOf: (cell) => this.beacons.votersOf(cell),
+      agreesWith: (leader, cell) => this.forks.agreesWith(leader, cell),
       replica: () => this.replica,
     });
     const watchServer = new WatchServer(
@@ -271,6 +275,7 @@ export class NodeRuntime {
       beacons: this.beacons,
       elastic: this.#elastic,
       mergeClient,
+      forks: this.forks,
       gateway: this.#gateway,
       host: this.host,
       leaver: this.#leaver,
@@ -305,7 +310,7 @@ export class NodeRuntime {
         slotsUsed: this.worker.slotsUsed,
         gpusUsed: this.worker.gpusUsed,
         room: this.#machineRoom,
-        troubles: reportedConditions(this.context, this.host.leader),
+        troubles: reportedConditions(this.context, this.host.leader, this.host.autopilot),
       }),
       beaconReceived: (beacon) => {
         this.#mesh.sighted(beacon);
@@ -314,6 +319,7 @@ export class NodeRuntime {
         // A node from outside this cell needs beacons to find it.
         if (beacon.cell?.id !== finder.cell) this.#idle.wake();
         this.context.keyWait.beaconReceived(beacon);
+        this.forks.beaconReceived(beacon);
         finder.beaconReceived(beacon);
       },
       confirmed: (beacon) => this.history.note(beacon.node, this.context.now(), beacon),
@@ -326,6 +332,17 @@ export class NodeRuntime {
       cell: () => this.cell,
       readLastKnown: (done) => this.host.readLastKnown(done),
       changed: () => this.#cutOffChanged(),
+    });
+  }
+
+  #newForkWatch(): ForkWatch {
+    return new ForkWatch(this.context, {
+      host: () => this.host,
+      agreed: (leader) => {
+        const known = this.beacons.node(leader);
+        if (known !== undefined) this.#finder.beaconReceived(known.beacon);
+      },
+      takeOver: () => this.#finder.leaveContradictedCell(),
     });
   }
 
@@ -347,6 +364,8 @@ export class NodeRuntime {
       checkSuspended: () => this.#suspend.check(),
       hasJustWoken: () => this.#suspend.hasJustWoken,
       worksFor: (cell) => cell === finder.cell,
+      contradicted: (leader) => this.forks.contradicted(leader),
+      elected: () => this.forks.elected(),
     });
   }
 
@@ -407,7 +426,7 @@ export class NodeRuntime {
       checkSuspended: () => this.#suspend.check(),
       hasRoom: () => !this.#room.short && this.#elastic.isOpen,
       elastic: () => this.#elastic.report(),
-      refused: (code) => finder.refused(code),
+      refused: (code, leader) => finder.refused(code, leader),
     });
   }
 
@@ -815,6 +834,7 @@ export class NodeRuntime {
   // ── Event handlers ──
 
   #peerUp(peer: NodeId, bootId: string): void {
+    this.forks.peerUp(peer);
     this.beacons.sendTo(peer);
     this.#finder.peerUp(peer);
     this.host.peerUp(peer, bootId);
@@ -826,6 +846,7 @@ export class NodeRuntime {
   #peerDown(peer: NodeId): void {
     this.#idle.wake();
     this.#mesh.peerDown(peer);
+    this.forks.peerDown(peer);
     this.context.paced.peerDown(peer);
     this.#inbox.peerDown(peer);
     this.host.peerDown(peer);
@@ -863,6 +884,8 @@ export class NodeRuntime {
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {
       if (event.type === 'closed') this.#finder.closed(event.senior);
+      if (event.type === 'runAdopted' && event.lostId !== undefined && replica.leads)
+        this.forks.displaced(event.lostId, replica.state.runs.get(event.run)!);
       if (establishes.has(event.type)) this.beacons.publishIfChanged();
       if (event.type === 'runRetired' && event.asked) noteRemoved(replica.state, event);
     }
@@ -890,6 +913,7 @@ export class NodeRuntime {
   #tick(): void {
     this.#noteLeader();
     this.context.keyWait.tick();
+    this.forks.tick();
     this.#finder.tick();
     this.beacons.forgetOld();
     this.#mesh.tick();

@@ -81,7 +81,8 @@ for (const { commit, level, said } of releases) {
         : [];
     const ofLevel7 = level < 7 ? ['pollVoter', 'voterReport', 'cellClosed'] : [];
     const ofLevel8 = level < 8 ? ['askDigest', 'stateDigest'] : [];
-    const newer = [...ofLevel5, ...ofLevel6, ...ofLevel7, ...ofLevel8];
+    const ofLevel9 = level < 9 ? ['termHistory'] : [];
+    const newer = [...ofLevel5, ...ofLevel6, ...ofLevel7, ...ofLevel8, ...ofLevel9];
     for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);

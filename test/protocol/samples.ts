@@ -671,6 +671,15 @@ export const workMessages: WorkMessage[] = [
   { type: 'cellClosed', cell, target: cell },
   { type: 'askDigest', cell, index: 412 },
   { type: 'stateDigest', cell, member, index: 412, build: '0.5.0 8', digest: 'c0ffee' },
+  {
+    type: 'termHistory',
+    cell,
+    isLeader: true,
+    isRequest: false,
+    isLeaving: false,
+    soleVoter: '',
+    history: [{ cell, starts: [{ index: 3, term: 40_112, soleVoter: '' }], upTo: 412 }],
+  },
   { type: 'pollVoter', id: 5, cell },
   {
     type: 'voterReport',

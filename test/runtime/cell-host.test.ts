@@ -36,6 +36,8 @@ class Fixture {
       configured: () => undefined,
       founded: () => undefined,
       tookOver: () => undefined,
+      contradicted: () => undefined,
+      elected: () => undefined,
       knownNode: () => undefined,
       checkSuspended: () => undefined,
       hasJustWoken: () => false,

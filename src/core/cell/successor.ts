@@ -9,7 +9,14 @@ import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
 import { supports } from './spec/level.ts';
-import { forgetPredecessors, advanceEvents, renameUncertain } from './state/lineage/lineage.ts';
+import {
+  advanceEvents,
+  disownEntries,
+  forgetPredecessors,
+  renameUncertain,
+} from './state/lineage/lineage.ts';
+import { forgetAfter } from './state/lineage/term-history.ts';
+import type { Fork } from './merge/fork.ts';
 import { raiseLevel } from './merge/migration.ts';
 import { addAbsent } from './rules/partitions/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
@@ -37,6 +44,8 @@ export interface Succession {
    * @default the target of the `close` command in the log
    */
   readonly mergedInto?: { readonly cell: CellId; readonly absent: readonly NodeId[] };
+  /** Set if the log is the later branch of a fork, and leaves the cell's ID to the other branch. */
+  readonly fork?: Pick<Fork, 'cell' | 'common'> | undefined;
 }
 
 /** Turns `state` into the successor cell, in place. The applied index advances by one. */
@@ -47,6 +56,8 @@ export function succeed(state: CellState, succession: Succession): void {
   if (!mutant(state.hooks, 'uncertain-ids-kept'))
     renameUncertain(state, succession.cellId, succession.agreed);
   lineage.former.push({ id: before, last: state.appliedIndex, agreed: succession.agreed });
+  forgetAfter(lineage.terms, before, succession.agreed);
+  if (succession.fork !== undefined) disownEntries(state, succession.cellId, succession.fork);
   skip(state, state.appliedIndex + 1);
   state.cellId = succession.cellId;
   state.closedFor = '';

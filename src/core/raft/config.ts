@@ -1,5 +1,5 @@
 /** Queries on a Raft membership configuration. */
-import type { MemberId } from '../lib/ids.ts';
+import { nodeOfMember, type MemberId, type NodeId } from '../lib/ids.ts';
 import type { Config } from './types.ts';
 
 export const EMPTY_CONFIG: Config = { voters: [], outgoing: [], standbys: [], removed: [] };
@@ -45,4 +45,9 @@ export function isRemoved(config: Config, member: MemberId): boolean {
 
 export function sameMembers(a: readonly MemberId[], b: readonly MemberId[]): boolean {
   return a.length === b.length && a.every((member) => b.includes(member));
+}
+
+/** Returns the node that has the only vote, or '' if there are several voters. */
+export function soleVoterOf({ voters, outgoing }: Config): NodeId | '' {
+  return voters.length === 1 && outgoing.length === 0 ? nodeOfMember(voters[0]!) : '';
 }

@@ -1,11 +1,16 @@
 /**
- * Leader election: rules 1, 3, 5, 7, 8, 9 and 11, and the target's side of a leadership transfer
+ * Leader election: rules 1, 3, 5, 7, 8, 9, 11 and 12, and the target's side of a leadership transfer
  * (rule 2). The rules are numbered in src/core/raft/README.md.
  */
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { votersOf } from './config.ts';
-import { HELD_PRE_VOTES_MAX, LOST_LEADER_RETRY_MS, LOST_LEADER_WAIT_MS } from './limits.ts';
+import {
+  FAILOVER_TIMEOUTS_MAX,
+  HELD_PRE_VOTES_MAX,
+  LOST_LEADER_RETRY_MS,
+  LOST_LEADER_WAIT_MS,
+} from './limits.ts';
 import { quorumVote, type VoteResult } from './quorum.ts';
 import type { Campaign, Core, PreVote } from './state.ts';
 import type { LinkState, RaftMessage } from './types.ts';
@@ -67,7 +72,7 @@ function preCampaign(core: Core): void {
 /** Transitions to candidate, either after winning PreVote or directly on a leadership transfer. */
 export function campaign(core: Core, transfer: boolean): void {
   core.becomeFollower(core.term, '');
-  core.setHard(core.term + 1, core.self);
+  core.setHard(core.term + 1 + termsToSkip(core), core.self);
   const voteSequence = mutant(core, 'reply-before-sync-vote') ? 0 : core.outbox.nextSequence;
   core.state = {
     role: 'candidate',
@@ -87,6 +92,17 @@ export function campaign(core: Core, transfer: boolean): void {
   };
   for (const voter of votersOf(core.config))
     if (voter !== core.self) core.outbox.sendSynced('vote', voter, message);
+}
+
+/**
+ * A disk that was restored from an older copy has forgotten terms, and two logs that use one term
+ * for different entries look alike. After a start or a long time without a leader, an election
+ * therefore skips a random number of terms (rule 12 in src/core/raft/README.md).
+ */
+function termsToSkip(core: Core): number {
+  const isFailover = core.now - core.hadLeaderAt < FAILOVER_TIMEOUTS_MAX * core.timing.electionMs;
+  if (isFailover || core.skippedTermsMax === 0 || mutant(core, 'terms-not-skipped')) return 0;
+  return Math.floor(core.random() * core.skippedTermsMax);
 }
 
 /**

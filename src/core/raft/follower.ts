@@ -50,17 +50,11 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
     reject(core, { from, sentAt: 0, round: 0 }, core.log.lastIndex);
     return;
   }
-  if (!isWellFormed(message) || !acceptLeader(core, from, message.term)) return;
+  if (!isWellFormed(message)) return;
   const { prevIndex, prevTerm, entries } = message;
-  const contradiction = contradicts(core, message);
-  if (contradiction !== undefined) {
-    core.outbox.note({
-      type: 'alarm',
-      member: from,
-      reason: `its log contradicts the committed entry at index ${contradiction}`,
-    });
+  if (refusesLog(core, from, message.term, [{ index: prevIndex, term: prevTerm }, ...entries]))
     return;
-  }
+  if (!acceptLeader(core, from, message.term)) return;
   // Committed entries, including those in the snapshot, match the log of every leader.
   const known = prevIndex <= core.commitIndex || core.log.termAt(prevIndex) === prevTerm;
   if (!known) {
@@ -96,14 +90,34 @@ function isWellFormed(message: Append): boolean {
 }
 
 /**
- * Returns the index at which the Append conflicts with a committed entry. This only happens if a
- * disk was rolled back, cloned or damaged.
+ * Refuses a leader for the rest of its term once an entry of its log contradicts a committed one.
+ * Its heartbeats may name an earlier entry, which both logs have.
  */
-function contradicts(core: Core, message: Append): LogIndex | undefined {
-  const differs = (index: LogIndex, term: Term): boolean =>
-    index <= core.commitIndex && (core.log.termAt(index) ?? term) !== term;
-  if (differs(message.prevIndex, message.prevTerm)) return message.prevIndex;
-  return message.entries.find((entry) => differs(entry.index, entry.term))?.index;
+function refusesLog(
+  core: Core,
+  leader: MemberId,
+  term: Term,
+  entries: readonly Pick<Entry, 'index' | 'term'>[],
+): boolean {
+  if (entries.some((entry) => contradicts(core, entry.index, entry.term)))
+    core.refusedLeader = { member: leader, term };
+  if (core.refusedLeader?.member !== leader || core.refusedLeader.term !== term) return false;
+  if (core.leader === leader) core.becomeFollower(core.term, '');
+  core.outbox.note({ type: 'contradicted', leader });
+  return true;
+}
+
+/**
+ * Whether a log that has `term` at `index` must lack an entry that is committed here (rule 13 in
+ * src/core/raft/README.md). That happens only if a disk was restored from an older copy.
+ */
+export function contradicts(core: Core, index: LogIndex, term: Term): boolean {
+  const kept = mutant(core, 'committed-entries-given-up') ? core.commitIndex : core.keptIndex;
+  const keptTerm = core.log.termAt(kept)!;
+  // Terms never decrease along a log, which also says something about entries that are not here.
+  if (index > kept) return term < keptTerm;
+  const own = core.log.termAt(index);
+  return own === undefined ? term > keptTerm : term !== own;
 }
 
 /**
@@ -117,6 +131,7 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
   const first = entries[fresh]!.index;
   if (first <= core.log.lastIndex) {
     core.log.truncateAfter(first - 1);
+    if (mutant(core, 'committed-entries-given-up')) core.committedEarlier = 0;
     core.outbox.truncate(first - 1);
   }
   const rest = fresh === 0 ? entries : entries.slice(fresh);
@@ -172,7 +187,8 @@ export function onSnapshotArrived(
     reject(core, question, core.log.lastIndex);
     return;
   }
-  if (meta.term > term || !acceptLeader(core, from, term)) return;
+  if (meta.term > term || refusesLog(core, from, term, [meta])) return;
+  if (!acceptLeader(core, from, term)) return;
   if (meta.index > core.commitIndex) {
     if (core.log.termAt(meta.index) === meta.term && !mutant(core, 'snapshot-drops-acked-tail')) {
       // The log already contains everything in the snapshot, so only advance the commit index.

@@ -104,3 +104,8 @@ export function entryBytes(entry: { readonly data: Uint8Array; readonly config?:
         config.removed.length;
   return ENTRY_OVERHEAD_BYTES + entry.data.length + members * CONFIG_MEMBER_BYTES;
 }
+
+/** An election that comes more election timeouts than this after the last leader skips terms. */
+export const FAILOVER_TIMEOUTS_MAX = 3;
+/** Such an election reuses a given forgotten term with a probability of one in this many. */
+export const SKIPPED_TERMS_MAX = 2 ** 16;

@@ -36,4 +36,6 @@ export type RaftMutant =
   | 'snapshot-drops-acked-tail'
   | 'read-unconfirmed'
   | 'lease-forever'
-  | 'window-unbounded';
+  | 'window-unbounded'
+  | 'terms-not-skipped'
+  | 'committed-entries-given-up';

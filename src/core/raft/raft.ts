@@ -3,7 +3,7 @@
  * goes through `step`, which returns the effects to perform. See src/core/raft/README.md and
  * src/core/raft/DESIGN.md.
  */
-import { unreachable } from '../lib/assert.ts';
+import { assert, unreachable } from '../lib/assert.ts';
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import { isJoint } from './config.ts';
 import {
@@ -19,7 +19,7 @@ import {
   onVote,
   onVoteReply,
 } from './election.ts';
-import { onAppend, onSnapshotArrived } from './follower.ts';
+import { contradicts, onAppend, onSnapshotArrived } from './follower.ts';
 import {
   appendEntries,
   becomeLeader,
@@ -98,6 +98,16 @@ export class Raft {
 
   get commitIndex(): LogIndex {
     return this.#core.commitIndex;
+  }
+
+  /** The last entry that this process or an earlier one knows to be committed. */
+  get keptIndex(): LogIndex {
+    return this.#core.keptIndex;
+  }
+
+  /** Whether a log that ends like this snapshot must lack an entry that is committed here. */
+  isContradictedBy({ index, term }: SnapshotMeta): boolean {
+    return contradicts(this.#core, index, term);
   }
 
   get lastIndex(): LogIndex {
@@ -275,6 +285,10 @@ export class Raft {
         return false;
       case 'resume':
         onResume(core);
+        return false;
+      case 'committedEarlier':
+        assert(input.index <= core.log.lastIndex, `entry ${input.index} is not in this log`);
+        core.committedEarlier = Math.max(core.committedEarlier, input.index);
         return false;
       default:
         return unreachable(input);

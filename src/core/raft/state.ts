@@ -88,6 +88,13 @@ export class Core {
   state: RoleState = FOLLOWER;
   leader: MemberId | '' = '';
   commitIndex: LogIndex;
+  /** The commit index of an earlier process. Entries are applied only up to `commitIndex`. */
+  committedEarlier: LogIndex = 0;
+  /** The last leader whose log has contradicted a committed entry. */
+  refusedLeader: { readonly member: MemberId; readonly term: Term } | undefined;
+  readonly skippedTermsMax: number;
+  /** When this node last led or followed a leader. Unlike `leaderContactAt`, it is never reset. */
+  hadLeaderAt: number;
   /** When the last valid message from `leader` arrived. */
   leaderContactAt = -Infinity;
   /**
@@ -121,6 +128,10 @@ export class Core {
     this.term = init.hard.term;
     this.votedFor = init.hard.votedFor;
     this.commitIndex = init.snapshot.index;
+    this.skippedTermsMax = init.skippedTermsMax ?? 0;
+    this.hadLeaderAt = init.isNewLog === true ? init.now : -Infinity;
+    // No leader can be elected without the only voter, so none may lack an entry of its log.
+    if (this.soleVoter) this.committedEarlier = this.log.lastIndex;
     // The log can be ahead of the stored term if a snapshot was synced before the term was. This
     // node cannot have voted in the newer term, so adopt it without a vote.
     if (this.log.lastTerm > this.term) this.setHard(this.log.lastTerm, '');
@@ -129,6 +140,11 @@ export class Core {
 
   get role(): Role {
     return this.state.role;
+  }
+
+  /** The last entry that is known to be committed. This member never gives it up. */
+  get keptIndex(): LogIndex {
+    return Math.max(this.commitIndex, this.committedEarlier);
   }
 
   /**
@@ -239,6 +255,7 @@ export class Core {
    */
   becomeFollower(term: Term, leader: MemberId | ''): void {
     const wasLeader = this.state.role === 'leader';
+    if (wasLeader || leader !== '') this.hadLeaderAt = this.now;
     if (this.state.role === 'leader') {
       for (const read of this.state.reads) this.outbox.note({ type: 'readFailed', id: read.id });
     }

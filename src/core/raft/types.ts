@@ -171,6 +171,8 @@ export type RaftInput = { readonly now: number } & (
   | { readonly type: 'stepDown'; readonly reason: string }
   /** Allows campaigning again after `stepDown`. */
   | { readonly type: 'resume' }
+  /** Reports that an earlier process knew the log to be committed up to `index`. */
+  | { readonly type: 'committedEarlier'; readonly index: LogIndex }
 );
 
 /**
@@ -227,7 +229,12 @@ export type RaftEffect =
       readonly leader: MemberId | '';
     }
   /** The disk of `member` appears to be rolled back or cloned, so that member should be evicted. */
-  | { readonly type: 'alarm'; readonly member: MemberId; readonly reason: string };
+  | { readonly type: 'alarm'; readonly member: MemberId; readonly reason: string }
+  /**
+   * The log of `leader` lacks an entry that is committed here, so the cell has two histories. This
+   * member keeps its own, and does not follow that leader.
+   */
+  | { readonly type: 'contradicted'; readonly leader: MemberId };
 
 /**
  * Sizes of this member's in-memory structures other than the log. Each has a bound in `limits.ts`
@@ -264,6 +271,16 @@ export interface RaftInit {
    * @default COMPACTED_TAIL_ENTRIES_MAX
    */
   readonly tailEntriesMax?: number;
+  /**
+   * The most terms that an election may skip (rule 12 in src/core/raft/README.md).
+   * @default 0
+   */
+  readonly skippedTermsMax?: number;
+  /**
+   * Whether this process has just created the log, so that no later term can have been forgotten.
+   * @default false
+   */
+  readonly isNewLog?: boolean;
   /** Rules that a mutation test has disabled to prove that the checkers detect the violation. */
   readonly mutants?: Mutants<RaftMutant>;
 }

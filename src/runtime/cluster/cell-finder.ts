@@ -14,6 +14,7 @@ import type { Beacon, CellSighting, Contact, LeaderHint } from '../../protocol/m
 import type { CellPhase } from '../api.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
+import type { ForkWatch } from '../forks/fork-watch.ts';
 import type { Beacons } from './beacons.ts';
 import { KnownCell } from './known-cell.ts';
 import type { MergeSource } from './merge-source.ts';
@@ -60,6 +61,7 @@ export interface CellFinderParts {
   readonly beacons: Beacons;
   readonly mergeSource: MergeSource;
   readonly cutOff: CutOff;
+  readonly forks: ForkWatch;
 }
 
 export class CellFinder {
@@ -350,6 +352,11 @@ export class CellFinder {
     this.#logTransition.restore(yields);
   }
 
+  /** Takes over at once, because the leader lacks entries that are committed here. */
+  leaveContradictedCell(): void {
+    this.#parts().host.takeOver(mustYield(yieldFacts(this.#factSources())));
+  }
+
   /**
    * Joins the highest-ranked visible cell. If this node is already creating a cell, it finishes
    * that first, because it cannot be in two cells. The new cell later closes in favour of the
@@ -424,7 +431,13 @@ export class CellFinder {
   }
 
   /** Handles the leader's rejection of this node's session. */
-  refused(code: string): void {
+  refused(code: string, leader: NodeId): void {
+    // Both refusals end with the loss of the local log, so the leader must have all that is in it.
+    const endsLog = code === 'MEMBER_REMOVED' || code === 'CELL_CLOSED';
+    const isTrusted = (): boolean =>
+      mutant(this.#context.init, 'removal-unchecked') ||
+      this.#parts().forks.agreesWith(leader, this.cell as CellId);
+    if (!endsLog || !isTrusted()) return;
     if (code === 'MEMBER_REMOVED') {
       this.#context.note(
         'warn',
@@ -432,9 +445,7 @@ export class CellFinder {
         'the leader removed this node from the Raft configuration; rejoining as a new member',
       );
       this.#logTransition.leave(this.cell, () => this.followLeader());
-    } else if (code === 'CELL_CLOSED') {
-      this.#leaveClosedCell();
-    }
+    } else this.#leaveClosedCell();
   }
 
   /**
@@ -538,10 +549,12 @@ export class CellFinder {
   }
 
   #dueTakeover(cell: CellId, now: number): DueTakeover | undefined {
-    const { host, cutOff } = this.#parts();
+    const { host, cutOff, forks } = this.#parts();
+    const isLeaderGone =
+      this.#silentMs(now) > this.#context.timing.stalledMs ||
+      (forks.hasLostVoter && !host.hasLiveLeader());
     // A node that is cut off stays so across a pause, or it would turn its clients away again.
-    if (!cutOff.isWaiting && this.#silentMs(now) <= this.#context.timing.stalledMs)
-      return undefined;
+    if (!cutOff.isWaiting && !isLeaderGone) return undefined;
     if (host.restorable !== undefined) return this.#logTransition.dueTakeover(cell);
     if (host.replica === undefined || host.busy) return undefined;
     const outcome = decideTakeover(takeoverFacts(this.#factSources(), host.replica));
@@ -556,13 +569,14 @@ export class CellFinder {
   }
 
   #factSources(): FactSources {
-    const { host, beacons } = this.#parts();
+    const { host, beacons, forks } = this.#parts();
     return {
       context: this.#context,
       host,
       beacons,
       cell: this.cell,
       hasSeenLeader: this.#hasSeenLeader,
+      hasLostVoter: forks.hasLostVoter,
     };
   }
 

@@ -58,6 +58,8 @@ export interface MergeSourceHooks {
   replica(): Replica | undefined;
   leaderOf(cell: CellId): CellSighting | undefined;
   votersOf(cell: CellId): NodeId[];
+  /** See `ForkWatch.agreesWith`. */
+  agreesWith(leader: NodeId, cell: CellId): boolean;
   readonly packs: PackAccess;
   readonly mergeClient: Pick<MergeClient, 'request' | 'bytesLeft' | 'hasLargeRequest'>;
 }
@@ -110,6 +112,8 @@ export class MergeSource {
       if (state.lineage.mergingInto !== '') this.#cancelMerge(leader, () => undefined);
       return this.#attempts.targetIsOlder();
     }
+    // What is sent, and how runs are paired, relies on both cells having the same earlier entries.
+    if (!this.#hooks.agreesWith(target.leader, target.id)) return;
     this.#leader = leader;
     this.#context.note(
       'info',
@@ -418,5 +422,6 @@ function mergeHeaderOf({ state, config }: Replica): MergeHeader {
     queuePaused: state.queuePaused,
     divergedCells: [...state.lineage.divergedCells.values()],
     tombstoneHorizon: tombstoneHorizon(state),
+    terms: state.lineage.terms,
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Builds the node conditions for a beacon. Each node reports its own, and the leader also reports
- * nodes on which modules keep failing, and members whose state differs.
+ * nodes on which modules keep failing, and members whose state differs or has gone back.
  */
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import { formatCount } from '../../core/text/count.ts';
@@ -8,6 +8,7 @@ import { formatSpan } from '../../core/text/duration.ts';
 import { formatList } from '../../core/text/list.ts';
 import type { ReportedCondition } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
+import type { Autopilot } from '../leader/autopilot.ts';
 import type { Leader } from '../leader/leader.ts';
 import { CONDITION_TEXT_LENGTH_MAX } from '../limits.ts';
 
@@ -15,6 +16,7 @@ import { CONDITION_TEXT_LENGTH_MAX } from '../limits.ts';
 export function reportedConditions(
   { self, troubles }: Pick<NodeContext, 'self' | 'troubles'>,
   leader: Pick<Leader, 'failingNodes' | 'stamp' | 'duties'> | undefined,
+  autopilot?: Pick<Autopilot, 'conditions'>,
 ): ReportedCondition[] {
   const own = troubles.list().map((condition): ReportedCondition => ({ node: self, ...condition }));
   if (leader === undefined) return own;
@@ -22,6 +24,7 @@ export function reportedConditions(
   return [
     ...own,
     ...leader.duties.named.comparison.conditions(),
+    ...(autopilot?.conditions() ?? []),
     ...leader.failingNodes().map((node) => failingCondition(node, now)),
   ];
 }

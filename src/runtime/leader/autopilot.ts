@@ -12,6 +12,8 @@ import {
   type AutopilotMember,
 } from '../../core/raft/autopilot.ts';
 import { sizeText } from '../../core/text/size.ts';
+import type { ReportedCondition } from '../../protocol/messages.ts';
+import { OLDER_STATE_SHOWN_MS } from '../limits.ts';
 import { CellLevel } from './cell-level.ts';
 import type { NodeContext } from '../context.ts';
 import type { KnownNode } from '../cluster/beacons.ts';
@@ -53,7 +55,8 @@ export class Autopilot {
   readonly #handover: MemoryHandover;
   readonly #level: CellLevel;
   readonly #leaving = new Set<NodeId>();
-  readonly #evicted = new Set<MemberId>();
+  /** The members that Raft has raised an alarm about, and when it first did. */
+  readonly #evicted = new Map<MemberId, number>();
   readonly #startedAt: number;
   readonly #timer: { cancel(): void };
   /** When each member last responded, as of this tick. */
@@ -88,7 +91,7 @@ export class Autopilot {
    * no longer be trusted.
    */
   alarm(member: MemberId, reason: string): void {
-    this.#evicted.add(member);
+    if (!this.#evicted.has(member)) this.#evicted.set(member, this.#context.now());
     const name = this.#context.nameOf(nodeOfMember(member));
     this.#context.note(
       'error',
@@ -99,6 +102,17 @@ export class Autopilot {
         reason,
       },
     );
+  }
+
+  /** Names the nodes that were evicted recently, for `skein status`. */
+  conditions(): ReportedCondition[] {
+    const now = this.#context.now();
+    return [...this.#evicted].flatMap(([member, at]) => {
+      if (now - at > OLDER_STATE_SHOWN_MS) return [];
+      const node = nodeOfMember(member);
+      const text = `${this.#context.nameOf(node)} came back from an older state; the other nodes have kept all runs, and give it a new copy`;
+      return { node, code: 'older-state', text, forMs: Math.round(now - at) };
+    });
   }
 
   /** Transfers leadership to an up-to-date voter, because this node is too slow. */
@@ -222,7 +236,7 @@ export class Autopilot {
       members,
       deadMs: this.#dead(now),
       leaving: this.#leavingMembers(members),
-      alarmed: this.#evicted,
+      alarmed: new Set(this.#evicted.keys()),
       preferred: mutant(this.#context.init, 'vote-not-returned')
         ? ''
         : this.#replica.state.lineage.earlierLeader,

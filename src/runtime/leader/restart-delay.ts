@@ -53,8 +53,8 @@ export class RestartDelay {
     if (!this.#hadStandby && !this.#mayRepeatEffects) return true;
     const since = this.#context.keyWait.endedAt ?? this.#context.startedAt;
     if (this.#context.now() - since >= this.#patienceMs) return true;
-    // If a standby acknowledges this leader's log, it has not taken over.
-    return raft.progress().some(({ lastAckedSentAt }) => lastAckedSentAt > -Infinity);
+    // A standby that stores an entry of this term has not taken over, and has no newer history.
+    return raft.progress().some(({ matchIndex }) => raft.termAt(matchIndex) === raft.term);
   }
 }
 

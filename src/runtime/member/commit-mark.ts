@@ -1,6 +1,8 @@
 /**
- * Persists the commit index (the commit mark), which Raft itself forgets on restart. A node that
- * takes over after a restart keeps the IDs of the runs up to that index. Later runs get new IDs,
+ * Persists the commit index (the commit mark), which Raft itself forgets on restart. No leader can
+ * make a restarted node give up the entries up to that index.
+ *
+ * A node that takes over after a restart keeps the IDs of the runs up to that index. Later runs get new IDs,
  * because the old cell may have given theirs to other runs (`renameUncertain` in
  * `core/cell/state/lineage/lineage.ts`).
  */
@@ -14,12 +16,17 @@ import { encodeSmall, readSmall, writeSmall } from '../storage/small-file.ts';
  * The mark alternates between two files, so that a write that is torn by a power failure leaves the
  * previous mark intact.
  */
-const FILES = ['committed', 'committed-2'] as const;
+export const COMMIT_MARK_FILES = ['committed', 'committed-2'] as const;
 /**
  * The delay between committing a run and writing the commit mark, so that the extra disk sync does
  * not slow down the run.
  */
 const DELAY_MS = 50;
+/**
+ * The shortest interval between two marks for other entries. One marked entry is enough to notice a
+ * leader that lacks it, and the node then keeps its whole log.
+ */
+const INTERVAL_MS = 1000;
 
 export class CommitMark {
   readonly #context: NodeContext;
@@ -27,12 +34,14 @@ export class CommitMark {
   readonly #raft: Raft;
   /** The commit index read from disk at startup; 0 if the files belong to another log. */
   readonly #indexAtStartup: LogIndex;
-  /** The size of each file that this replica has written, in the order of `FILES`. */
+  /** The size of each file that this replica has written, in the order of `COMMIT_MARK_FILES`. */
   readonly #sizes: (number | undefined)[] = [];
-  /** The position in `FILES` of the file that is written next. */
+  /** The position in `COMMIT_MARK_FILES` of the file that is written next. */
   #next: 0 | 1;
   #timer: { cancel(): void } | undefined;
-  #isOutdated = false;
+  /** When the mark should be written next, in monotonic ms; Infinity if it is up to date. */
+  #dueAt = Infinity;
+  #writtenAt = -Infinity;
   #isWriting = false;
   #stopped = false;
 
@@ -40,7 +49,7 @@ export class CommitMark {
     this.#context = context;
     this.#cell = cell;
     this.#raft = raft;
-    const [first, second] = [this.#read(FILES[0]), this.#read(FILES[1])];
+    const [first, second] = [this.#read(COMMIT_MARK_FILES[0]), this.#read(COMMIT_MARK_FILES[1])];
     this.#indexAtStartup = mutant(context.init, 'commit-mark-ignored')
       ? 0
       : Math.max(first, second);
@@ -57,18 +66,28 @@ export class CommitMark {
   }
 
   /**
-   * Schedules writing the commit index to disk. Call this after a new run or a membership change
-   * has been applied.
+   * Schedules writing the commit index to disk. Call this after an entry has been applied.
+   * @param isUrgent Whether the entry is a new run or a membership change.
    */
-  advance(): void {
-    this.#isOutdated = true;
-    if (this.#stopped || this.#isWriting || this.#timer !== undefined) return;
-    this.#timer = this.#context.after(DELAY_MS, () => this.#write());
+  advance(isUrgent: boolean): void {
+    if (!isUrgent && this.#dueAt !== Infinity) return;
+    const soon = this.#context.now() + DELAY_MS;
+    const dueAt = isUrgent ? soon : Math.max(soon, this.#writtenAt + INTERVAL_MS);
+    if (dueAt >= this.#dueAt) return;
+    this.#dueAt = dueAt;
+    this.#schedule();
   }
 
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    if (this.#stopped || this.#isWriting || this.#dueAt === Infinity) return;
+    this.#timer?.cancel();
+    const delayMs = Math.max(DELAY_MS, this.#dueAt - this.#context.now());
+    this.#timer = this.#context.after(delayMs, () => this.#write());
   }
 
   #read(name: string): LogIndex {
@@ -79,7 +98,8 @@ export class CommitMark {
 
   #write(): void {
     this.#timer = undefined;
-    this.#isOutdated = false;
+    this.#dueAt = Infinity;
+    this.#writtenAt = this.#context.now();
     this.#isWriting = true;
     const { index } = this;
     const mark = [this.#cell, index, this.#raft.termAt(index) ?? 0];
@@ -90,10 +110,10 @@ export class CommitMark {
       this.#isWriting = false;
       this.#sizes[slot] = error === undefined ? bytes.length : undefined;
       if (error === undefined) this.#next = slot === 0 ? 1 : 0;
-      if (this.#isOutdated) this.advance();
+      this.#schedule();
     };
     // Replacing a file takes eight operations, including two syncs that delay those of the log.
-    if (this.#sizes[slot] === bytes.length) disk.store(FILES[slot], 0, bytes, done);
-    else writeSmall(disk, FILES[slot], mark, true, done);
+    if (this.#sizes[slot] === bytes.length) disk.store(COMMIT_MARK_FILES[slot], 0, bytes, done);
+    else writeSmall(disk, COMMIT_MARK_FILES[slot], mark, true, done);
   }
 }

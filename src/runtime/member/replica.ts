@@ -10,6 +10,8 @@ import type { CellId, LogIndex, MemberId, Term } from '../../core/lib/ids.ts';
 import type { Applied, CellState } from '../../core/cell/cell.ts';
 import type { CellEvent, Command } from '../../core/cell/spec/types.ts';
 import { isRemoved } from '../../core/raft/config.ts';
+import { SKIPPED_TERMS_MAX } from '../../core/raft/limits.ts';
+import { recordTerm } from '../../core/cell/state/lineage/lineage.ts';
 import { Raft } from '../../core/raft/raft.ts';
 import type {
   Config,
@@ -67,6 +69,8 @@ export interface ReplicaHooks {
   redial(peer: MemberId): void;
   sendSnapshot(to: MemberId): void;
   alarm(member: MemberId, reason: string): void;
+  /** Called when a leader's log lacks an entry that is committed here. */
+  contradicted(leader: MemberId): void;
 }
 
 export interface ReplicaInit {
@@ -77,6 +81,8 @@ export interface ReplicaInit {
   readonly recovered: Recovered;
   /** The state of the recovered snapshot, if the caller has restored it already. */
   readonly state?: CellState | undefined;
+  /** Whether this process has just created the log. */
+  readonly isNewLog?: boolean;
   readonly hooks: ReplicaHooks;
 }
 
@@ -151,6 +157,8 @@ export class Replica {
         config: { voters: [], outgoing: [], standbys: [], removed: [] },
       },
       entries: recovered.entries,
+      skippedTermsMax: SKIPPED_TERMS_MAX,
+      isNewLog: init.isNewLog === true,
       ...(storage?.tailEntriesMax === undefined ? {} : { tailEntriesMax: storage.tailEntriesMax }),
       ...(mutants === undefined ? {} : { mutants }),
     });
@@ -178,6 +186,7 @@ export class Replica {
     this.#logClock = new LogClock(context.ports.clock);
     this.ages = new RunAges(context, this.cell, () => this.logNow);
     this.commitMark = new CommitMark(context, this.cell, this.raft);
+    this.raft.step({ type: 'committedEarlier', now: context.now(), index: this.commitMark.index });
     this.#gate = new AckGate(this.raft, context.timing.electionMs);
   }
 
@@ -600,6 +609,8 @@ export class Replica {
         return this.#roleChanged(effect.role, effect.term, effect.leader);
       case 'alarm':
         return this.#hooks.alarm(effect.member, effect.reason);
+      case 'contradicted':
+        return this.#hooks.contradicted(effect.leader);
     }
   }
 
@@ -658,15 +669,16 @@ export class Replica {
 
   #applied(entry: Entry, command: Command | undefined, applied: Applied | undefined): void {
     const { index } = entry;
+    recordTerm(this.state, entry, this.raft.configAt(index));
     this.#pace.applied(entry);
     const pending = this.#proposals.applied(index);
     if (!this.leads && index > this.#lastAtStartup.index) this.#logClock.observe(this.state.now);
     const probe = this.#context.init.probe;
     const events = applied?.events ?? [];
     probe?.applied?.(this.#context.self, this.cell, entry, command, applied?.reply, events);
-    // A cell's only voter never performs a takeover, so it need not persist its commit index.
-    const mayTakeOver = this.config.voters.some((voter) => voter !== this.self);
-    if (mayTakeOver && (entry.kind === 'config' || createsRun(command))) this.commitMark.advance();
+    // A cell's only voter knows that its whole log is committed, so it needs no commit mark.
+    const needsMark = this.config.voters.some((voter) => voter !== this.self);
+    if (needsMark) this.commitMark.advance(entry.kind === 'config' || createsRun(command));
     if (command && applied) this.missedEffects.applied(this.state, command, applied.reply);
     this.#hooks.applied(index, events);
     this.#reads.applied(index);

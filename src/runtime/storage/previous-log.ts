@@ -6,7 +6,7 @@
  * The metadata file is first written under the name `leaving`. Once it exists, the old log is never
  * opened as the current one, and a restart finishes the renaming.
  */
-import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
+import type { CellId, LogIndex, NodeId, RunId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { DiskGuard } from './disk-guard.ts';
@@ -34,14 +34,22 @@ export interface PreviousLog {
   readonly target: CellId;
   /** The nodes that could lead `target`, as far as this node knows. */
   readonly targetNodes: readonly NodeId[];
+  /** The ID and request key of the log's newest run, which `target` must know before the log is deleted. */
+  readonly newestRun?: readonly [RunId, string];
 }
 
 /** Reads the metadata of the previous log, or returns undefined if no log is kept. */
 export function readPrevious(disk: DiskReader): PreviousLog | undefined {
   const fields = readSmall(disk, isLeaving(disk) ? LEAVING_FILE : PREVIOUS_FILE);
   if (!Array.isArray(fields)) return undefined;
-  const [cell, agreed, target, targetNodes] = fields as [CellId, LogIndex, CellId, NodeId[]];
-  return { cell, agreed, target, targetNodes };
+  const [cell, agreed, target, targetNodes, newestRun] = fields as [
+    CellId,
+    LogIndex,
+    CellId,
+    NodeId[],
+    [RunId, string]?,
+  ];
+  return { cell, agreed, target, targetNodes, ...(newestRun !== undefined && { newestRun }) };
 }
 
 /** Reports whether the current log was being set aside when the process ended. */
@@ -115,8 +123,14 @@ function prefixed(disk: DiskReader): string[] {
 }
 
 function* write(disk: Disk, guard: DiskGuard, name: string, previous: PreviousLog): Flow {
-  const { cell, agreed, target, targetNodes } = previous;
-  const bytes = encodeSmall([cell, agreed, target, targetNodes]);
+  const { cell, agreed, target, targetNodes, newestRun } = previous;
+  const bytes = encodeSmall([
+    cell,
+    agreed,
+    target,
+    targetNodes,
+    ...(newestRun === undefined ? [] : [newestRun]),
+  ]);
   yield* wait((done) => storeWhole(disk, guard, name, () => [bytes], done));
 }
 

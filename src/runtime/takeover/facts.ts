@@ -16,6 +16,8 @@ export interface FactSources {
   readonly cell: CellId | '';
   /** Whether the node has had contact with that cell's leader since it started. */
   readonly hasSeenLeader: boolean;
+  /** See `ForkWatch.hasLostVoter`. */
+  readonly hasLostVoter: boolean;
 }
 
 export function takeoverFacts(sources: FactSources, replica: Replica): TakeoverFacts {
@@ -23,6 +25,7 @@ export function takeoverFacts(sources: FactSources, replica: Replica): TakeoverF
   return {
     ...yieldFacts(sources),
     hasUsefulLog: host.isMember || host.holdsRuns,
+    hasLostVoter: sources.hasLostVoter,
     isClosed: replica.state.closedFor !== '',
     seesLeader: beacons.leaderOf(replica.cell) !== undefined,
     canElect: canElect(sources, replica),

@@ -17,6 +17,8 @@ export interface YieldFacts {
 export interface TakeoverFacts extends YieldFacts {
   /** Whether this node is a member, or its disk may hold the last copy of the cell's runs. */
   readonly hasUsefulLog: boolean;
+  /** Whether a voter has left after a restore. Its runs can be merged only with a cell that works. */
+  readonly hasLostVoter: boolean;
   /** Whether the cell has closed, because it has merged into another one. */
   readonly isClosed: boolean;
   /** Whether a fresh beacon names a leader of this cell. */
@@ -39,7 +41,8 @@ export type TakeoverOutcome =
   | 'continue';
 
 export function decideTakeover(facts: TakeoverFacts): TakeoverOutcome {
-  if (facts.setting === 'never' || !facts.hasUsefulLog || facts.isClosed) return 'wait';
+  if (facts.setting === 'never' && !facts.hasLostVoter) return 'wait';
+  if (!facts.hasUsefulLog || facts.isClosed) return 'wait';
   if (facts.seesLeader || facts.canElect || !facts.canMerge()) return 'wait';
   return mustYield(facts) ? 'yield' : 'continue';
 }

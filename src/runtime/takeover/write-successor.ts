@@ -4,6 +4,8 @@
  */
 import { apply, applyInSlices, mayTakeLong, skip } from '../../core/cell/cell.ts';
 import { pauseRuns } from '../../core/cell/lost-history.ts';
+import { recordTerm } from '../../core/cell/state/lineage/lineage.ts';
+import { EMPTY_CONFIG } from '../../core/raft/config.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { succeed, type Succession } from '../../core/cell/successor.ts';
 import type { MemberId } from '../../core/lib/ids.ts';
@@ -37,8 +39,10 @@ export function* replayWholeLog(
 ): Generator<undefined, CellState> {
   const state = yield* restoreImageInSlices(snapshot?.sections, context.init.mutants, slice);
   missedEffects?.load(state, context.ports.disk);
+  let config = snapshot?.meta.config ?? EMPTY_CONFIG;
   for (const entry of entries) {
     if (entry.index <= state.appliedIndex) continue;
+    config = entry.config ?? config;
     if (entry.kind === 'noop' || entry.kind === 'config') skip(state, entry.index);
     else {
       const command = commandOfEntry(entry);
@@ -48,6 +52,7 @@ export function* replayWholeLog(
         : apply(state, entry.index, command);
       missedEffects?.applied(state, whole, reply);
     }
+    recordTerm(state, entry, config);
     if (slice.spent(ENTRY_STEPS)) yield undefined;
   }
   return state;

@@ -69,7 +69,7 @@ export interface WorkerHooks
    */
   place(claims: readonly CarriedClaim[], done: (placed: readonly PlacedClaim[]) => void): void;
   /** Called with the error code when the leader rejects a session. */
-  refused(code: string): void;
+  refused(code: string, leader: NodeId): void;
 }
 
 /**
@@ -534,7 +534,7 @@ export class Worker {
     if (message.session === 0) {
       this.#session = { state: 'none' };
       this.#refusedAt = this.#context.now();
-      if (message.error !== '') this.#hooks.refused(message.error);
+      if (message.error !== '') this.#hooks.refused(message.error, from);
       this.#hooks.hinted(message.hint);
       return;
     }

@@ -36,10 +36,17 @@ class Member {
     return this.#mark.index;
   }
 
+  /** Commits an entry that is neither a run nor a membership change, and lets some time pass. */
+  commitResult(index: number, ms: number): void {
+    this.#raft.commitIndex = index;
+    this.#mark.advance(false);
+    this.#fake.pass(ms);
+  }
+
   commit(...indexes: number[]): void {
     for (const index of indexes) {
       this.#raft.commitIndex = index;
-      this.#mark.advance();
+      this.#mark.advance(true);
       this.#fake.pass(1000);
     }
   }
@@ -106,4 +113,16 @@ test('a commit index saved by another cell is ignored and overwritten', () => {
   assert.equal(member.restart(other), 0);
   member.commit(1, 2, 3);
   assert.equal(member.restart(other), 3);
+});
+
+test('any entry is marked soon after a quiet time, and a stream of them once a second', () => {
+  const member = new Member();
+  member.commitResult(30, 200);
+  assert.equal(member.restart(), 30);
+  member.commit(31, 32);
+  member.operations.length = 0;
+  for (let index = 33; index < 83; index += 1) member.commitResult(index, 100);
+  assert.equal(member.operations.filter((type) => type === 'sync').length, 5);
+  member.commitResult(83, 1200);
+  assert.equal(member.restart(), 83);
 });

@@ -27,6 +27,8 @@ export function hostOf(context: NodeContext): CellHost {
     configured: () => undefined,
     founded: () => undefined,
     tookOver: () => undefined,
+    contradicted: () => undefined,
+    elected: () => undefined,
     knownNode: () => undefined,
     checkSuspended: () => undefined,
     hasJustWoken: () => false,

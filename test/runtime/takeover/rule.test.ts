@@ -9,36 +9,45 @@ const yieldFacts = {
 } as const;
 
 test('a member takes over only if its open cell can have no leader, and a merge is possible', () => {
-  const allowed = { setting: ['two', 'always'] } as const;
-  const open = { ...allowed, hasUsefulLog: true, isClosed: false } as const;
+  const allowed = [
+    { setting: ['two', 'always'] },
+    { setting: 'never', hasLostVoter: true },
+  ] as const;
+  const ifAllowed = <Facts>(facts: Facts) => allowed.map((one) => ({ ...one, ...facts }));
+  const open = { hasUsefulLog: true, isClosed: false } as const;
   const noQuorum = { ...open, seesLeader: false, canElect: false } as const;
   const due = { ...noQuorum, canMerge: true } as const;
+  const stationary = [
+    { ...due, isRoaming: false, setting: 'two' },
+    { ...due, isRoaming: false, setting: 'never', hasLostVoter: true },
+  ] as const;
   checkDecision(decideTakeover, {
     facts: {
       ...yieldFacts,
       hasUsefulLog: BOOLEANS,
+      hasLostVoter: BOOLEANS,
       isClosed: BOOLEANS,
       seesLeader: BOOLEANS,
       canElect: BOOLEANS,
       canMerge: expensive(BOOLEANS),
     },
-    combinations: 384,
+    combinations: 768,
     rules: {
       wait: [
-        { setting: 'never' },
-        { ...allowed, hasUsefulLog: false },
-        { ...allowed, hasUsefulLog: true, isClosed: true },
-        { ...open, seesLeader: true },
-        { ...open, seesLeader: false, canElect: true },
-        { ...noQuorum, canMerge: false },
+        { setting: 'never', hasLostVoter: false },
+        ...ifAllowed({ hasUsefulLog: false }),
+        ...ifAllowed({ hasUsefulLog: true, isClosed: true }),
+        ...ifAllowed({ ...open, seesLeader: true }),
+        ...ifAllowed({ ...open, seesLeader: false, canElect: true }),
+        ...ifAllowed({ ...noQuorum, canMerge: false }),
       ],
       yield: [
-        { ...due, isRoaming: true },
-        { ...due, isRoaming: false, setting: 'two', isSecondOfTwo: false },
+        ...ifAllowed({ ...due, isRoaming: true }),
+        ...stationary.map((one) => ({ ...one, isSecondOfTwo: false })),
       ],
       continue: [
         { ...due, isRoaming: false, setting: 'always' },
-        { ...due, isRoaming: false, setting: 'two', isSecondOfTwo: true },
+        ...stationary.map((one) => ({ ...one, isSecondOfTwo: true })),
       ],
     },
   });

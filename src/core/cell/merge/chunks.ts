@@ -6,6 +6,11 @@ import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
 import { encodeAuditLog } from '../state/audit.ts';
 import type { DivergedCell, Origin } from '../state/lineage/lineage-state.ts';
 import { encodeDivergedCell, eventPosition, readDivergedCell } from '../state/lineage/lineage.ts';
+import {
+  encodeTermHistory,
+  readTermHistory,
+  type TermHistory,
+} from '../state/lineage/term-history.ts';
 import type { ForeignRequest } from '../state/requests/requests.ts';
 import type { CellState, Pause } from '../state/state.ts';
 import { encodeWrites } from '../state/requests/writes.ts';
@@ -28,6 +33,8 @@ export interface MergeHeader {
   readonly divergedCells: readonly DivergedCell[];
   /** The `tombstoneHorizon` of the source cell. */
   readonly tombstoneHorizon: number;
+  /** The terms of the source cell and of the cells before it, from level 9 on. */
+  readonly terms?: TermHistory;
 }
 
 /** The progress and clock of the source cell, sent with every merge chunk. */
@@ -58,6 +65,7 @@ function senderPlain({ position, now, partedAt, level }: Sender): EncodedValue {
 
 export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedValue {
   const { absent, exclusive, requests, requestHorizon, nodeNames, drained, queuePaused } = header;
+  const { terms = [] } = header;
   return [
     'cell',
     senderPlain(sender),
@@ -69,7 +77,8 @@ export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedV
     drained,
     queuePaused === null ? null : [queuePaused.reason, queuePaused.at],
     header.divergedCells.map(encodeDivergedCell),
-    ...(header.tombstoneHorizon === 0 ? [] : [header.tombstoneHorizon]),
+    ...(header.tombstoneHorizon === 0 && terms.length === 0 ? [] : [header.tombstoneHorizon]),
+    ...(terms.length === 0 ? [] : [encodeTermHistory(terms)]),
   ];
 }
 
@@ -157,6 +166,7 @@ export function readMergeHeader(reader: EncodedReader): MergeHeader {
     queuePaused: readPause(reader.listOrNull()),
     divergedCells: each(reader.list(), ITEMS_PER_ENTRY_MAX).map(readDivergedCell),
     tombstoneHorizon: reader.remaining > 0 ? reader.count() : 0,
+    ...(reader.remaining > 0 && { terms: readTermHistory(reader.list()) }),
   };
 }
 

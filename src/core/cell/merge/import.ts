@@ -15,6 +15,7 @@ import {
 import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
 import type { CommandOf } from '../spec/commands.ts';
+import { runIdOf } from '../spec/run-id.ts';
 import { supports } from '../spec/level.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellEvent, Reply } from '../spec/types.ts';
@@ -42,7 +43,15 @@ import {
   type Sender,
 } from './chunks.ts';
 import { shiftTimes } from './clock-offset.ts';
-import { freeOrigins, knownAs, withOrigins } from './origins.ts';
+import { mergeTermHistory } from '../state/lineage/term-history.ts';
+import {
+  freeOrigins,
+  isIdTaken,
+  knownAs,
+  requestWithFreeId,
+  withFreeId,
+  withOrigins,
+} from './origins.ts';
 import {
   migrateImported,
   takeLegacyFlags,
@@ -139,14 +148,24 @@ function takeHeader(
     hasExpiredRunOf(state, header)
   )
     return refuse('RUN_NOT_FOUND', 'runs have expired here, so all runs must be sent');
+  if (
+    key === HEADER_KEYS.changedRuns &&
+    header.requests.some((one) => one.isKept && isIdTaken(state, one, one.key, one.at))
+  )
+    return refuse(
+      'RUN_NOT_FOUND',
+      'the two logs differ before the split, so all runs must be sent',
+    );
   trackSource(state, cell, header, events);
+  mergeTermHistory(state.lineage.terms, header.terms ?? [], state.cellId);
   if (!supports(state.level, 'mergeFacts')) takeReleasedKeys(state, header, events);
   else if (!supports(sender.level, 'mergeFacts')) {
     rememberForeignKeys(state, migrateForeignKeys(state, header.requests), header.requestHorizon);
     removeObsolete(state, events);
     for (const run of state.runs.values()) guardEffects(state, run, events);
   } else {
-    rememberForeignKeys(state, header.requests, header.requestHorizon);
+    const requests = header.requests.map((request) => requestWithFreeId(state, request));
+    rememberForeignKeys(state, requests, header.requestHorizon);
     pauseUnknownToSource(state, header, events);
   }
   for (const [node, name] of header.nodeNames)
@@ -195,9 +214,12 @@ function takeRun(
   reader: EncodedReader,
   events: CellEvent[],
 ): Reply | void {
-  const homes = readOrigins(reader);
+  const sent = readOrigins(reader);
   const number = runOfEntry(state.appliedIndex);
-  const run = readForeignRun(state, reader.list(), { home: homes[0], number });
+  const encoded = reader.list();
+  let run = readForeignRun(state, encoded, { home: sent[0], number });
+  const homes = withFreeId(state, sent, run);
+  if (homes !== sent) run = readForeignRun(state, encoded, { home: homes[0], number });
   // A run from before the partition has its time from this cell's clock, so that needs no shift.
   const { submittedAt } = run;
   if (!mutant(state.hooks, 'foreign-times-kept')) shiftTimes(run, state.now - sender.now);
@@ -224,6 +246,9 @@ function takeRun(
   const merged = state.runs.get(own?.number ?? number)!;
   noteMovedRun(state, merged, [submittedAt, own?.submittedAt ?? submittedAt]);
   if (own === undefined) noteReturnedRun(state, merged);
+  // The old ID remains as an alias unless another run has it.
+  if (own === undefined && homes !== sent && !free.includes(sent[0]))
+    events.push({ type: 'runAdopted', run: number, lostId: runIdOf(sent[0].cell, sent[0].number) });
   // A source below level 6 has recorded no results.
   noteResult(state, merged);
   oweFinalStatus(state, merged);

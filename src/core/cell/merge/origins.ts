@@ -1,8 +1,60 @@
 /** Matches an imported run to the local one by its origins. */
-import type { RunNumber } from '../../lib/ids.ts';
+import { Hasher } from '../../lib/hash.ts';
+import type { CellId, RunNumber } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { supports } from '../spec/level.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
 import { isSameOrigin, numberOf, originOf, originsOf } from '../state/lineage/lineage.ts';
-import type { CellState } from '../state/state.ts';
+import { findTombstone, tombstoneHorizon } from '../state/lineage/tombstones.ts';
+import { timeOfKey, type ForeignRequest } from '../state/requests/requests.ts';
+import type { CellState, RunRecord } from '../state/state.ts';
+
+type Origins = readonly [Origin, ...Origin[]];
+
+/**
+ * Whether this cell has another run, or another entry, where the origin of a foreign run points. The
+ * run then comes from a fork that its own node did not notice, as an older version does not.
+ */
+export function isIdTaken(
+  state: CellState,
+  home: Origin,
+  requestKey: string,
+  submittedAt: number,
+): boolean {
+  if (!supports(state.level, 'displacedIds') || mutant(state.hooks, 'taken-id-shared'))
+    return false;
+  const number = numberOf(state, home);
+  if (number === undefined || !isSameOrigin(originOf(state, number), home)) return false;
+  const own = state.runs.get(number);
+  if (own !== undefined) return own.requestKey !== requestKey;
+  if (state.requests.get(requestKey)?.run === number) return false;
+  if (findTombstone(state, requestKey, [home]) !== undefined) return false;
+  // An old run may have been here, and have been removed so long ago that nothing is left of it.
+  return (
+    submittedAt >= tombstoneHorizon(state) &&
+    timeOfKey(requestKey, submittedAt) >= state.requestHorizon
+  );
+}
+
+/** Returns the origins of a foreign run, with a new first one if its id is taken. */
+export function withFreeId(state: CellState, homes: Origins, run: RunRecord): Origins {
+  const [home] = homes;
+  if (!isIdTaken(state, home, run.requestKey, run.submittedAt)) return homes;
+  return [displaced(home, run.requestKey), ...homes];
+}
+
+/** Returns a foreign request with the origin that `withFreeId` gives to its run. */
+export function requestWithFreeId(state: CellState, request: ForeignRequest): ForeignRequest {
+  const { key, at } = request;
+  return isIdTaken(state, request, key, at) ? { ...request, ...displaced(request, key) } : request;
+}
+
+/** The new origin follows from the old one and the key, so every copy of a run gets the same. */
+function displaced({ cell, number }: Origin, requestKey: string): Origin {
+  const half = (salt: number): string =>
+    new Hasher().number(salt).text(cell).text(requestKey).hex();
+  return { cell: (half(1) + half(2)) as CellId, number };
+}
 
 /**
  * Returns the local number of an imported run if this cell has or once had that run. The request

@@ -94,7 +94,12 @@ export type CellEvent =
   /** A run is no longer waiting for other runs of its concurrency group. */
   | (RunChange & { readonly type: 'runTurn' })
   /** A merge has added or changed a run. The run may be in any phase. */
-  | { readonly type: 'runAdopted'; readonly run: RunNumber }
+  | {
+      readonly type: 'runAdopted';
+      readonly run: RunNumber;
+      /** The ID that the run had, if it has lost that to an earlier run. */
+      readonly lostId?: RunId;
+    }
   /**
    * The diverged cells or the order of a group have changed, so waiting modules may have become
    * claimable.

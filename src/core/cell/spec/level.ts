@@ -145,6 +145,8 @@
  *    - Modules have `requires.programs`, and nodes advertise the tools `skein:without:NAME`.
  *    - Assignments have `isFirstExecution`, and keepalive replies have `disturbedAt`.
  * 9: Version 0.6.0.
+ *    - The lineage and the merge header have `terms`. The message `termHistory`.
+ *    - A merge imports a run whose ID belongs to another run under a new ID.
  */
 export const LEVEL = 9;
 
@@ -374,6 +376,11 @@ export const featureLevels = {
   suspects: 8,
   /** A module that is interrupted repeatedly without a checkpoint has a warning in its note. */
   interruptionWarnings: 8,
+
+  /** The state records where terms began, and nodes compare that in the message `termHistory`. */
+  termHistory: 9,
+  /** A merge imports a run under a new ID if another run has or had its ID. */
+  displacedIds: 9,
 };
 
 export type Feature = keyof typeof featureLevels;

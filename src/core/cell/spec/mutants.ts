@@ -96,6 +96,7 @@ export type CellMutant =
   | 'stale-run-continues'
   | 'rivals-left-behind'
   | 'uncertain-ids-kept'
+  | 'taken-id-shared'
   | 'twins-end-each-other'
   | 'fences-not-spread'
   | 'fences-not-raised'

@@ -192,7 +192,7 @@ function toldByLeader(runtime: NodeRuntime): Told {
   const leader = runtime.leaderHint().node as NodeId;
   const all =
     leader === context.self
-      ? reportedConditions(context, host.leader)
+      ? reportedConditions(context, host.leader, host.autopilot)
       : (beacons.node(leader)?.beacon.troubles ?? []);
   return Map.groupBy(all, ({ node }) => node);
 }

@@ -55,6 +55,7 @@ export interface CellInit {
   readonly random?: Readonly<Record<string, number>>;
   /** False where a test breaks invariants on purpose. @default true */
   readonly checked?: boolean;
+  readonly skippedTermsMax?: number;
 }
 
 export function ids(letters: string): MemberId[] {
@@ -70,11 +71,13 @@ export class Cell {
   readonly checker: Checker;
   readonly #mutants: ReadonlySet<string>;
   readonly #checked: boolean;
+  readonly #skippedTermsMax: number;
   /** Called for every step, for scenario output. */
   onStep: (id: MemberId, input: Inputs, effects: readonly RaftEffect[]) => void = () => {};
   onSync: (id: MemberId, persists: readonly Persist[]) => void = () => {};
 
   constructor(init: CellInit) {
+    this.#skippedTermsMax = init.skippedTermsMax ?? 0;
     this.#mutants = init.mutants ?? new Set();
     this.#checked = init.checked ?? true;
     this.checker = new Checker(() => this.members.values());
@@ -108,6 +111,7 @@ export class Cell {
       hard,
       snapshot,
       entries,
+      skippedTermsMax: this.#skippedTermsMax,
       mutants: this.#mutants,
     });
     const member: CellMember = { id, raft, disk, up: true, random };

@@ -69,6 +69,8 @@ export function describeInput(input: Inputs): string {
       return `← ${input.from} snapshot ${input.meta.index}/${input.meta.term} of t${input.term}`;
     case 'stepDown':
       return `stepDown, ${input.reason}`;
+    case 'committedEarlier':
+      return `committed earlier up to ${input.index}`;
     case 'tick':
     case 'resume':
       return input.type;
@@ -115,6 +117,8 @@ export function describeEffect(effect: RaftEffect): string[] {
       return [
         `is ${effect.role} in t${effect.term}${effect.role === 'leader' ? '' : effect.leader === '' ? ', no leader known' : ` of ${effect.leader}`}`,
       ];
+    case 'contradicted':
+      return [`is contradicted by ${effect.leader}`];
     case 'alarm':
       return [`alarm about ${effect.member}: ${effect.reason}`];
     default:

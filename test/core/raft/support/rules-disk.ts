@@ -290,6 +290,45 @@ const joint: Rule[] = [
       assert.equal(cell.raft('B').lastIndex, cell.raft('A').lastIndex);
     },
   },
+  {
+    rule: 'rule 12',
+    name: 'an election after a start skips terms, and a failover does not',
+    check(mutants) {
+      const cell = new Cell({ voters: 'ABC', mutants, random: { A: 0.5 }, skippedTermsMax: 1000 });
+      cell.elect('A');
+      assert.equal(cell.raft('A').term, 502);
+      cell.crash('A');
+      cell.advance(2 * E);
+      assert.equal(cell.raft('B').role, 'leader');
+      assert.equal(cell.raft('B').term, 503);
+    },
+  },
+  {
+    rule: 'rule 13',
+    name: 'a restarted member keeps its committed entries from a leader that lacks them',
+    check(mutants) {
+      const cell = new Cell({ voters: 'A', standbys: 'B', mutants, checked: false });
+      cell.elect('A');
+      cell.propose('A', 'x', 'y');
+      cell.settle();
+      const { commitIndex: index, lastTerm } = cell.raft('B');
+      cell.crash('A');
+      cell.crash('B');
+      const { disk } = cell.member('A');
+      disk.entries = disk.entries.slice(0, 2);
+      cell.restart('B');
+      cell.step('B', { type: 'committedEarlier', index });
+      cell.restart('A');
+      const leaders = new Set<string>();
+      cell.onStep = (_id, _input, effects) => {
+        for (const { leader } of ofType(effects, 'contradicted')) leaders.add(leader);
+      };
+      cell.advance(E);
+      assert.deepEqual([...leaders], ['A']);
+      assert.equal(cell.raft('B').termAt(index), lastTerm);
+      assert.equal(cell.raft('B').leader, '');
+    },
+  },
 ];
 
 const logs: Rule[] = [

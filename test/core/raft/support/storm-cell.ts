@@ -207,6 +207,8 @@ export class StormCell {
       case 'role':
         if (effect.role === 'leader') this.counts.elections += 1;
         break;
+      case 'contradicted':
+        throw new Violation(`${effect.leader} contradicts a committed entry of ${member.id}`);
       case 'alarm':
         throw new Violation(`alarm: ${member.id} says of ${effect.member}: ${effect.reason}`);
       default:

@@ -1,5 +1,6 @@
 /** The state that records how a cell relates to other cells. `lineage.ts` reads and changes it. */
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../../lib/ids.ts';
+import type { TermHistory } from './term-history.ts';
 
 /**
  * A predecessor: a cell that this cell continued from after a takeover. Runs with numbers up to
@@ -101,6 +102,8 @@ export interface Lineage {
    * the standby of a single voter.
    */
   earlierLeader: NodeId | '';
+  /** It is empty below level 9. */
+  readonly terms: TermHistory;
 }
 
 export function emptyLineage(): Lineage {
@@ -114,5 +117,6 @@ export function emptyLineage(): Lineage {
     divergedCells: new Map(),
     mergingInto: '',
     earlierLeader: '',
+    terms: [],
   };
 }

@@ -8,8 +8,11 @@ import { fenceOf } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { EncodedReader, damaged, type EncodedValue } from '../../../lib/encoded-value.ts';
 import { runIdOf } from '../../spec/run-id.ts';
+import { supports } from '../../spec/level.ts';
+import type { Config, Entry } from '../../../raft/types.ts';
 import type { CellState } from '../state.ts';
 import type { Origin, DivergedCell, Imports } from './lineage-state.ts';
+import { encodeTermHistory, forgetAfter, readTermHistory, recordEntry } from './term-history.ts';
 
 /** The lowest number in a triggered run's origin. It is the first whose short ID has eight digits. */
 export const TRIGGER_ORIGIN_MIN = 2 ** 35;
@@ -109,11 +112,46 @@ export function numberOf(state: CellState, home: Origin): RunNumber | undefined 
  * predecessor could assign the old ids to other runs. The old ids remain valid here as aliases.
  */
 export function renameUncertain(state: CellState, successor: CellId, agreed: LogIndex): void {
-  const numbers = new Set(state.runs.keys());
-  for (const { run } of state.requests.values()) numbers.add(run);
-  for (const number of numbers)
+  for (const number of knownNumbers(state))
     if (number > agreed && !state.lineage.origins.has(number))
       setOrigins(state, number, [{ cell: successor, number }, originOf(state, number)]);
+}
+
+/**
+ * Stops treating the entries after `common` as those of `cell`, because that cell has other entries
+ * there. The runs that they created get new ids, and keep their old ones as aliases.
+ */
+export function disownEntries(
+  state: CellState,
+  successor: CellId,
+  { cell, common }: { readonly cell: CellId; readonly common: LogIndex },
+): void {
+  const { former, terms } = state.lineage;
+  for (const number of knownNumbers(state)) {
+    const homes = originsOf(state, number);
+    const home = homes[0]!;
+    if (home.cell === cell && home.number > common && home.number < TRIGGER_ORIGIN_MIN)
+      setOrigins(state, number, [{ cell: successor, number }, ...homes]);
+  }
+  for (const [at, one] of former.entries())
+    if (one.id === cell) former[at] = { ...one, agreed: Math.min(one.agreed, common) };
+  forgetAfter(terms, cell, common);
+}
+
+/** Returns the numbers of the runs, including removed ones whose request keys remain. */
+function knownNumbers({ runs, requests }: CellState): Set<RunNumber> {
+  const numbers = new Set(runs.keys());
+  for (const { run } of requests.values()) numbers.add(run);
+  return numbers;
+}
+
+/**
+ * Records the term of the entry that was just applied.
+ * @param config The configuration that is in effect at that entry.
+ */
+export function recordTerm(state: CellState, entry: Entry, config: Config): void {
+  if (state.cellId !== '' && supports(state.level, 'termHistory'))
+    recordEntry(state.lineage.terms, state.cellId, entry, config);
 }
 
 /**
@@ -169,8 +207,8 @@ export function isInTransit({ lineage }: CellState, number: RunNumber): boolean 
 // ── Encoded form ──────────────────────────────────────────────────────────────────────────────
 
 /**
- * Encodes the lineage. The result is empty for a cell that never split or merged, so its snapshot
- * matches the format of older versions.
+ * Encodes the lineage. Below level 9, the result is empty for a cell that never split or merged, so
+ * its snapshot matches the format of older versions.
  */
 export function encodeLineage({ lineage }: CellState): EncodedValue[] {
   const {
@@ -181,11 +219,13 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
     origins: homes,
     divergedCells: rivals,
     mergingInto: movingTo,
+    earlierLeader,
+    terms,
   } = lineage;
   const isPlain =
     generation === 0 &&
     fenceShift + eventShift === 0 &&
-    former.length + homes.size + rivals.size === 0 &&
+    former.length + homes.size + rivals.size + terms.length === 0 &&
     movingTo === '';
   if (isPlain) return [];
   return [
@@ -197,7 +237,8 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
       Array.from(rivals.values(), encodeDivergedCell),
       movingTo,
       eventShift,
-      ...(lineage.earlierLeader === '' ? [] : [lineage.earlierLeader]),
+      ...(earlierLeader === '' && terms.length === 0 ? [] : [earlierLeader]),
+      ...(terms.length === 0 ? [] : [encodeTermHistory(terms)]),
     ],
   ];
 }
@@ -229,6 +270,7 @@ export function readLineage(state: CellState, plain: readonly EncodedValue[]): v
   lineage.mergingInto = reader.text() as CellId | '';
   lineage.eventShift = reader.count();
   if (reader.remaining > 0) lineage.earlierLeader = reader.text() as NodeId;
+  if (reader.remaining > 0) lineage.terms.push(...readTermHistory(reader.list()));
   reader.end();
   if (lineage.former.some(({ last }, at) => last <= (lineage.former[at - 1]?.last ?? 0)))
     throw damaged('the predecessor cells are out of order');

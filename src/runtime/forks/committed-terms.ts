@@ -1,0 +1,36 @@
+/** Reads the terms of a member's committed entries, and compares them with a leader's snapshot. */
+import { findFork } from '../../core/cell/merge/fork.ts';
+import { recordEntry, type TermHistory } from '../../core/cell/state/lineage/term-history.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import type { SnapshotMeta } from '../../core/raft/types.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+
+/**
+ * Returns the terms in the state, and adds those that only the log has. A restarted member has not
+ * applied its log yet, and a state below level 9 records no terms.
+ */
+export function committedTerms({ cell, state, raft }: Replica): TermHistory {
+  const history = state.lineage.terms.map((terms) => ({ ...terms }));
+  const own = history.find((terms) => terms.cell === cell);
+  const firstInLog = raft.snapshot.index + 1;
+  const from = own !== undefined && own.starts[0]!.index <= firstInLog ? own.upTo + 1 : firstInLog;
+  for (const entry of raft.entries(from, raft.keptIndex))
+    recordEntry(history, cell, entry, raft.configAt(entry.index));
+  return history;
+}
+
+/** Whether installing a leader's snapshot would discard entries that are committed here. */
+export function lacksCommittedEntries(
+  { self, init }: NodeContext,
+  replica: Replica,
+  snapshot: { readonly from: NodeId; readonly meta: SnapshotMeta; readonly state: CellState },
+): boolean {
+  if (mutant(init, 'snapshot-unchecked')) return false;
+  const { from, meta, state } = snapshot;
+  const own = { node: self, history: committedTerms(replica) };
+  const fork = findFork(own, { node: from, history: state.lineage.terms });
+  return fork !== undefined || replica.raft.isContradictedBy(meta);
+}

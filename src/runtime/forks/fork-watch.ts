@@ -1,0 +1,273 @@
+/**
+ * Notices that this node and another have different logs of one cell, because a disk was restored
+ * from an older copy. The node with the later branch continues as a new cell, which merges into the
+ * other. See DESIGN.md.
+ */
+import { findFork, type Fork } from '../../core/cell/merge/fork.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import type { RunRecord } from '../../core/cell/state/state.ts';
+import { nodeOfMember, type CellId, type NodeId, type RunId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import { membersOf, soleVoterOf, votersOf } from '../../core/raft/config.ts';
+import type { Beacon, WorkMessage } from '../../protocol/messages.ts';
+import type { CellHost } from '../cell-host.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+import { committedTerms } from './committed-terms.ts';
+import { RestoreReport } from './restore-report.ts';
+
+type TermsMessage = Extract<WorkMessage, { type: 'termHistory' }>;
+
+/** The shortest interval between two requests to one peer. */
+const REQUEST_AGAIN_MS = 250;
+/** A leader that contradicts this node has this many election timeouts to leave the cell. */
+const CONTRADICTION_TIMEOUTS_MAX = 2;
+
+export interface ForkWatchHooks {
+  host(): CellHost;
+  /** Called when a leader's terms have arrived, and agree with this node's. */
+  agreed(leader: NodeId): void;
+  /** Performs a takeover now, whatever `--takeover` says. */
+  takeOver(): void;
+}
+
+/** What is known about a connected peer. A restored node has restarted, so it connects again. */
+interface Peer {
+  received?: TermsMessage;
+  requestedAt: number;
+  /** Whether the peer has asked for this node's terms, and has not got them from it as a leader. */
+  awaitsLeader: boolean;
+}
+
+export class ForkWatch {
+  readonly #context: NodeContext;
+  readonly #hooks: ForkWatchHooks;
+  readonly #report: RestoreReport;
+  readonly #peers = new Map<NodeId, Peer>();
+  /** When each node was last found to have the later branch of a fork. */
+  readonly #laterAt = new Map<NodeId, number>();
+  /** The leader that this node has refused to follow since it last had another. */
+  #contradiction:
+    | { readonly replica: Replica; readonly leader: NodeId; readonly since: number }
+    | undefined;
+  /** Whether the terms of the peers must be compared again at the next tick. */
+  #isComparisonDue = false;
+
+  constructor(context: NodeContext, hooks: ForkWatchHooks) {
+    this.#context = context;
+    this.#hooks = hooks;
+    this.#report = new RestoreReport(context);
+  }
+
+  /** Whether a voter has just been found to have the later branch, and so leaves this cell. */
+  get hasLostVoter(): boolean {
+    const { replica } = this.#hooks.host();
+    if (replica === undefined || this.#laterAt.size === 0) return false;
+    return votersOf(replica.config).some((voter) => this.#laterAt.has(nodeOfMember(voter)));
+  }
+
+  /**
+   * Whether this node may rely on the leader of `cell` to have the same history. If that is not
+   * known yet, it is asked, and the caller must try again.
+   */
+  agreesWith(leader: NodeId, cell: CellId): boolean {
+    const { replica } = this.#hooks.host();
+    if (replica === undefined || !this.#compares(leader)) return true;
+    const received = this.#peers.get(leader)?.received;
+    const isKnown = received?.cell === cell && received.isLeader;
+    if (isKnown && this.#compare(leader) === undefined) return true;
+    this.#request(leader);
+    return false;
+  }
+
+  /** Call this before the worker learns of the connection, so that the terms arrive first. */
+  peerUp(peer: NodeId): void {
+    this.#peers.delete(peer);
+    const { replica } = this.#hooks.host();
+    if (replica === undefined) return;
+    if (membersOf(replica.config).some((member) => nodeOfMember(member) === peer))
+      this.#request(peer);
+  }
+
+  peerDown(peer: NodeId): void {
+    this.#peers.delete(peer);
+  }
+
+  /** Checks each leader that this node does not follow. Raft checks the one that it follows. */
+  beaconReceived({ node, cell }: Beacon): void {
+    if (cell?.leader !== node || !this.#context.isConnected(node)) return;
+    if (this.#liveLeader() !== node) this.agreesWith(node, cell.id);
+  }
+
+  receive(from: NodeId, message: TermsMessage): void {
+    const peer = this.#peer(from);
+    peer.received = message;
+    if (message.isRequest) this.#answer(from, peer);
+    if (this.#compare(from) !== undefined) return;
+    if (message.isLeaving) this.#foundLater(from, from);
+    else if (message.isLeader) this.#hooks.agreed(from);
+  }
+
+  /** The first entry of a new term is where a restored node's branch begins. */
+  elected(): void {
+    // The replica is in the middle of applying that entry, and must not be closed before it is done.
+    this.#context.defer(() => {
+      for (const [node, peer] of this.#peers) if (peer.awaitsLeader) this.#answer(node, peer);
+      this.#compareAll();
+    });
+  }
+
+  contradicted(leader: NodeId): void {
+    const { replica } = this.#hooks.host();
+    if (replica === undefined) return;
+    if (this.#contradiction?.replica !== replica)
+      this.#contradiction = { replica, leader, since: this.#context.now() };
+    this.#request(leader);
+  }
+
+  /** Reports a run that a merge has imported under a new ID. */
+  displaced(before: RunId, run: RunRecord): void {
+    this.#report.displaced(before, run);
+  }
+
+  tick(): void {
+    const now = this.#context.now();
+    for (const [node, at] of this.#laterAt)
+      if (now - at > this.#context.timing.stalledMs) this.#laterAt.delete(node);
+    if (this.#isComparisonDue) this.#compareAll();
+    this.#checkContradiction(now);
+    this.#askSilentVoter();
+    this.#report.tick(this.#hooks.host());
+  }
+
+  /** An only voter that is connected but does not lead may have forgotten that it has the vote. */
+  #askSilentVoter(): void {
+    const { replica, leaderSilentMs } = this.#hooks.host();
+    const voter = replica === undefined ? '' : soleVoterOf(replica.config);
+    if (voter !== '' && leaderSilentMs > this.#context.timing.electionMs) this.#request(voter);
+  }
+
+  /**
+   * Takes over if a contradicting leader does not leave. It cannot if it runs an older version, or
+   * if it has committed nothing of its own yet.
+   */
+  #checkContradiction(now: number): void {
+    if (this.#contradiction === undefined) return;
+    const { replica, leader, since } = this.#contradiction;
+    const host = this.#hooks.host();
+    if (now - since < CONTRADICTION_TIMEOUTS_MAX * this.#context.timing.electionMs || host.busy)
+      return;
+    this.#contradiction = undefined;
+    const followed = this.#liveLeader();
+    // A leader whose snapshot was refused is still followed, because its heartbeats show no conflict.
+    const hasOtherLeader = followed !== '' && followed !== leader;
+    if (host.replica !== replica || hasOtherLeader || this.#laterAt.has(leader)) return;
+    this.#report.contradictedBy(leader);
+    if (host.previous === undefined) this.#hooks.takeOver();
+    else this.#dropPartialLog();
+  }
+
+  #liveLeader(): NodeId | '' {
+    const host = this.#hooks.host();
+    const leader = host.replica?.raft.leader ?? '';
+    return leader !== '' && host.hasLiveLeader() ? nodeOfMember(leader) : '';
+  }
+
+  #compareAll(): void {
+    this.#isComparisonDue = false;
+    for (const node of this.#peers.keys()) this.#compare(node);
+  }
+
+  /** Compares the terms that a peer has sent with this node's, and acts on a fork. */
+  #compare(node: NodeId): Fork | undefined {
+    const { replica } = this.#hooks.host();
+    const received = this.#peers.get(node)?.received;
+    if (replica === undefined || received === undefined || !this.#compares(node)) return undefined;
+    const { self } = this.#context;
+    const own = { node: self, history: committedTerms(replica) };
+    const fork =
+      findFork(own, { node, history: received.history }) ?? this.#forgottenVote(replica, received);
+    if (fork === undefined) return undefined;
+    if (fork.later === self) this.#leave(replica, fork, node);
+    else {
+      this.#foundLater(node, fork.restored);
+      this.#request(node);
+    }
+    return fork;
+  }
+
+  /**
+   * The only voter has every committed entry, so if it lacks one, it was restored. Its log need not
+   * have forked: in an image from before it got the vote, it waits for another node to lead.
+   */
+  #forgottenVote({ cell, raft }: Replica, received: TermsMessage): Fork | undefined {
+    const { self, init } = this.#context;
+    const followed = this.#liveLeader();
+    if (received.cell !== cell || received.soleVoter !== self) return undefined;
+    if ((followed !== '' && followed !== self) || mutant(init, 'forgotten-vote-awaited'))
+      return undefined;
+    const { upTo = 0 } = received.history.find((terms) => terms.cell === cell) ?? {};
+    if (upTo <= raft.lastIndex || raft.lastIndex === 0) return undefined;
+    return { cell, common: raft.keptIndex, later: self, restored: self };
+  }
+
+  #foundLater(node: NodeId, restored: NodeId | ''): void {
+    if (!this.#laterAt.has(node)) this.#report.foundOnPeer({ later: node, restored });
+    this.#laterAt.set(node, this.#context.now());
+  }
+
+  #leave(replica: Replica, fork: Fork, witness: NodeId): void {
+    const host = this.#hooks.host();
+    this.#isComparisonDue = host.busy;
+    if (host.busy) return;
+    if (host.previous !== undefined) return this.#dropPartialLog();
+    this.#send(witness, 'leaving');
+    this.#report.foundHere(fork, witness, replica);
+    host.leaveFork(fork, witness);
+  }
+
+  /** A node that is joining a cell has no commit of its own in the log, and keeps its previous one. */
+  #dropPartialLog(): void {
+    this.#hooks.host().renewStorage(() => {});
+  }
+
+  #compares(node: NodeId): boolean {
+    const { self, level, init, ports } = this.#context;
+    if (node === self || mutant(init, 'terms-not-compared')) return false;
+    if (!ports.transport.isConnected(node)) return supports(level, 'termHistory');
+    return supports(Math.min(level, ports.transport.levelOf(node)), 'termHistory');
+  }
+
+  #request(node: NodeId): void {
+    if (!this.#context.isConnected(node) || !this.#compares(node)) return;
+    const peer = this.#peer(node);
+    if (this.#context.now() - peer.requestedAt < REQUEST_AGAIN_MS) return;
+    peer.requestedAt = this.#context.now();
+    this.#send(node, 'request');
+  }
+
+  #answer(node: NodeId, peer: Peer): void {
+    peer.awaitsLeader = this.#hooks.host().leader === undefined;
+    this.#send(node, 'reply');
+  }
+
+  #send(node: NodeId, purpose: 'request' | 'reply' | 'leaving'): void {
+    const { replica, leader } = this.#hooks.host();
+    if (replica === undefined || !this.#compares(node)) return;
+    this.#context.sendWork(node, {
+      type: 'termHistory',
+      cell: replica.cell,
+      isLeader: leader !== undefined,
+      isRequest: purpose === 'request',
+      isLeaving: purpose === 'leaving',
+      soleVoter: soleVoterOf(replica.config),
+      history: committedTerms(replica),
+    });
+  }
+
+  #peer(node: NodeId): Peer {
+    const peer = this.#peers.get(node) ?? { requestedAt: -Infinity, awaitsLeader: false };
+    this.#peers.set(node, peer);
+    return peer;
+  }
+}
