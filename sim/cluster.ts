@@ -203,6 +203,10 @@ export class Cluster {
   report<Id extends Invariant>(invariant: Id, message: string, exemption?: ExemptionOf<Id>): void {
     if (this.violation !== undefined) return;
     if (exemption !== undefined) return this.#countExemption(invariant, exemption);
+    if (this.checkers.restores.excuses(invariant)) {
+      this.checkers.forked();
+      return this.#countExemption('any', 'forked-log');
+    }
     // A disk rollback may lose committed entries, which excuses both safety and liveness
     // violations. A crash is never excused.
     const excuse = /^[SL]\d/.test(invariant) ? this.excuse : undefined;

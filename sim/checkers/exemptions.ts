@@ -5,6 +5,8 @@
  */
 export const exemptions = {
   any: {
+    'forked-log':
+      'A restored node has given its cell a second log, or had the last copy of an entry. S221, S222 and the final checks take the place of the checkers that assume one.',
     'disk-rollback':
       'A disk that was restored from a backup may have lost committed entries, so the seed ends at its first safety or liveness violation.',
   },
@@ -50,6 +52,8 @@ export const exemptions = {
   S32: {
     'damaged-copy': 'A node may delete a blob that a fault has damaged.',
     'several-cells': 'Only another live cell needs the blob, and another node has an intact copy.',
+    'unrelated-cell':
+      'Only a cell that shares no history with those of the node needs the blob, so the node cannot know of it.',
     'confirmed-off':
       'Only another cell needs the blob, and all its members were confirmed to be off.',
   },
@@ -147,6 +151,13 @@ export const exemptions = {
     partition:
       'The two runs were accepted, or the module succeeded, on different sides of a partition.',
     'old-level': 'Below level 6, a rerun repeats every module whose dependency runs again.',
+  },
+  S221: {
+    'unmarked-commit':
+      'The other disks had the run, but had not recorded yet that it was committed, which takes 50 ms.',
+  },
+  S222: {
+    'unmarked-commit': 'The run was lost in that way, and its client has submitted it again.',
   },
   L1: {
     'membership-change': 'The leader may transfer its role when the membership changes.',

@@ -6,7 +6,7 @@
  *   and no cancel has hit the wrong run.
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
-import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
 import { beginsAs, valuesIn } from '../../src/core/cell/spec/sentences.ts';
 import type { Cluster } from '../cluster.ts';
 import { healNodes } from '../runner/core-heal.ts';
@@ -25,6 +25,8 @@ import { demandRepair } from './files/repair.ts';
 const ONE_CELL_MS = 120_000;
 /** Time allowed for the last events to reach waiting clients. */
 const TOLD_MS = 10_000;
+/** Time allowed for all runs to end after a fork. */
+const ALL_DONE_MS = 900_000;
 
 /**
  * Heals the cluster and runs the final checks.
@@ -34,7 +36,9 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   const { kernel } = cluster;
   const nodes = cluster.remaining();
   const start = kernel.now;
-  demandMajorityProgress(cluster, nodes);
+  const { restores } = cluster.checkers;
+  // A restored disk may have been the last copy of an entry, or one of a quorum.
+  if (!restores.hasRestored) demandMajorityProgress(cluster, nodes);
   cluster.line('world', 'healed: everything');
   cluster.network.healAll();
   healNodes(cluster, nodes);
@@ -50,6 +54,10 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
       'L12',
       `the nodes did not form one cell within ${ONE_CELL_MS} ms: ${describe(cluster)}`,
     );
+    return kernel.now - start;
+  }
+  if (restores.hasForked) {
+    checkAfterFork(cluster, workload);
     return kernel.now - start;
   }
   const { cell, state: merged } = cluster.leader()!.replica!;
@@ -70,10 +78,33 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
     cluster.checkers.httpWorkers.finish(state);
     lookForRuns(cluster, state, workload);
     cluster.checkers.merges.finish(state);
+    if (restores.hasRestored) restores.finish(state);
   }
   const tookMs = kernel.now - start;
   demandRepair(cluster, { nodes, broken: new Map() });
   return tookMs;
+}
+
+/** Requires that all runs end, that the members agree, and that nothing was lost. */
+function checkAfterFork(cluster: Cluster, workload: Workload): void {
+  const nodes = cluster.remaining();
+  const liveRuns = (): RunRecord[] | undefined => {
+    const state = cluster.leader()?.replica?.state;
+    if (state === undefined) return undefined;
+    workload.resumeAll(state, nodes);
+    return [...state.runs.values()].filter(({ phase }) => !isRunFinal(phase));
+  };
+  if (!cluster.runUntil(() => liveRuns()?.length === 0 && workload.open === 0, ALL_DONE_MS, 500)) {
+    const live = liveRuns()?.map(({ shortId, phase }) => `${shortId} is ${phase}`);
+    return cluster.report('L2', `${workload.open} requests are open, and ${live?.join(', ')}`);
+  }
+  const members = nodes.filter(({ runtime }) => runtime?.host.isMember === true);
+  const places = (): Set<string> =>
+    new Set(members.map(({ replica }) => `${replica?.cell} ${replica?.appliedIndex}`));
+  if (!cluster.runUntil(() => places().size === 1, TOLD_MS))
+    return cluster.report('L6', `the members are at ${[...places()].join(', ')}`);
+  cluster.checkers.states.compareAll(members);
+  cluster.checkers.restores.finish(members[0]!.replica!.state);
 }
 
 /** Acts as the user whom a merge asks about a run whose other copy has expired. */

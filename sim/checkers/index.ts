@@ -34,6 +34,7 @@ import { DuplicateChecker } from './merge/duplicates.ts';
 import { FailureChecker } from './merge/failures.ts';
 import { Knowledge } from './merge/knowledge.ts';
 import { RemovalChecker } from './merge/removals.ts';
+import { RestoreChecker } from './merge/restores.ts';
 import { WithdrawnTimeChecker } from './merge/withdrawn-times.ts';
 import { MergeChecker } from './merges.ts';
 import { NotificationChecker } from './automation/notifications.ts';
@@ -83,6 +84,7 @@ export class Checkers {
   readonly policies: PolicyChecker;
   readonly queues: QueueChecker;
   readonly requests: RequestChecker;
+  readonly restores: RestoreChecker;
   readonly retries: RetryChecker;
   readonly reservations: ReservationChecker;
   readonly states: StateChecker;
@@ -103,6 +105,7 @@ export class Checkers {
    */
   #calls: Calls;
   readonly #all: Checker[];
+  readonly #watchers: Checker[] = [];
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   readonly #applied = new Map<CellId, number>();
 
@@ -149,6 +152,7 @@ export class Checkers {
     this.limits = new LimitChecker(report);
     this.queues = new QueueChecker(report);
     this.requests = new RequestChecker(report);
+    this.restores = new RestoreChecker(report, this.requests.promised);
     this.retries = new RetryChecker(report, () => conditions.now());
     this.reservations = new ReservationChecker(report);
     this.states = new StateChecker(report);
@@ -212,7 +216,7 @@ export class Checkers {
     this.#all.push(this.secrets, new PinChecker(report, ledger), this.httpWorkers);
     this.#all.push(new SecretLimitChecker(report, ledger));
     this.chains = new ChainChecker(report, knowledge);
-    this.#all.push(this.chains);
+    this.#all.push(this.chains, this.restores);
     const gpus = new GpuChecker(report);
     ledger.onStarted = (execution, record) => {
       gpus.started(execution, record);
@@ -225,7 +229,15 @@ export class Checkers {
   /** Adds an observer that receives the same hooks as the checkers, after them. */
   watch(watcher: Checker): void {
     this.#all.push(watcher);
+    this.#watchers.push(watcher);
     this.#calls = callsOf(this.#all);
+  }
+
+  /** Stops calling the checkers that follow the log of each cell, because a cell now has two. */
+  forked(): void {
+    this.#all.splice(0, Infinity, this.restores, ...this.#watchers);
+    this.#calls = callsOf(this.#all);
+    this.states.forgetHashes();
   }
 
   readonly probe: Probe = {
@@ -235,7 +247,7 @@ export class Checkers {
     sent: (id, envelope) => this.#sent(id, envelope),
     acknowledged: (id, cell, index, term) => {
       const node = this.#nodeOf(id);
-      if (node === undefined) return;
+      if (node === undefined || this.restores.hasForked) return;
       this.logs.stepped(node);
       for (const checker of this.#calls.acknowledged) checker.acknowledged(node, cell, index, term);
     },
@@ -298,7 +310,7 @@ export class Checkers {
 
   #stepped(id: NodeId): void {
     const node = this.#nodeOf(id);
-    if (node === undefined) return;
+    if (node === undefined || this.restores.hasForked) return;
     this.elections.stepped(node);
     this.logs.stepped(node);
     for (const checker of this.#calls.stepped)

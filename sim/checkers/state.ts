@@ -47,6 +47,10 @@ export class StateChecker implements Checker {
         this.#compare(node, node.replica.cell, node.replica.appliedIndex);
   }
 
+  forgetHashes(): void {
+    this.#hashes.clear();
+  }
+
   #compare(node: NodeView, cell: CellId, index: LogIndex): void {
     const state = node.replica?.state;
     if (state === undefined || this.isDifferencePlanted) return;

@@ -10,6 +10,7 @@ import { startLaptop } from './laptop.ts';
 import { MachineFaults } from './machine-faults.ts';
 import { MembershipFaults } from './membership-faults.ts';
 import { lossFaults } from './node-losses.ts';
+import type { Restores } from './restores.ts';
 import type { PartingMix } from './split-brain.ts';
 import { drawPaths } from './partitions.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -44,7 +45,7 @@ export class FaultInjector implements FaultContext {
   }
 
   /** @param windowMs Duration of the fault phase. */
-  start(windowMs: number, parting?: PartingMix): void {
+  start(windowMs: number, parting?: PartingMix, restores?: Restores): void {
     this.#endsAt = this.cluster.kernel.now + windowMs;
     this.#machines.setClocks();
     const partitions: FaultKind = {
@@ -66,6 +67,7 @@ export class FaultInjector implements FaultContext {
       startLaptop(this, parting.extras);
       others.push(...removalFaults(this, parting.extras), ...lossFaults(this, parting.extras));
     }
+    others.push(...(restores?.kinds(this) ?? []));
     for (const kind of [partitions, ...this.#machines.kinds(), ...others])
       if (kind.everyMs > 0) this.#repeat(kind, windowMs);
   }

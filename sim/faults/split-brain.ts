@@ -10,13 +10,20 @@ import type { Prng } from '../kernel/prng.ts';
 import type { PartitionedClientMix } from '../workload/workload.ts';
 import type { LaptopMix } from './laptop.ts';
 import type { LossMix } from './node-losses.ts';
+import type { RestoreMix } from './restores.ts';
 import type { RemovalMix } from './run-removals.ts';
 
-/** The value of `--parting`. With `basic`, a seed has no `PartingExtras`, upgrades or late joins. */
-export type PartingMode = boolean | 'basic';
+/**
+ * The value of `--parting`. With `basic`, a seed has no `PartingExtras`, upgrades or late joins. With
+ * `restores`, every seed restores disks.
+ */
+export type PartingMode = boolean | 'basic' | 'restores';
+
+/** The share of `--parting` seeds that restore disks. */
+const RESTORE_SHARE = 0.15;
 
 /** What happens to a cluster besides partitions and outages. */
-export interface PartingExtras extends LaptopMix, LossMix, RemovalMix {
+export interface PartingExtras extends LaptopMix, LossMix, RemovalMix, RestoreMix {
   /** The level at which the nodes start if the seed has upgrades. */
   readonly oldLevel: number;
   readonly clients: PartitionedClientMix;
@@ -52,7 +59,7 @@ export function drawParting(
   if (mode === false) return undefined;
   const basic = drawBasic(random, nodes);
   if (mode === 'basic') return basic;
-  const extras = drawExtras(random.fork('extras'), nodes, basic.takeover);
+  const extras = drawExtras(random.fork('extras'), nodes, basic.takeover, mode === 'restores');
   // Nights replace the random long partitions, whose ends would cut them short.
   return { ...basic, ...(extras.nightMs > 0 && { longCutEveryMs: 0 }), extras };
 }
@@ -71,8 +78,13 @@ function drawBasic(random: Prng, nodes: number): PartingMix {
   };
 }
 
-function drawExtras(random: Prng, nodes: number, takeover: Takeover): PartingExtras {
-  return {
+function drawExtras(
+  random: Prng,
+  nodes: number,
+  takeover: Takeover,
+  hasRestores: boolean,
+): PartingExtras {
+  const extras = {
     laptop: random.int(0, nodes - 1),
     nightMs: sometimes(random, 0.35, 18_000, 30_000),
     dayMs: random.between(5000, 20_000),
@@ -86,7 +98,10 @@ function drawExtras(random: Prng, nodes: number, takeover: Takeover): PartingExt
     clients: { minorityRate: random.pick([0, 0.5, 1]), hangUpRate: random.pick([0, 0.3, 0.9]) },
     // A node refuses `--roaming` together with `--takeover always`.
     isRoaming: random.chance(0.25) && takeover !== 'always',
+    restoreEveryMs: sometimes(random, hasRestores ? 1 : RESTORE_SHARE, 15_000, 40_000),
   };
+  // A loss relies on another disk that has all committed entries, which a restore may take away.
+  return extras.restoreEveryMs > 0 ? { ...extras, wipeEveryMs: 0, departureAfterMs: 0 } : extras;
 }
 
 /** Returns a time between the bounds in a share of the seeds, and 0 in the others. */
@@ -109,7 +124,8 @@ export function withoutPartingConflicts(
     wipeEveryMs: 0,
     rollbackEveryMs: 0,
     cloneEveryMs: 0,
-    ...(extras === undefined && { upgradeEveryMs: 0 }),
+    // An image has the data of a node, but not its version.
+    ...((extras === undefined || extras.restoreEveryMs > 0) && { upgradeEveryMs: 0 }),
     ...((extras === undefined || strangers > 0) && { lateNodes: 0, joinEveryMs: 0 }),
   };
 }

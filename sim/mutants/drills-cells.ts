@@ -72,6 +72,13 @@ import { repeatedReruns } from '../scenarios/scheduling/repeated-reruns.ts';
 import { resumeAfterFailure } from '../scenarios/scheduling/resume-after-failure.ts';
 import { duplicateHeld } from '../scenarios/merged-runs/requests/duplicate-held.ts';
 import { duplicateApart } from '../scenarios/merged-runs/requests/duplicate-apart.ts';
+import { restoredTermReused } from '../scenarios/restores/restored-term-reused.ts';
+import { restoredFounder } from '../scenarios/restores/restored-founder.ts';
+import { restoredSendsSnapshot } from '../scenarios/restores/restored-sends-snapshot.ts';
+import { restoredRemovesStandby } from '../scenarios/restores/restored-removes-standby.ts';
+import { restoredOldVersion } from '../scenarios/restores/restored-old-version.ts';
+import { restoredWithoutVote } from '../scenarios/restores/restored-without-vote.ts';
+import { restoredMergeTarget } from '../scenarios/restores/restored-merge-target.ts';
 import { takeoverKeepsId } from '../scenarios/partitions/takeover-keeps-id.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
@@ -193,5 +200,12 @@ export const cellDrills = {
   groupMidMerge,
   duplicateEnds,
   takeoverKeepsId,
+  restoredTermReused,
+  restoredFounder,
+  restoredSendsSnapshot,
+  restoredRemovesStandby,
+  restoredOldVersion,
+  restoredWithoutVote,
+  restoredMergeTarget,
   replacedInTurn,
 };

@@ -22,8 +22,9 @@ Random simulations:
   --nodes N            Simulate N nodes, from 1 to 1000 (default 5)
   --minutes M          Inject faults for M virtual minutes, then heal a majority (default 1)
   --no-faults          Keep the network and all nodes healthy
-  --parting[=basic]    Let the sides of long partitions continue independently and merge later;
-                       basic omits laptops, removed runs, lost nodes and upgrades
+  --parting[=MODE]     Let the sides of long partitions continue independently and merge later;
+                       basic omits laptops, removed runs, lost nodes and upgrades;
+                       restores puts back older disk images in every seed
   --http-workers       Include HTTP workers in every seed, instead of one in four
   --batches            Include long lists of short items, so that modules are claimed ahead
   --every-node         Include modules that run on every node, and deadlines of runs
@@ -349,8 +350,8 @@ function readTrace(text: string | undefined): TraceDetail {
 
 function readParting(text: string | undefined): PartingMode {
   if (text === undefined || text === '') return text === '';
-  if (text === 'basic') return text;
-  throw new Error(`--parting=${text}: expected --parting or --parting=basic`);
+  if (text === 'basic' || text === 'restores') return text;
+  throw new Error(`--parting=${text}: expected --parting, --parting=basic or --parting=restores`);
 }
 
 function readList(text: string | undefined): ListName | undefined {

@@ -16,6 +16,7 @@ import { FORMATION_MS, isFormed } from './formation.ts';
 import { coreIsMajority, healCore, mainHistory } from './core-heal.ts';
 import { FaultInjector } from '../faults/injector.ts';
 import { attendToLosses } from '../faults/node-losses.ts';
+import { Restores } from '../faults/restores.ts';
 import type { HistoryVerdict } from '../history/check-history.ts';
 import { WIRED } from '../ports/network-options.ts';
 import { DRIFT_MAX } from '../faults/faults.ts';
@@ -128,6 +129,7 @@ export class Simulation {
   readonly #options: SimOptions;
   readonly #cluster: Cluster;
   readonly #injector: FaultInjector;
+  readonly #restores: Restores | undefined;
   readonly #workload: Workload;
   readonly #notifying: Notifying;
   readonly #sleeping: ReturnType<typeof randomSleeping>;
@@ -172,6 +174,8 @@ export class Simulation {
       const laptop = this.#cluster.nodes[extras.laptop]!;
       laptop.capabilities = { ...laptop.capabilities, roaming: true };
     }
+    if (extras !== undefined && extras.restoreEveryMs > 0)
+      this.#restores = new Restores(this.#cluster, extras);
     this.#injector = new FaultInjector(this.#cluster, faults, this.#cluster.random.fork('faults'));
     this.#workload = new Workload(this.#cluster, workload, this.#cluster.random.fork('workload'));
     this.#notifying = new Notifying(this.#cluster, this.#cluster.random.fork('notifying'));
@@ -255,7 +259,7 @@ export class Simulation {
     cluster.network.options = faults.network;
     const triggering = new Triggering(cluster, this.#options.workload.awkwardRate);
     triggering.start();
-    this.#injector.start(faultMs, this.#options.parting);
+    this.#injector.start(faultMs, this.#options.parting, this.#restores);
     changeFenceTimeouts(cluster, faultMs);
     cluster.run(faultMs);
     triggering.stop(this.#options.parting !== undefined);

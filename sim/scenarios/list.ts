@@ -98,6 +98,17 @@ import { keyReused } from './merged-runs/requests/key-reused.ts';
 import { duplicateHeld } from './merged-runs/requests/duplicate-held.ts';
 import { duplicateApart } from './merged-runs/requests/duplicate-apart.ts';
 import { temporaryNodes } from './membership/temporary-nodes.ts';
+import { restoredLeader } from './restores/restored-leader.ts';
+import { restoredTermReused } from './restores/restored-term-reused.ts';
+import { restoredAfterTakeover } from './restores/restored-after-takeover.ts';
+import { restoredStandby } from './restores/restored-standby.ts';
+import { restoredVoter } from './restores/restored-voter.ts';
+import { restoredFounder } from './restores/restored-founder.ts';
+import { restoredSendsSnapshot } from './restores/restored-sends-snapshot.ts';
+import { restoredRemovesStandby } from './restores/restored-removes-standby.ts';
+import { restoredOldVersion } from './restores/restored-old-version.ts';
+import { restoredWithoutVote } from './restores/restored-without-vote.ts';
+import { restoredMergeTarget } from './restores/restored-merge-target.ts';
 import { takeoverKeepsId } from './partitions/takeover-keeps-id.ts';
 import { heldUpStandby } from './partitions/held-up-standby.ts';
 import { lateNetwork } from './partitions/late-network.ts';
@@ -291,6 +302,17 @@ export const scenarios: readonly Scenario[] = [
   longApproval,
   nobodyLooks,
   takeoverKeepsId,
+  restoredLeader,
+  restoredTermReused,
+  restoredAfterTakeover,
+  restoredStandby,
+  restoredVoter,
+  restoredFounder,
+  restoredSendsSnapshot,
+  restoredRemovesStandby,
+  restoredOldVersion,
+  restoredWithoutVote,
+  restoredMergeTarget,
   temporaryNodes,
   minorityWorks,
   minorityWaits,

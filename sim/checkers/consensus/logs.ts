@@ -128,9 +128,9 @@ export interface LogListener {
   ): void;
 }
 
-const INDEX_SHIFT = 2 ** 21;
+const INDEX_SHIFT = 2 ** 30;
 
-/** Packs an index and a term into one number. It is exact for indexes below 2^32. */
+/** Packs an index and a term into one number. It is exact for indexes below 2^23. */
 function placeKey(index: LogIndex, term: Term): number {
   return index * INDEX_SHIFT + term;
 }

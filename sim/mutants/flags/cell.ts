@@ -456,6 +456,11 @@ export const cellMutants = [
       'A merge target does not wait for the diverged cells that the merge source was waiting for.',
   },
   {
+    name: 'taken-id-shared',
+    rule: 'restored disks',
+    breaks: 'A merge takes a foreign run for the local one that has its id.',
+  },
+  {
     name: 'uncertain-ids-kept',
     rule: 'merges: takeover',
     breaks: 'A successor keeps run ids that its predecessor may have given to other runs.',

@@ -206,4 +206,15 @@ export const raftMutants = [
     breaks:
       'The in-flight window is unbounded, so the leader keeps sending to a follower that never replies and tracks every Append.',
   },
+  {
+    name: 'terms-not-skipped',
+    rule: 'rule 12',
+    breaks:
+      'An election after a start takes the next term, which a restored disk may have forgotten.',
+  },
+  {
+    name: 'committed-entries-given-up',
+    rule: 'rule 13',
+    breaks: 'A restarted member lets a leader overwrite entries that it knew to be committed.',
+  },
 ] as const;

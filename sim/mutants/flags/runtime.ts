@@ -34,6 +34,32 @@ export const runtimeMutants = [
     breaks: 'A worker without fences gets the module that it lost, while it may still answer.',
   },
   {
+    name: 'terms-not-compared',
+    rule: 'restored disks',
+    breaks: 'Nodes do not compare their terms, so two leaders of one cell never notice each other.',
+  },
+  {
+    name: 'snapshot-unchecked',
+    rule: 'restored disks',
+    breaks: 'A member installs a snapshot that lacks its committed entries.',
+  },
+  {
+    name: 'removal-unchecked',
+    rule: 'restored disks',
+    breaks:
+      'A member gives up its log when a leader with another history says that it was removed.',
+  },
+  {
+    name: 'forgotten-vote-awaited',
+    rule: 'restored disks',
+    breaks: 'A node that has forgotten that it has the only vote waits for a leader forever.',
+  },
+  {
+    name: 'import-unchecked',
+    rule: 'restored disks',
+    breaks: 'A node deletes its previous log although the merge target has forgotten the import.',
+  },
+  {
     name: 'commit-mark-ignored',
     rule: 'merges: takeover',
     breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',

@@ -18,6 +18,7 @@ const NO_EXTRAS: PartingExtras = {
   localFailureRate: 0,
   deleteEveryMs: 0,
   expireEveryMs: 0,
+  restoreEveryMs: 0,
   wipeEveryMs: 0,
   departureAfterMs: 0,
   oldLevel: 0,
