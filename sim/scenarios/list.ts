@@ -106,6 +106,7 @@ import { restoredVoter } from './restores/restored-voter.ts';
 import { restoredFounder } from './restores/restored-founder.ts';
 import { restoredSendsSnapshot } from './restores/restored-sends-snapshot.ts';
 import { restoredRemovesStandby } from './restores/restored-removes-standby.ts';
+import { restoredOldWithoutRuns } from './restores/restored-old-without-runs.ts';
 import { restoredOldVersion } from './restores/restored-old-version.ts';
 import { restoredWithoutVote } from './restores/restored-without-vote.ts';
 import { restoredMergeTarget } from './restores/restored-merge-target.ts';
@@ -311,6 +312,7 @@ export const scenarios: readonly Scenario[] = [
   restoredSendsSnapshot,
   restoredRemovesStandby,
   restoredOldVersion,
+  restoredOldWithoutRuns,
   restoredWithoutVote,
   restoredMergeTarget,
   temporaryNodes,

@@ -342,7 +342,7 @@ export class NodeRuntime {
         const known = this.beacons.node(leader);
         if (known !== undefined) this.#finder.beaconReceived(known.beacon);
       },
-      takeOver: () => this.#finder.leaveContradictedCell(),
+      wouldYield: () => this.#finder.wouldYield,
     });
   }
 

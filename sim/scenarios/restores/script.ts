@@ -30,13 +30,13 @@ export function runOn(scene: Scene, node: SimNode): string {
   return key;
 }
 
-function putToken(scene: Scene, key: string, digit: string): void {
+export function putToken(scene: Scene, key: string, digit: string): void {
   const value = encodeValue('tokens', { role: 'runner', sha256: digit.repeat(64), by: 'root@n' });
   const write = `create ${digit}`;
   send(scene, scene.leader, { type: 'put', table: 'tokens', key, row: '', value, write });
 }
 
-function hasToken(scene: Scene, node: SimNode, digit: string): boolean {
+export function hasToken(scene: Scene, node: SimNode, digit: string): boolean {
   return listTokens(scene.replica(node).state, digit.repeat(64)).length > 0;
 }
 

@@ -44,6 +44,8 @@ export interface Succession {
    * @default the target of the `close` command in the log
    */
   readonly mergedInto?: { readonly cell: CellId; readonly absent: readonly NodeId[] };
+  /** Whether the old cell's leader lacks committed entries, so that a merge must send all runs. */
+  readonly isContradicted?: boolean;
   /** Set if the log is the later branch of a fork, and leaves the cell's ID to the other branch. */
   readonly fork?: Pick<Fork, 'cell' | 'common'> | undefined;
 }
@@ -55,7 +57,12 @@ export function succeed(state: CellState, succession: Succession): void {
   forgetPredecessors(state);
   if (!mutant(state.hooks, 'uncertain-ids-kept'))
     renameUncertain(state, succession.cellId, succession.agreed);
-  lineage.former.push({ id: before, last: state.appliedIndex, agreed: succession.agreed });
+  lineage.former.push({
+    id: before,
+    last: state.appliedIndex,
+    agreed: succession.agreed,
+    ...(succession.isContradicted === true && { isContradicted: true }),
+  });
   forgetAfter(lineage.terms, before, succession.agreed);
   if (succession.fork !== undefined) disownEntries(state, succession.cellId, succession.fork);
   skip(state, state.appliedIndex + 1);

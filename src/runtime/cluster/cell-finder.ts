@@ -352,9 +352,9 @@ export class CellFinder {
     this.#logTransition.restore(yields);
   }
 
-  /** Takes over at once, because the leader lacks entries that are committed here. */
-  leaveContradictedCell(): void {
-    this.#parts().host.takeOver(mustYield(yieldFacts(this.#factSources())));
+  /** Whether a takeover by this node would leave the existing runs to the other side. */
+  get wouldYield(): boolean {
+    return mustYield(yieldFacts(this.#factSources()));
   }
 
   /**
@@ -598,7 +598,7 @@ export class CellFinder {
     const { holdsLease, lease } = this.#parts().worker;
     const leaseMs = holdsLease ? lease.remainingMs : 0;
     const inMs = Math.max(leaseMs, timing.stalledMs - this.#silentMs(this.#context.now()));
-    return { inMs, yields: mustYield(yieldFacts(this.#factSources())) };
+    return { inMs, yields: this.wouldYield };
   }
 
   /**

@@ -11,7 +11,7 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
 import type { Beacons } from './beacons.ts';
-import { newestRunOf } from '../forks/lost-import.ts';
+import { importedIndex } from '../forks/lost-import.ts';
 import type { DueTakeover } from '../takeover/cut-off.ts';
 import { mustYield } from '../takeover/rule.ts';
 
@@ -77,14 +77,14 @@ export class LogTransition {
     if (replica === undefined || !host.holdsRuns || !supports(replica.levelInLog, 'merges'))
       return undefined;
     if (mutant(this.#context.init, 'previous-log-wiped')) return undefined;
-    const { cell, state, commitMark } = replica;
-    const newestRun = newestRunOf(state);
+    const { cell, commitMark } = replica;
+    const imported = importedIndex(replica);
     return {
       cell,
       agreed: commitMark.index,
       target,
       targetNodes,
-      ...(newestRun !== undefined && { newestRun }),
+      ...(imported !== undefined && { imported }),
     };
   }
 

@@ -12,6 +12,7 @@ import {
   HEADER_KEYS,
   senderOf,
   tablesChunk,
+  termsChunk,
   type MergeHeader,
   type Sender,
   WITH_VALUES,
@@ -183,7 +184,8 @@ export class MergeSource {
       // More results arrived in the meantime, so send the changed runs again.
       if (isSent && isBehind(replica.state, sent)) continue;
       const upTo = replica.appliedIndex;
-      const reply = isSent
+      const mayClose = isSent && (yield* this.#sendTerms(replica, to));
+      const reply = mayClose
         ? yield* this.#command(leader, {
             type: 'close',
             now: leader.stamp(),
@@ -193,7 +195,7 @@ export class MergeSource {
           })
         : undefined;
       if (reply?.type === 'ok') break;
-      if (isSent && isBehind(replica.state, sent)) continue;
+      if (mayClose && isBehind(replica.state, sent)) continue;
       yield* wait((done) => this.#cancelMerge(leader, () => done(undefined)));
       this.#context.note(
         'warn',
@@ -251,6 +253,13 @@ export class MergeSource {
       (yield* this.#send(replica.cell, to, 'tables', bytes));
     if (isAccepted) sent.set(TABLES, sharedRevision);
     return isAccepted;
+  }
+
+  /** Sends the terms up to the applied index, and returns whether the merge target has them. */
+  *#sendTerms(replica: Replica, to: CellId): Flow<boolean> {
+    if (!supports(replica.state.level, 'termHistory')) return true;
+    const bytes = encodeSnapshotValue(termsChunk(sender(replica), replica.state));
+    return yield* this.#send(replica.cell, to, 'terms', bytes);
   }
 
   /** Sends the runs that have changed, and returns whether the merge target has all of them. */
@@ -378,7 +387,7 @@ function isBehind(
 function commonIndex({ cellId, lineage }: CellState, { id, former = [] }: CellSighting): LogIndex {
   const inTarget = former.find((one) => one.id === cellId);
   const inSource = lineage.former.find((one) => one.id === id);
-  return (inTarget ?? inSource)?.agreed ?? 0;
+  return inSource?.isContradicted ? 0 : ((inTarget ?? inSource)?.agreed ?? 0);
 }
 
 /**
@@ -422,6 +431,5 @@ function mergeHeaderOf({ state, config }: Replica): MergeHeader {
     queuePaused: state.queuePaused,
     divergedCells: [...state.lineage.divergedCells.values()],
     tombstoneHorizon: tombstoneHorizon(state),
-    terms: state.lineage.terms,
   };
 }

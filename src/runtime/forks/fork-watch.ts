@@ -27,8 +27,8 @@ export interface ForkWatchHooks {
   host(): CellHost;
   /** Called when a leader's terms have arrived, and agree with this node's. */
   agreed(leader: NodeId): void;
-  /** Performs a takeover now, whatever `--takeover` says. */
-  takeOver(): void;
+  /** See `CellFinder.wouldYield`. */
+  wouldYield(): boolean;
 }
 
 /** What is known about a connected peer. A restored node has restarted, so it connects again. */
@@ -158,13 +158,16 @@ export class ForkWatch {
     if (now - since < CONTRADICTION_TIMEOUTS_MAX * this.#context.timing.electionMs || host.busy)
       return;
     this.#contradiction = undefined;
+    if (host.replica !== replica || this.#laterAt.has(leader)) return;
     const followed = this.#liveLeader();
     // A leader whose snapshot was refused is still followed, because its heartbeats show no conflict.
-    const hasOtherLeader = followed !== '' && followed !== leader;
-    if (host.replica !== replica || hasOtherLeader || this.#laterAt.has(leader)) return;
+    const hasOtherLeader = followed !== '' && followed !== leader && !replica.hasOnlyVote;
+    if (hasOtherLeader) return this.#report.secondLeader(leader);
     this.#report.contradictedBy(leader);
-    if (host.previous === undefined) this.#hooks.takeOver();
-    else this.#dropPartialLog();
+    if (host.previous !== undefined) return this.#dropPartialLog();
+    // This log has the earlier runs, which keep their IDs if it is the merge target.
+    const succession = { isContradicted: true, ranksLower: false };
+    host.leaveFork(this.#hooks.wouldYield(), { witness: leader, succession });
   }
 
   #liveLeader(): NodeId | '' {
@@ -223,7 +226,7 @@ export class ForkWatch {
     if (host.previous !== undefined) return this.#dropPartialLog();
     this.#send(witness, 'leaving');
     this.#report.foundHere(fork, witness, replica);
-    host.leaveFork(fork, witness);
+    host.leaveFork(true, { witness, succession: { fork } });
   }
 
   /** A node that is joining a cell has no commit of its own in the log, and keeps its previous one. */

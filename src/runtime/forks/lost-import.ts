@@ -3,22 +3,22 @@
  * the nodes of the merge source had received its log.
  */
 import { supports } from '../../core/cell/spec/level.ts';
-import { findRun } from '../../core/cell/state/accessors.ts';
-import { findTombstone } from '../../core/cell/state/lineage/tombstones.ts';
-import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
-import type { RunId } from '../../core/lib/ids.ts';
+import { TERMS_KEPT_MAX } from '../../core/cell/state/lineage/term-history.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { CellId, LogIndex } from '../../core/lib/ids.ts';
+import type { Replica } from '../member/replica.ts';
 
-export type NewestRun = readonly [runId: RunId, requestKey: string];
-
-/** Returns the run that was submitted or imported last, if there is one. */
-export function newestRunOf({ runs }: CellState): NewestRun | undefined {
-  let newest: RunRecord | undefined;
-  for (const run of runs.values()) if (run.number > (newest?.number ?? 0)) newest = run;
-  return newest && [newest.runId, newest.requestKey];
+/** Returns the index up to which a closed cell has sent its terms, if its log still says so. */
+export function importedIndex(replica: Replica): LogIndex | undefined {
+  const { closedFor, level } = replica.state;
+  if (closedFor === '' || !supports(level, 'termHistory')) return undefined;
+  const close = replica.lastCommand('close', replica.appliedIndex, replica.raft.snapshot.index);
+  return close?.type === 'close' && close.upTo ? close.upTo : undefined;
 }
 
-/** Whether the state neither has the run nor has removed it. Below level 6, it cannot tell. */
-export function hasLostImport(state: CellState, [runId, requestKey]: NewestRun): boolean {
-  if (!supports(state.level, 'mergeFacts') || findTombstone(state, requestKey)) return false;
-  return findRun(state, runId)?.requestKey !== requestKey;
+/** Whether the state lacks the terms that `source` sent last. A full history may have dropped them. */
+export function hasLostImport({ lineage }: CellState, source: CellId, imported: LogIndex): boolean {
+  const { upTo = 0 } = lineage.terms.find(({ cell }) => cell === source) ?? {};
+  const kept = lineage.terms.reduce((sum, { starts }) => sum + starts.length, 0);
+  return upTo < imported && kept < TERMS_KEPT_MAX;
 }

@@ -66,6 +66,14 @@ export class RestoreReport {
     );
   }
 
+  /** Reports such a leader while the cell has another, which this node does not want to disturb. */
+  secondLeader(leader: NodeId): void {
+    const name = this.#context.nameOf(leader);
+    this.#show(
+      `${name} came back from an older state, and leads on its own; upgrade Skein there, and a merge keeps the runs of both`,
+    );
+  }
+
   /** Reports a run from a node that did not notice that it was restored. */
   displaced(before: RunId, { runId, shortId }: RunRecord): void {
     this.#context.note(

@@ -6,7 +6,7 @@
  * The metadata file is first written under the name `leaving`. Once it exists, the old log is never
  * opened as the current one, and a restart finishes the renaming.
  */
-import type { CellId, LogIndex, NodeId, RunId } from '../../core/lib/ids.ts';
+import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { DiskGuard } from './disk-guard.ts';
@@ -34,22 +34,22 @@ export interface PreviousLog {
   readonly target: CellId;
   /** The nodes that could lead `target`, as far as this node knows. */
   readonly targetNodes: readonly NodeId[];
-  /** The ID and request key of the log's newest run, which `target` must know before the log is deleted. */
-  readonly newestRun?: readonly [RunId, string];
+  /** The index up to which `target` has imported the log, from level 9 on. */
+  readonly imported?: LogIndex;
 }
 
 /** Reads the metadata of the previous log, or returns undefined if no log is kept. */
 export function readPrevious(disk: DiskReader): PreviousLog | undefined {
   const fields = readSmall(disk, isLeaving(disk) ? LEAVING_FILE : PREVIOUS_FILE);
   if (!Array.isArray(fields)) return undefined;
-  const [cell, agreed, target, targetNodes, newestRun] = fields as [
+  const [cell, agreed, target, targetNodes, imported] = fields as [
     CellId,
     LogIndex,
     CellId,
     NodeId[],
-    [RunId, string]?,
+    LogIndex?,
   ];
-  return { cell, agreed, target, targetNodes, ...(newestRun !== undefined && { newestRun }) };
+  return { cell, agreed, target, targetNodes, ...(imported !== undefined && { imported }) };
 }
 
 /** Reports whether the current log was being set aside when the process ended. */
@@ -123,13 +123,13 @@ function prefixed(disk: DiskReader): string[] {
 }
 
 function* write(disk: Disk, guard: DiskGuard, name: string, previous: PreviousLog): Flow {
-  const { cell, agreed, target, targetNodes, newestRun } = previous;
+  const { cell, agreed, target, targetNodes, imported } = previous;
   const bytes = encodeSmall([
     cell,
     agreed,
     target,
     targetNodes,
-    ...(newestRun === undefined ? [] : [newestRun]),
+    ...(imported === undefined ? [] : [imported]),
   ]);
   yield* wait((done) => storeWhole(disk, guard, name, () => [bytes], done));
 }

@@ -47,7 +47,9 @@ function justStarted(more: object = {}) {
   const { timing } = resolveOptions({}, {});
   const { state } = new TestCell();
   const config = { voters: ['a'], standbys: ['b'] };
-  const acks: { lastAckedSentAt: number }[] = [];
+  const acks: { matchIndex: number }[] = [];
+  // The leader's own term begins at index 10.
+  const raft = { progress: () => acks, term: 7, termAt: (index: number) => (index < 10 ? 3 : 7) };
   const ports = { clock: { wall: () => state.now + 3_600_000 } };
   const context = {
     self: 'a',
@@ -58,7 +60,7 @@ function justStarted(more: object = {}) {
     startedAt: 0,
     now: () => 1000,
   };
-  const replica = { state, config, raft: { progress: () => acks }, ...more } as unknown as Replica;
+  const replica = { state, config, raft, ...more } as unknown as Replica;
   return { acks, elect: () => new RestartDelay(context as unknown as NodeContext, replica) };
 }
 
@@ -69,7 +71,7 @@ test('a node that has followed another leader since it started does not wait', (
 
 test('a node does not wait if the voter that elected it leaves before the first plan', () => {
   const { acks, elect } = justStarted();
-  acks.push({ lastAckedSentAt: 900 });
+  acks.push({ matchIndex: 10 });
   const delay = elect();
   acks.pop();
   assert.equal(delay.isOver, true);
@@ -80,4 +82,10 @@ test('the wait continues when the leader removes its silent standby', () => {
   const delay = justStarted({ config }).elect();
   config.standbys = [];
   assert.equal(delay.isOver, false);
+});
+
+test('a standby that has only acknowledged earlier entries may still have a newer history', () => {
+  const { acks, elect } = justStarted();
+  acks.push({ matchIndex: 9 });
+  assert.equal(elect().isOver, false);
 });

@@ -15,11 +15,11 @@ const pinned = [
   },
   {
     nodes: 30,
-    messages: 7.76,
-    bytes: 947,
-    leaderMessages: 35.33,
-    leaderBytes: 3450,
-    channels: { work: 29, raft: 30, gossip: 173.77 },
+    messages: 7.78,
+    bytes: 949,
+    leaderMessages: 35.27,
+    leaderBytes: 3441,
+    channels: { work: 29, raft: 30, gossip: 174.27 },
   },
   {
     nodes: 100,

@@ -131,5 +131,5 @@ test('partition simulations include disk wipes, upgrades, late joins and roaming
 test("a simulation's replay command includes the --parting value", () => {
   for (const option of ['--parting', '--parting=basic'])
     assert.ok(replayCommand(parseArguments([option]), '1').endsWith(option));
-  assert.throws(() => parseArguments(['--parting=all']), /expected --parting or --parting=basic/);
+  assert.throws(() => parseArguments(['--parting=all']), /expected --parting, --parting=basic or/);
 });

@@ -1,4 +1,4 @@
-/** Encodes and decodes what a merge source sends: a header, its tables, and one chunk per run. */
+/** Encodes and decodes what a merge source sends: a header, its tables, one chunk per run, and its terms. */
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import type { CellId, NodeId } from '../../lib/ids.ts';
 import { readPause } from '../snapshot/restore.ts';
@@ -6,11 +6,7 @@ import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
 import { encodeAuditLog } from '../state/audit.ts';
 import type { DivergedCell, Origin } from '../state/lineage/lineage-state.ts';
 import { encodeDivergedCell, eventPosition, readDivergedCell } from '../state/lineage/lineage.ts';
-import {
-  encodeTermHistory,
-  readTermHistory,
-  type TermHistory,
-} from '../state/lineage/term-history.ts';
+import { encodeTermHistory } from '../state/lineage/term-history.ts';
 import type { ForeignRequest } from '../state/requests/requests.ts';
 import type { CellState, Pause } from '../state/state.ts';
 import { encodeWrites } from '../state/requests/writes.ts';
@@ -33,8 +29,6 @@ export interface MergeHeader {
   readonly divergedCells: readonly DivergedCell[];
   /** The `tombstoneHorizon` of the source cell. */
   readonly tombstoneHorizon: number;
-  /** The terms of the source cell and of the cells before it, from level 9 on. */
-  readonly terms?: TermHistory;
 }
 
 /** The progress and clock of the source cell, sent with every merge chunk. */
@@ -65,7 +59,6 @@ function senderPlain({ position, now, partedAt, level }: Sender): EncodedValue {
 
 export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedValue {
   const { absent, exclusive, requests, requestHorizon, nodeNames, drained, queuePaused } = header;
-  const { terms = [] } = header;
   return [
     'cell',
     senderPlain(sender),
@@ -77,8 +70,7 @@ export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedV
     drained,
     queuePaused === null ? null : [queuePaused.reason, queuePaused.at],
     header.divergedCells.map(encodeDivergedCell),
-    ...(header.tombstoneHorizon === 0 && terms.length === 0 ? [] : [header.tombstoneHorizon]),
-    ...(terms.length === 0 ? [] : [encodeTermHistory(terms)]),
+    ...(header.tombstoneHorizon === 0 ? [] : [header.tombstoneHorizon]),
   ];
 }
 
@@ -108,6 +100,14 @@ export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState
     encodeWrites(writes),
     ...encodeAuditLog(audit),
   ];
+}
+
+/**
+ * Encodes the terms of the source and of the cells before it. From level 9 on, this is the last
+ * chunk, so a target that has these terms has imported everything.
+ */
+export function termsChunk(sender: Sender, { lineage }: CellState): EncodedValue {
+  return ['terms', senderPlain(sender), encodeTermHistory(lineage.terms)];
 }
 
 /**
@@ -166,7 +166,6 @@ export function readMergeHeader(reader: EncodedReader): MergeHeader {
     queuePaused: readPause(reader.listOrNull()),
     divergedCells: each(reader.list(), ITEMS_PER_ENTRY_MAX).map(readDivergedCell),
     tombstoneHorizon: reader.remaining > 0 ? reader.count() : 0,
-    ...(reader.remaining > 0 && { terms: readTermHistory(reader.list()) }),
   };
 }
 

@@ -43,7 +43,7 @@ import {
   type Sender,
 } from './chunks.ts';
 import { shiftTimes } from './clock-offset.ts';
-import { mergeTermHistory } from '../state/lineage/term-history.ts';
+import { mergeTermHistory, readTermHistory } from '../state/lineage/term-history.ts';
 import {
   freeOrigins,
   isIdTaken,
@@ -126,6 +126,8 @@ function unpack(
   if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
   if (what === 'tables' && supports(state.level, 'tables'))
     takeTables(state, command.cell, reader, events);
+  else if (what === 'terms' && supports(state.level, 'termHistory'))
+    mergeTermHistory(state.lineage.terms, readTermHistory(reader.list()), state.cellId);
   else if (what === 'run') {
     const refusal = takeRun(state, command, sender, reader, events);
     if (refusal !== undefined) return refusal;
@@ -148,16 +150,12 @@ function takeHeader(
     hasExpiredRunOf(state, header)
   )
     return refuse('RUN_NOT_FOUND', 'runs have expired here, so all runs must be sent');
-  if (
-    key === HEADER_KEYS.changedRuns &&
-    header.requests.some((one) => one.isKept && isIdTaken(state, one, one.key, one.at))
-  )
+  if (key === HEADER_KEYS.changedRuns && differsBeforeSplit(state, cell, header))
     return refuse(
       'RUN_NOT_FOUND',
       'the two logs differ before the split, so all runs must be sent',
     );
   trackSource(state, cell, header, events);
-  mergeTermHistory(state.lineage.terms, header.terms ?? [], state.cellId);
   if (!supports(state.level, 'mergeFacts')) takeReleasedKeys(state, header, events);
   else if (!supports(sender.level, 'mergeFacts')) {
     rememberForeignKeys(state, migrateForeignKeys(state, header.requests), header.requestHorizon);
@@ -174,6 +172,14 @@ function takeHeader(
     takeLegacyFlags(state, sender, header, events);
   advanceEvents(state, sender.position);
   return ok;
+}
+
+/** Whether the source has other entries than this cell where it believes them to be the same. */
+function differsBeforeSplit(state: CellState, source: CellId, { requests }: MergeHeader): boolean {
+  return (
+    state.lineage.former.some(({ id, isContradicted }) => id === source && isContradicted) ||
+    requests.some((one) => one.isKept && isIdTaken(state, one, one.key, one.at))
+  );
 }
 
 function takeTables(

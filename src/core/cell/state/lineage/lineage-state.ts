@@ -14,6 +14,8 @@ export interface FormerCell {
    * up to here.
    */
   readonly agreed: LogIndex;
+  /** Set if the predecessor's leader had other entries before `agreed`, at an unknown index. */
+  readonly isContradicted?: true;
 }
 
 /** The origin of a run: the cell that it was submitted to, and its number there. */

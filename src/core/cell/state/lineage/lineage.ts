@@ -232,7 +232,12 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
     [
       generation,
       fenceShift,
-      former.map(({ id, last, agreed }) => [id, last, agreed]),
+      former.map(({ id, last, agreed, isContradicted }) => [
+        id,
+        last,
+        agreed,
+        ...(isContradicted ? [true] : []),
+      ]),
       [...homes].flatMap(([own, all]) => all.map(({ cell, number }) => [own, cell, number])),
       Array.from(rivals.values(), encodeDivergedCell),
       movingTo,
@@ -257,7 +262,12 @@ export function readLineage(state: CellState, plain: readonly EncodedValue[]): v
   lineage.generation = reader.count();
   lineage.fenceShift = reader.count();
   for (const item of readers(reader.list(), 'former cell'))
-    lineage.former.push({ id: item.text() as CellId, last: item.count(), agreed: item.count() });
+    lineage.former.push({
+      id: item.text() as CellId,
+      last: item.count(),
+      agreed: item.count(),
+      ...(item.remaining > 0 && item.flag() && { isContradicted: true }),
+    });
   for (const item of readers(reader.list(), 'origin of a run')) {
     const own = item.count();
     const home = { cell: item.text() as CellId, number: item.count() };
