@@ -25,9 +25,9 @@ const pinned = [
     nodes: 100,
     messages: 10.51,
     bytes: 1330,
-    leaderMessages: 74.65,
-    leaderBytes: 6994,
-    channels: { raft: 30, work: 99, gossip: 921.72 },
+    leaderMessages: 74.55,
+    leaderBytes: 6981,
+    channels: { raft: 30, work: 99, gossip: 922.05 },
   },
 ];
 
