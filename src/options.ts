@@ -296,6 +296,11 @@ export interface NodeOptions extends ElasticOptions, IsolationOptions {
    * @default 'auto'
    */
   readonly logFormat: LogFormat | 'auto';
+  /**
+   * Whether the start banner omits a newly generated HTTP token.
+   * @default false
+   */
+  readonly hideToken?: boolean;
 }
 
 export interface PortOption {
@@ -449,6 +454,7 @@ export function resolveOptions(
     blobBytesPerSecond: one('blob-bandwidth', parseBandwidth, fallback.blobBytesPerSecond),
     logLevel: choice('log-level') ?? fallback.logLevel,
     logFormat: choice('log-format') ?? fallback.logFormat,
+    ...(one('hide-token', parseSwitch, false) && { hideToken: true }),
   };
   checkCombinations(options, flags);
   return options;

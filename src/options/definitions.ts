@@ -666,6 +666,13 @@ const optionDefinitions = [
     reference: 'src/options/reference/log-format.md',
   },
   {
+    flag: 'hide-token',
+    env: 'SKEIN_HIDE_TOKEN',
+    group: 'Logging',
+    fallback: 'the banner of the `pretty` format shows a new token once',
+    meaning: 'Omit a newly generated HTTP token from the start banner, for output that is stored.',
+  },
+  {
     flag: '',
     env: 'SKEIN_KEY',
     value: 'KEY',

@@ -116,6 +116,7 @@ const kinds = {
   blobBytesPerSecond: amount,
   logLevel: word('debug', 'info', 'warn', 'error'),
   logFormat: word('auto', 'pretty', 'json'),
+  hideToken: flag,
   modules: any,
   observer: any,
   http: flag,

@@ -129,10 +129,7 @@ async function up(
       ({ name, dataDir } = node);
       stopper.started(node);
       if (isPretty)
-        line(
-          io.stdout,
-          startBlock(node, options, VERSION, painter(hasColour(io, io.stdout)), io.stdout.isTTY),
-        );
+        line(io.stdout, startBlock(node, options, VERSION, painter(hasColour(io, io.stdout))));
       observer.notify({
         // In pretty mode the banner is shown instead, so this event (with the peer ID and all
         // addresses) is logged only at debug level.

@@ -5,23 +5,19 @@ import type { JoinLine, RunningNode } from '../../start/running-node.ts';
 import type { NodeOptions } from '../../options.ts';
 import type { Paint } from './render.ts';
 
-/**
- * Formats the banner: the node's name, the web UI's address, and the command that adds another node.
- * @param isTerminal Whether a new token may be shown. Other output may be logged.
- */
+/** Formats the banner for a terminal: the node's name, the web UI's address, and the command that adds another node. */
 export function startBlock(
   node: RunningNode,
   options: NodeOptions,
   version: string,
   paint: Paint,
-  isTerminal: boolean,
 ): string {
   const rows: [string, string][] = [
     ['Node', paint('bold', node.name)],
     ['Cluster', node.clusterName],
     ['Data', node.dataDir],
     ...node.joinLines.slice(0, 1).map((best): [string, string] => ['Address', addressOf(best)]),
-    ...httpRows(node, paint, isTerminal),
+    ...httpRows(node, options, paint),
   ];
   if (node.hookUrl !== undefined) rows.push(['Webhooks', `${node.hookUrl}/hooks/TRIGGER`]);
   return [
@@ -34,14 +30,12 @@ export function startBlock(
 
 function httpRows(
   { httpUrl, https, httpAccess, newHttpToken }: RunningNode,
+  { hideToken = false }: NodeOptions,
   paint: Paint,
-  isTerminal: boolean,
 ): [string, string][] {
   if (httpUrl === '') return [];
   const token: [string, string][] =
-    newHttpToken === undefined || !isTerminal
-      ? []
-      : [['Token', `${newHttpToken} (newly generated)`]];
+    newHttpToken === undefined || hideToken ? [] : [['Token', `${newHttpToken} (newly generated)`]];
   const tls: [string, string][] =
     https === undefined
       ? []

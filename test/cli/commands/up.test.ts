@@ -81,7 +81,7 @@ test('on a terminal, the startup banner shows the web UI address and suggests `s
   );
 });
 
-test('`skein up` prints no existing cluster key, and no token into a log', async (t) => {
+test('`skein up` does not print an existing cluster key', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(false);
   const running = bed.start(['up', '--log-format', 'pretty'], {
@@ -92,7 +92,19 @@ test('`skein up` prints no existing cluster key, and no token into a log', async
   exit.resolve({ code: 0 });
   const { stdout } = await running.done;
   assert.equal(stdout.includes(secret), false);
-  assert.doesNotMatch(stdout, /new-token-of-http/);
+});
+
+test('a piped banner shows a new token, unless SKEIN_HIDE_TOKEN is set', async (t) => {
+  const bed = new TestBed(t);
+  const banner = async (env: Record<string, string>): Promise<string> => {
+    const { startNode, exit } = fakeStart(true);
+    const running = bed.start(['up', '--log-format', 'pretty'], { startNode, env });
+    await running.saw(/add a node/);
+    exit.resolve({ code: 0 });
+    return (await running.done).stdout;
+  };
+  assert.match(await banner({}), /Token +new-token-of-http/);
+  assert.doesNotMatch(await banner({ SKEIN_HIDE_TOKEN: '1' }), /new-token-of-http/);
 });
 
 test('the startup banner shows the preferred address, with a warning if it is loopback', async (t) => {
