@@ -212,10 +212,18 @@ const columns = (now: number, titles: ReadonlyMap<string, string>): Column<Modul
 ];
 
 /** Adds the requeues to a note. The note of a module that is ready again has them already. */
-function withRequeues({ losses, phase }: ModuleJson, note: string): string {
-  if (losses === 0 || (phase === 'ready' && note !== '')) return note;
-  const requeues = losses === 1 ? 'requeued: node lost' : `requeued ${losses} times: node lost`;
-  return note === '' ? requeues : `${note}; ${requeues}`;
+function withRequeues({ losses, requeues = 0, phase }: ModuleJson, note: string): string {
+  if (losses + requeues === 0 || (phase === 'ready' && note !== '')) return note;
+  const text = requeuesText(losses, requeues);
+  return note === '' ? text : `${note}; ${text}`;
+}
+
+/** @param others The requeues for other reasons than a lost node, such as a drain. */
+function requeuesText(losses: number, others: number): string {
+  const all = losses + others === 1 ? 'requeued' : `requeued ${losses + others} times`;
+  if (losses === 0) return all;
+  if (others === 0) return `${all}: node lost`;
+  return `${all}: node lost ${losses === 1 ? 'once' : `${losses} times`}`;
 }
 
 /**

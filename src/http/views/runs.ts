@@ -226,6 +226,10 @@ const moduleView = z.strictObject({
   nodeId: z.string(),
   attempt: count,
   losses: count,
+  requeues: count.exactOptional().meta({
+    description:
+      'How many of its last eight executions were requeued without a node loss, for example by a drain',
+  }),
   fence: count,
   startedAt: time,
   durationMs: z.number(),

@@ -216,6 +216,11 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   /** How many times a node was lost while running this module. */
   readonly losses: number;
   /**
+   * How many of its last eight executions were requeued without a node loss, for example by a
+   * drain. Absent if none were, and in responses from older nodes.
+   */
+  readonly requeues?: number;
+  /**
    * The fencing token of the last execution, which increases with each execution; 0 before the
    * first.
    */

@@ -48,3 +48,16 @@ test('`runs view` notes requeues, below the row if they do not fit a terminal', 
     /^ValidateEnvironment .* requeued 2 times: node lost$/m,
   );
 });
+
+test('`runs view` notes requeues that no node loss has caused', async (t) => {
+  const bed = new TestBed(t);
+  const api = new FakeNode();
+  await bed.serve(api);
+  const { runId } = await api.submit(fakeSpec());
+  const view = async (losses: number, requeues: number): Promise<string> => {
+    api.module(runId, 'ValidateEnvironment', 'succeeded', { attempt: 1, losses, requeues });
+    return (await bed.run(['runs', 'view', runId])).stdout;
+  };
+  assert.match(await view(0, 1), /^ValidateEnvironment .* requeued$/m);
+  assert.match(await view(1, 2), /^ValidateEnvironment .* requeued 3 times: node lost once$/m);
+});

@@ -182,6 +182,19 @@ test('clients are told that a lost queued claim may have run, and that a returne
   assert.deepEqual(earlier, [0, 1]);
 });
 
+test('a view counts the requeue of a started claim, but not that of a queued one', () => {
+  const cell = filled();
+  const [queued] = cell.queued;
+  const started = queued!.run.modules.find(
+    (module) => module.phase === 'claimed' && !cell.queued.includes(module),
+  )!;
+  cell.release([queued!], 'declined');
+  cell.release([started], 'declined');
+  const { moduleList } = runView(cell.state, started.run, () => '');
+  const requeues = [started, queued!].map(({ index }) => moduleList[index]!.requeues);
+  assert.deepEqual(requeues, [1, undefined]);
+});
+
 test('the late result of a queued claim that was presumed lost still counts', () => {
   const cell = filled();
   const [idle, claimedAgain] = cell.queued;

@@ -357,6 +357,7 @@ export function moduleView(
     nodeId,
     attempt: module.attempt,
     losses: module.losses,
+    ...requeuesField(module),
     // Use the fence of the accepted execution, which is not always the last one claimed.
     fence: module.acceptedFence !== 0 ? module.acceptedFence : module.fence,
     startedAt: module.startedAt,
@@ -389,6 +390,11 @@ export function moduleView(
     ...conditionFieldsOf(spec, isExcused(module)),
     ...waitsForField(module),
   };
+}
+
+function requeuesField({ past }: ModuleRecord): Pick<ModuleView, 'requeues'> {
+  const requeues = past.filter(({ end }) => end === 'returned').length;
+  return requeues === 0 ? {} : { requeues };
 }
 
 /** Omits the log's index, which readers get through the log itself. */
