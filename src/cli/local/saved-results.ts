@@ -12,9 +12,7 @@ import { keepOnlyCache } from '../../core/cell/cache-only.ts';
 import { errorMessage } from '../../errors.ts';
 import { createBackup, type BackupSource } from '../../io/backup/create.ts';
 import { restoreBackup } from '../../io/backup/restore.ts';
-import { RESULTS_FILE } from './cache-directory.ts';
-
-const SIGNATURE = 'skein results 1\n';
+import { partialName, RESULTS_FILE, SIGNATURE } from './cache-directory.ts';
 
 /**
  * Restores the results into an empty data directory.
@@ -45,7 +43,7 @@ export async function saveResults(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const file = join(cacheDir, RESULTS_FILE);
-  const partial = `${file}.${node.runtime.context.self.slice(-8)}.partial`;
+  const partial = join(cacheDir, partialName(node.runtime.context.self));
   async function* content(): AsyncGenerator<Uint8Array> {
     yield Buffer.from(SIGNATURE);
     yield* createBackup(node, signal, (state) => keepOnlyCache(state, usingSecrets));
