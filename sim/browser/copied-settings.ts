@@ -5,7 +5,7 @@
 import type { SimPipeline, Step } from './pipelines.ts';
 import { DECLARED_DURATIONS } from '../own-pipeline/durations.ts';
 import { ITEM_FIELDS, simulatedRun, without } from '../own-pipeline/simulated.ts';
-import { remarksOn, type Simplification } from '../own-pipeline/remarks.ts';
+import { commonSimplifications, remarksOn, type Simplification } from '../own-pipeline/remarks.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { DEADLINE_MS_MIN } from '../../src/records/limits.ts';
 
@@ -35,11 +35,19 @@ const simplifications: readonly Simplification[] = [
     appliesTo: ({ wait }) => wait !== undefined,
     text: 'a wait starts again, and an approval or event arrives after a second',
   },
-  { appliesTo: ({ cache }) => cache === true, text: 'no cached result is reused' },
+  {
+    appliesTo: ({ requires }) => requires.memory > 0 || requires.gpu !== undefined,
+    text: 'the nodes that meet the requirements have unlimited memory and GPUs',
+  },
+  {
+    appliesTo: ({ excusedItems }) => excusedItems !== undefined,
+    text: 'the `continue-on-error` of single items does not apply',
+  },
   {
     appliesTo: ({ foreach }) => foreach !== undefined && foreach.source.type !== 'list',
     text: 'simulated as one execution, unless its items are already known',
   },
+  ...commonSimplifications,
 ];
 
 /** @param ageMs The time that has already passed of the run's deadline. */

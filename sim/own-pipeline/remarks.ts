@@ -14,35 +14,11 @@ export interface Simplification {
   readonly text: string;
 }
 
-const simplifications: readonly Simplification[] = [
-  {
-    appliesTo: hasComputedItems,
-    text: "simulated as one execution, because the foreach items come from another module's output",
-  },
-  {
-    appliesTo: ({ requires, foreach }) =>
-      restrictsNodes(requires) ||
-      (foreach?.source.type === 'list' && foreach.source.requires?.some(restrictsNodes) === true),
-    text: 'every simulated node meets the requirements, and has unlimited memory and GPUs',
-  },
-  {
-    appliesTo: hasUnknownCondition,
-    text: '`if` is assumed to be true, because it reads a value that only a real run has',
-  },
-  {
-    appliesTo: ({ wait }) => wait !== undefined && wait.kind !== 'duration',
-    text: 'the approval or event is assumed to arrive after the default duration',
-  },
+/** These apply both to a pipeline and to the copy of a real run. */
+export const commonSimplifications: readonly Simplification[] = [
   {
     appliesTo: ({ cache }) => cache === true,
     text: 'no cached result is reused',
-  },
-  {
-    appliesTo: (module) =>
-      (module.files?.inputs.length ?? 0) > 0 ||
-      module.foreach?.source.type === 'param' ||
-      submittedRows(module).some((row) => filesOfRow(row).length > 0),
-    text: 'transferring the input files takes almost no time',
   },
   {
     appliesTo: ({ container, serviceContainers, packages, npmPackages, caches }) =>
@@ -69,6 +45,35 @@ const simplifications: readonly Simplification[] = [
     appliesTo: ({ action }) => kindOf(action).requiredFunction !== undefined,
     text: 'runs as a command on any node instead of as a registered function',
   },
+];
+
+const simplifications: readonly Simplification[] = [
+  {
+    appliesTo: hasComputedItems,
+    text: "simulated as one execution, because the foreach items come from another module's output",
+  },
+  {
+    appliesTo: ({ requires, foreach }) =>
+      restrictsNodes(requires) ||
+      (foreach?.source.type === 'list' && foreach.source.requires?.some(restrictsNodes) === true),
+    text: 'every simulated node meets the requirements, and has unlimited memory and GPUs',
+  },
+  {
+    appliesTo: hasUnknownCondition,
+    text: '`if` is assumed to be true, because it reads a value that only a real run has',
+  },
+  {
+    appliesTo: ({ wait }) => wait !== undefined && wait.kind !== 'duration',
+    text: 'the approval or event is assumed to arrive after the default duration',
+  },
+  {
+    appliesTo: (module) =>
+      (module.files?.inputs.length ?? 0) > 0 ||
+      module.foreach?.source.type === 'param' ||
+      submittedRows(module).some((row) => filesOfRow(row).length > 0),
+    text: 'transferring the input files takes almost no time',
+  },
+  ...commonSimplifications,
 ];
 
 /** Returns one note for each simplification that applies to the run. */

@@ -134,6 +134,18 @@ test("a copy of the cluster keeps a run's max-parallel and the rest of its deadl
   assert.equal(await phaseWith('deadline: 12s\nmax-parallel: 1'), 'failed');
 });
 
+test('a copy of the cluster names the settings that it cannot simulate', async () => {
+  const text = `name: film
+modules:
+  big: { run: x, requires: { memory: 8GB } }
+  boxed: { run: x, container: localhost/tools }
+`;
+  const spec = await compileRun(await loadPipeline({ text, file: 'film.yaml', directory: null }));
+  const remarks = copySettings(spec, 0).remarks.join('\n');
+  assert.match(remarks, /^big: .*unlimited memory/m);
+  assert.match(remarks, /^boxed: preparing images/m);
+});
+
 test('a live cluster can be simulated despite duplicate or empty names, dead nodes or too many nodes', () => {
   const many = Array.from({ length: 40 }, (_, at) =>
     node(at < 2 ? 'pi' : at === 2 ? '' : `m${at}`, { role: at < 5 ? 'voter' : 'worker' }),
