@@ -144,7 +144,11 @@ export class ForkWatch {
   #askSilentVoter(): void {
     const { replica, leaderSilentMs } = this.#hooks.host();
     const voter = replica === undefined ? '' : soleVoterOf(replica.config);
-    if (voter !== '' && leaderSilentMs > this.#context.timing.electionMs) this.#request(voter);
+    const { electionMs, stalledMs } = this.#context.timing;
+    if (voter === '' || leaderSilentMs <= electionMs) return;
+    // A node that is no longer a member has no leader in its outdated log, and must not keep asking.
+    const hasAnswered = this.#peers.get(voter)?.received !== undefined;
+    this.#request(voter, hasAnswered ? stalledMs : REQUEST_AGAIN_MS);
   }
 
   /**
@@ -241,10 +245,10 @@ export class ForkWatch {
     return supports(Math.min(level, ports.transport.levelOf(node)), 'termHistory');
   }
 
-  #request(node: NodeId): void {
+  #request(node: NodeId, intervalMs = REQUEST_AGAIN_MS): void {
     if (!this.#context.isConnected(node) || !this.#compares(node)) return;
     const peer = this.#peer(node);
-    if (this.#context.now() - peer.requestedAt < REQUEST_AGAIN_MS) return;
+    if (this.#context.now() - peer.requestedAt < intervalMs) return;
     peer.requestedAt = this.#context.now();
     this.#send(node, 'request');
   }
