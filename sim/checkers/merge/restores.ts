@@ -57,7 +57,7 @@ export class RestoreChecker implements Checker {
 
   /**
    * @param logs What the disks of all nodes have now that one of them has been restored.
-   * @param hadLastCopy Whether committed entries may be gone for good, which counts as a fork too.
+   * @param hadLastCopy Whether committed entries may be lost, which counts as a fork too.
    */
   restored(logs: readonly StoredLog[], hadLastCopy: boolean): void {
     this.hasForked ||= hadLastCopy;

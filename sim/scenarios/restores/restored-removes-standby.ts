@@ -1,4 +1,4 @@
-/** A restored leader has run alone for so long that it has removed its standby for good. */
+/** A restored leader has run alone for so long that it has permanently removed its standby. */
 import { pairOf, TWO_NODES } from '../apart.ts';
 import { putBack } from '../../faults/restores.ts';
 import type { Scenario } from '../scenario.ts';
