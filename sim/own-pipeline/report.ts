@@ -97,12 +97,16 @@ function workRows({ cluster, events }: OwnRun, record: RunRecord | undefined): R
       ([name, executions]) =>
         `${name} (${executions.map((execution) => executionText(execution, record, events.length > 0)).join(', then ')})`,
     );
-  const recorded = record.modules.filter(({ phase }) => phase === 'succeeded').length;
+  // A module with items is not executed itself.
+  const modules = record.modules.filter(
+    ({ item, template }) => item !== -1 || !record.expansions.has(template),
+  );
+  const recorded = modules.filter(({ phase }) => phase === 'succeeded').length;
   const extra = count - byModule.size;
   return [
     [
       'modules',
-      `${recorded} of ${record.modules.length} recorded${cluster.violation === undefined ? ', none twice' : ''}; ${plural(count, 'execution')}${extra === 0 ? ', none repeated' : `, ${extra} repeated`}`,
+      `${recorded} of ${modules.length} recorded${cluster.violation === undefined ? ', none twice' : ''}; ${plural(count, 'execution')}${extra === 0 ? ', none repeated' : `, ${extra} repeated`}`,
     ],
     ...(again.length === 0 ? [] : [['repeated', named(again)] as Row]),
     ...(events.length === 0 ? leaseRows([...byModule.values()]) : []),
