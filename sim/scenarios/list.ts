@@ -100,6 +100,7 @@ import { duplicateApart } from './merged-runs/requests/duplicate-apart.ts';
 import { temporaryNodes } from './membership/temporary-nodes.ts';
 import { restoredLeader } from './restores/restored-leader.ts';
 import { restoredTermReused } from './restores/restored-term-reused.ts';
+import { restoredAfterStop } from './restores/restored-after-stop.ts';
 import { restoredAfterTakeover } from './restores/restored-after-takeover.ts';
 import { restoredStandby } from './restores/restored-standby.ts';
 import { restoredVoter } from './restores/restored-voter.ts';
@@ -306,6 +307,7 @@ export const scenarios: readonly Scenario[] = [
   restoredLeader,
   restoredTermReused,
   restoredAfterTakeover,
+  restoredAfterStop,
   restoredStandby,
   restoredVoter,
   restoredFounder,

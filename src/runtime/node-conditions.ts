@@ -133,5 +133,6 @@ function logLevelOf(code: ConditionCode): NoteLevel {
   // Each bootstrap address has had a warning of its own.
   if (code === 'bootstrap-failed') return 'debug';
   if (code === 'nodejs-bug') return 'warn';
+  if (code === 'older-state') return 'error';
   return isNotice({ code }) ? 'info' : 'error';
 }

@@ -359,7 +359,10 @@ export class NodeRuntime {
       role: () => finder.followLeader(),
       configured: () => this.worker.lease.review(),
       founded: (cell) => finder.setCell(cell),
-      tookOver: (cell, before) => finder.tookOver(cell, before),
+      tookOver: (cell, before) => {
+        this.forks.tookOver();
+        finder.tookOver(cell, before);
+      },
       knownNode: (node) => this.beacons.node(node),
       checkSuspended: () => this.#suspend.check(),
       hasJustWoken: () => this.#suspend.hasJustWoken,

@@ -5,6 +5,7 @@
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { listTokens } from '../../../src/runtime/client/access-queries.ts';
+import { reportedConditions } from '../../../src/runtime/cluster/reported-conditions.ts';
 import { takeImage, type DiskImage } from '../../faults/restores.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import type { SimNode } from '../../sim-node.ts';
@@ -117,14 +118,15 @@ function demandChangesKept(scene: Scene, story: Story, metAt: number): void {
 
 /** Requires that some node's conditions say that this node came back from an older state. */
 export function demandReported(scene: Scene, restored: SimNode): string {
-  const texts = scene.cluster.nodes
-    .flatMap(({ runtime }) => [
-      ...runtime!.context.troubles.list(),
-      ...(runtime!.host.autopilot?.conditions() ?? []),
-    ])
-    .filter(({ code }) => code === 'older-state')
-    .map(({ text }) => text);
-  const report = texts.find((text) => text.includes(restored.name));
+  const conditions = scene.cluster.nodes
+    .flatMap(({ runtime }) =>
+      reportedConditions(runtime!.context, runtime!.host.leader, runtime!.host.autopilot),
+    )
+    .filter(({ code }) => code === 'older-state');
+  const texts = conditions.map(({ text }) => text);
+  const report = conditions.find(
+    ({ node, text }) => node === restored.id || text.includes(restored.name),
+  )?.text;
   scene.demand(
     'S221',
     report !== undefined,

@@ -21,6 +21,7 @@ const notices = new Set([
   'going-to-sleep',
   'rehearsal',
   'nodejs-bug',
+  'older-state',
 ]);
 
 /** Whether a condition leaves the cluster healthy, as the intended effect of an option does. */

@@ -125,6 +125,11 @@ export class ForkWatch {
     this.#request(leader);
   }
 
+  tookOver(): void {
+    const { replica } = this.#hooks.host();
+    if (replica !== undefined) this.#report.tookOver(replica.state);
+  }
+
   /** Reports a run that a merge has imported under a new ID. */
   displaced(before: RunId, run: RunRecord): void {
     this.#report.displaced(before, run);
@@ -195,7 +200,7 @@ export class ForkWatch {
     const fork =
       findFork(own, { node, history: received.history }) ?? this.#forgottenVote(replica, received);
     if (fork === undefined) return undefined;
-    if (fork.later === self) this.#leave(replica, fork, node);
+    if (fork.later === self) this.#leave(fork, node);
     else {
       this.#foundLater(node, fork.restored);
       this.#request(node);
@@ -223,13 +228,13 @@ export class ForkWatch {
     this.#laterAt.set(node, this.#context.now());
   }
 
-  #leave(replica: Replica, fork: Fork, witness: NodeId): void {
+  #leave(fork: Fork, witness: NodeId): void {
     const host = this.#hooks.host();
     this.#isComparisonDue = host.busy;
     if (host.busy) return;
     if (host.previous !== undefined) return this.#dropPartialLog();
     this.#send(witness, 'leaving');
-    this.#report.foundHere(fork, witness, replica);
+    this.#report.foundHere(fork, witness);
     host.leaveFork(true, { witness, succession: { fork } });
   }
 

@@ -1,57 +1,62 @@
 /** Tells users that a node came back from an older state, and what the merge has kept. */
 import type { Fork } from '../../core/cell/merge/fork.ts';
 import { isAwaited } from '../../core/cell/rules/partitions/diverged-cells.ts';
-import { parseRunId } from '../../core/cell/spec/run-id.ts';
+import { parseRunId, runIdOf } from '../../core/cell/spec/run-id.ts';
 import { findRun } from '../../core/cell/state/accessors.ts';
-import { originOf, TRIGGER_ORIGIN_MIN } from '../../core/cell/state/lineage/lineage.ts';
+import { originsOf, TRIGGER_ORIGIN_MIN } from '../../core/cell/state/lineage/lineage.ts';
 import { answeredRun } from '../../core/cell/state/requests/requests.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
-import type { CellId, NodeId, RunId } from '../../core/lib/ids.ts';
+import type { NodeId, RunId } from '../../core/lib/ids.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { formatList } from '../../core/text/list.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import { OLDER_STATE_SHOWN_MS } from '../limits.ts';
-import type { Replica } from '../member/replica.ts';
 
 /** A condition names this many changed IDs. The log has them all. */
 const NEW_IDS_SHOWN_MAX = 3;
 
-type RunName = Pick<RunRecord, 'requestKey' | 'runId' | 'shortId'>;
-
-/** What this node had when it left the fork. */
-interface LeftBranch {
-  readonly cell: CellId;
+/** The fork that this node has left. */
+interface LeftFork {
+  readonly fork: Fork;
   readonly witness: NodeId;
-  /** The start of the report, which says who came back. */
-  readonly cause: string;
+  /** Undefined until the successor has replayed the whole log. */
+  had?: BranchRuns;
+}
+
+interface BranchRuns {
   readonly requestKeys: ReadonlySet<string>;
-  /** The runs that this branch has accepted since the fork. */
-  readonly accepted: readonly RunName[];
+  /** The runs that the branch has accepted since the fork, with the IDs that they were given. */
+  readonly accepted: readonly { readonly requestKey: string; readonly runId: RunId }[];
 }
 
 export class RestoreReport {
   readonly #context: NodeContext;
   /** Set until the merge has finished. */
-  #left: LeftBranch | undefined;
+  #left: LeftFork | undefined;
 
   constructor(context: NodeContext) {
     this.#context = context;
   }
 
   /** Reports that this node has the later branch, which it is about to leave. */
-  foundHere(fork: Fork, witness: NodeId, { cell, state }: Replica): void {
-    const cause = this.#cause(fork);
-    const accepted = [...state.runs.values()]
-      .filter(({ number }) => {
-        const home = originOf(state, number);
-        return (
-          home.cell === fork.cell && home.number > fork.common && home.number < TRIGGER_ORIGIN_MIN
-        );
-      })
-      .map(({ requestKey, runId, shortId }) => ({ requestKey, runId, shortId }));
-    this.#left = { cell, witness, cause, accepted, requestKeys: new Set(state.requests.keys()) };
-    this.#show(`${cause}; a merge with ${this.#context.nameOf(witness)} keeps the runs of both`);
+  foundHere(fork: Fork, witness: NodeId): void {
+    this.#left = { fork, witness };
+    const name = this.#context.nameOf(witness);
+    this.#show(`${this.#cause(fork)}; a merge with ${name} keeps the runs of both`);
+  }
+
+  /** Notes the runs of the branch. Call this with the first state of each successor. */
+  tookOver(state: CellState): void {
+    if (this.#left === undefined || this.#left.had !== undefined) return;
+    const { cell, common } = this.#left.fork;
+    const accepted = [...state.runs.values()].flatMap(({ number, requestKey }) => {
+      const home = originsOf(state, number).find((origin) => origin.cell === cell);
+      const isLater =
+        home !== undefined && home.number > common && home.number < TRIGGER_ORIGIN_MIN;
+      return isLater ? { requestKey, runId: runIdOf(cell, home.number) } : [];
+    });
+    this.#left.had = { accepted, requestKeys: new Set(state.requests.keys()) };
   }
 
   foundOnPeer(fork: Pick<Fork, 'later' | 'restored'>): void {
@@ -87,39 +92,49 @@ export class RestoreReport {
   tick(host: CellHost): void {
     const { replica } = host;
     const left = this.#left;
-    if (left === undefined || replica === undefined || replica.cell === left.cell) return;
+    if (left?.had === undefined || replica === undefined) return;
     const isJoined = host.isMember && replica.appliedIndex >= replica.raft.configIndex;
     if (!isJoined || isAwaited(replica.state, left.witness)) return;
     this.#left = undefined;
-    this.#merged(left, replica.state);
+    this.#merged(left.fork, left.had, replica.state);
   }
 
-  #merged({ cause, requestKeys, accepted }: LeftBranch, state: CellState): void {
+  #merged(fork: Fork, { requestKeys, accepted }: BranchRuns, state: CellState): void {
     const regained = [...state.runs.values()].filter((run) => !requestKeys.has(run.requestKey));
-    const newIds = accepted.flatMap(({ requestKey, runId, shortId }) => {
+    const newIds = accepted.flatMap(({ requestKey, runId }) => {
       const run = answeredRun(state, requestKey);
       if (run === undefined || findRun(state, runId)?.requestKey === requestKey) return [];
-      return { before: runId, after: run.runId, text: `${shortId} is now ${run.shortId}` };
+      const text = `${parseRunId(runId).short} is now ${run.shortId}`;
+      return { before: runId, after: run.runId, text };
     });
-    const kept = `${cause}; the merge kept ${formatCount(regained.length, 'newer run')} that it lacked, and ${formatCount(accepted.length, 'run')} that it had accepted since`;
-    const withIds = (max: number): string => {
-      if (newIds.length === 0) return kept;
+    const kept = formatList([
+      regained.length === 0
+        ? 'the newer changes'
+        : `${formatCount(regained.length, 'newer run')} that it lacked`,
+      ...(accepted.length === 0
+        ? []
+        : [`${formatCount(accepted.length, 'run')} that it had accepted since`]),
+    ]);
+    const report = (max: number): string => {
+      const text = `${this.#cause(fork)}; the merge kept ${kept}`;
+      if (newIds.length === 0) return text;
       const changes = formatList(
-        newIds.map(({ text }) => text),
+        newIds.map((one) => one.text),
         { max },
       );
-      return `${kept}; ${newIds.length === 1 ? 'one ID' : 'some IDs'} belonged to earlier runs, so ${changes}`;
+      return `${text}; of those, ${changes}, because earlier runs keep their IDs`;
     };
-    this.#context.note('warn', 'older-state-merged', withIds(Infinity), {
+    this.#context.note('warn', 'older-state-merged', report(Infinity), {
       newIds: Object.fromEntries(newIds.map(({ before, after }) => [before, after])),
     });
-    this.#show(withIds(NEW_IDS_SHOWN_MAX));
+    this.#show(report(NEW_IDS_SHOWN_MAX));
   }
 
   #cause({ restored, later }: Pick<Fork, 'later' | 'restored'>): string {
-    const { nameOf } = this.#context;
-    if (restored !== '') return `${nameOf(restored)} came back from an older state`;
-    return `${nameOf(later)} or one of its voters came back from an older state`;
+    const { self, nameOf } = this.#context;
+    const node = restored || later;
+    const name = node === self ? 'this node' : nameOf(node);
+    return `${restored === '' ? `${name} or one of its voters` : name} came back from an older state`;
   }
 
   #show(text: string): void {

@@ -110,7 +110,8 @@ export class Autopilot {
     return [...this.#evicted].flatMap(([member, at]) => {
       if (now - at > OLDER_STATE_SHOWN_MS) return [];
       const node = nodeOfMember(member);
-      const text = `${this.#context.nameOf(node)} came back from an older state; the other nodes have kept all runs, and give it a new copy`;
+      const text =
+        'this node came back from an older state; the others have kept all runs, and give it a new copy';
       return { node, code: 'older-state', text, forMs: Math.round(now - at) };
     });
   }

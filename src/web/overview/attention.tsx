@@ -170,7 +170,7 @@ function Drain({ nodeId, name }: { nodeId: string; name: string }) {
 
 function conditions(): Problem[] {
   return (status.value?.troubles ?? [])
-    .filter((condition) => !isNotice(condition))
+    .filter((condition) => !isNotice(condition) || condition.code === 'older-state')
     .map(({ nodeId, name, code, text, forMs }) => ({
       key: `${nodeId} ${code}`,
       text: (
@@ -179,13 +179,14 @@ function conditions(): Problem[] {
           <span class="muted small">for {roughDuration(forMs)}</span>
         </>
       ),
-      actions:
-        code === 'bootstrap-failed' ? (
-          <InlineCodeText text="Run `skein doctor` on its host" />
-        ) : (
-          <Drain nodeId={nodeId} name={name} />
-        ),
+      actions: conditionActions(code, nodeId, name),
     }));
+}
+
+function conditionActions(code: string, nodeId: string, name: string): Problem['actions'] {
+  if (code === 'bootstrap-failed') return <InlineCodeText text="Run `skein doctor` on its host" />;
+  if (code === 'older-state') return <span class="muted small">Nothing to do</span>;
+  return <Drain nodeId={nodeId} name={name} />;
 }
 
 function fullDisks(): Problem[] {

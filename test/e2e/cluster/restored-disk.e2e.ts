@@ -45,9 +45,11 @@ scenario('a leader that is restored from an image loses nothing', { size: 2 }, a
   cpSync(image, leader.dataDir, { recursive: true, preserveTimestamps: true });
   const restored = await cluster.launch(leader.name);
   const other = await cluster.launch(standby!.name);
-  const expected = `${leader.name} came back from an older state; the merge kept 1 newer run`;
+  const expected = 'this node came back from an older state; the merge kept 1 newer run';
   await until('the other node reports the merge', async () =>
-    (await other.status()).troubles?.some(({ text }) => text.startsWith(expected)),
+    (await other.status()).troubles?.some(
+      ({ name, text }) => name === leader.name && text.startsWith(expected),
+    ),
   );
   assert.ok(restored.event('older-state') && other.event('older-state'));
   for (const { name } of [restored, other]) assert.deepEqual(await runIds(name), before);
