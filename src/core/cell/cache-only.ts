@@ -57,12 +57,17 @@ function cancelUnfinished(state: CellState): void {
     apply(state, state.appliedIndex + 1, { type: 'cancel', now, run, reason });
 }
 
-/** Drops the values and the last lines of a module, which may be derived from a secret. */
+/**
+ * Drops whatever of a module may be derived from a secret. That includes the hashes of its artifacts
+ * and logs, against which a guess could be checked.
+ */
 function forgetOutput(state: CellState, module: ModuleRecord): void {
-  const { outcome, executions } = module;
   const writable = editModule(state, module);
-  if (outcome !== null) writable.outcome = { ...outcome, values: {}, tail: '' };
-  writable.executions = executions.map((execution) => ({ ...execution, tail: '' }));
+  writable.executions = [];
+  writable.checkpoint = null;
+  if (module.outcome === null) return;
+  const { ok, error, exitCode, startedAt, durationMs } = module.outcome;
+  writable.outcome = { ok, error, exitCode, startedAt, durationMs, values: {}, tail: '' };
 }
 
 /** @param finished The runs in the order in which they ended. */

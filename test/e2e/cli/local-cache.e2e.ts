@@ -59,6 +59,10 @@ scenario('--local with --cache-dir', {}, async (cluster, step) => {
     assert.ok(bytes.length < 100_000, `${bytes.length} bytes`);
     const { runs, tables } = await savedState();
     assert.deepEqual([runs.size, tables.secrets.rows.size], [1, 0]);
+    // The hash of `signed` would let anyone check a guess of the secret.
+    const [saved] = runs.values();
+    const artifacts = saved!.modules.flatMap(({ outcome }) => Object.keys(outcome?.files ?? {}));
+    assert.deepEqual(artifacts, ['made']);
   });
 
   await step('a run that timed out is not continued', async () => {
