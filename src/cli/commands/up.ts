@@ -181,6 +181,7 @@ function nodeObserver(
     format: isPretty ? 'pretty' : 'json',
     output: io.stdout,
     colour: hasColour(io, io.stdout),
+    isTerminal: io.stdout.isTTY === true,
     bindings,
     secrets,
     now: io.now,

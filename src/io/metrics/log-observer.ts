@@ -26,6 +26,11 @@ export interface LogInit {
    */
   readonly colour?: boolean;
   /**
+   * Whether a person reads the output, rather than a file or a program that needs all fields.
+   * @default false
+   */
+  readonly isTerminal?: boolean;
+  /**
    * Returns the wall-clock time in ms.
    * @default Date.now
    */
@@ -91,9 +96,16 @@ const PEER_ID = /\b12D3Koo\w{45}/;
 
 /**
  * Returns the writer for the human-readable format. It omits protocol fields and peer IDs from
- * `info` lines, and fields that repeat the message from all lines, unless the log level is `debug`.
+ * `info` lines, and on a terminal the fields that repeat the message, unless the log level is `debug`.
  */
-function prettyWriter({ level: minimum, output, colour = false, now = Date.now }: LogInit): Write {
+function prettyWriter({
+  level: minimum,
+  output,
+  colour = false,
+  isTerminal = false,
+  now = Date.now,
+}: LogInit): Write {
+  const omitsRepeats = isTerminal && minimum !== 'debug';
   const paint = (style: (typeof colours)[NoteLevel], text: string): string =>
     colour ? styled(style, text) : text;
   return ({ level, event, message, data }) => {
@@ -104,7 +116,7 @@ function prettyWriter({ level: minimum, output, colour = false, now = Date.now }
     const isBrief = level === 'info' && minimum !== 'debug';
     const pairs = Object.entries(rest)
       .filter(([, value]) => value !== message)
-      .filter(([key, value]) => minimum === 'debug' || !isRepeated({ event, message }, key, value))
+      .filter(([key, value]) => !omitsRepeats || !isRepeated({ event, message }, key, value))
       .filter(
         ([key, value]) => !isBrief || !(protocolFields.has(key) || PEER_ID.test(shown(value))),
       )

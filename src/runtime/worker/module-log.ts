@@ -25,6 +25,9 @@ const STOPS: ReadonlySet<string> = new Set([
   PROGRAM_MISSING,
 ]);
 
+/** Logs often leave the cluster, so they do not show items such as URLs, which may hold credentials. */
+const SHORT_WORDS = /^[\w.+-]{1,16}(?:,? [\w.+-]{1,16}){0,3}$/;
+
 type Result = 'succeeded' | 'failed' | 'stopped';
 type Counts = Record<'started' | Result, number>;
 type Logged = Pick<Execution, 'runId' | 'runName' | 'attempt' | 'item'> & {
@@ -126,5 +129,5 @@ function titleOf({ name, rows }: Logged['spec'], item: Logged['item']): string {
   const value = item?.written ?? item?.value ?? null;
   if (value === null) return name;
   const [itemName = ''] = rows === undefined ? valueNames([value]) : rowNames([value]);
-  return itemName === '' ? name : `${name.replace(/\[\d+\]$/, '')} (${itemName})`;
+  return SHORT_WORDS.test(itemName) ? `${name.replace(/\[\d+\]$/, '')} (${itemName})` : name;
 }

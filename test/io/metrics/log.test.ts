@@ -155,13 +155,15 @@ test('metrics track only a limited number of distinct event types', () => {
   assert.equal(counts.counts().get(OTHER_EVENTS), 10);
 });
 
-test('pretty logs omit the fields that the message has, except at debug level', () => {
+test('pretty logs omit the fields that the message has, except in a pipe or at debug level', () => {
   const ended = {
     ...note,
     event: 'module-ended',
     message: 'module a of ci failed after 1.5 s',
     data: { runId: 'r', module: 'a', result: 'failed', durationMs: 1500, code: 'fail' },
   };
-  assert.match(log([ended], { format: 'pretty', level: 'info' }), /1\.5 s code=fail\n$/);
-  assert.match(log([ended], { format: 'pretty', level: 'debug' }), /module=a result=failed/);
+  const terminal = { format: 'pretty', level: 'info', isTerminal: true } as const;
+  assert.match(log([ended], terminal), /1\.5 s code=fail\n$/);
+  assert.match(log([ended], { ...terminal, isTerminal: false }), /runId=r module=a/);
+  assert.match(log([ended], { ...terminal, level: 'debug' }), /module=a result=failed/);
 });

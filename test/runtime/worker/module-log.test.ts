@@ -51,9 +51,9 @@ test('a node logs only summaries of short modules once its logging rate limit is
   ]);
 });
 
-test('a node logs an item under its value', () => {
+test('a node logs an item under its value, if that is a few short words', () => {
   const { world, log } = fixture();
-  for (const value of ['linux', { os: 'linux', python: '3.13' }, null])
+  for (const value of ['linux', { os: 'linux', python: '3.13' }, null, 'https://u:pw@example.org'])
     log.started({
       ...execution,
       spec: { name: 'build[0]' },
@@ -62,6 +62,7 @@ test('a node logs an item under its value', () => {
   assert.deepEqual(world.lines, [
     'module build (linux) of ci started',
     'module build (linux, 3.13) of ci started',
+    'module build[0] of ci started',
     'module build[0] of ci started',
   ]);
 });
