@@ -233,5 +233,10 @@ export function splitList(text: string): string[] {
 /** Splits the value of a flag into addresses. A value without any is kept, so that it is refused. */
 export function splitAddresses(text: string): string[] {
   const addresses = splitList(text);
-  return addresses.length === 0 ? [text] : addresses;
+  return addresses.length === 0 || hasCommaInPath(text) ? [text] : addresses;
+}
+
+/** Whether the text is one multiaddr whose HTTP path has a comma. */
+function hasCommaInPath(text: string): boolean {
+  return /^\/[^,]*\/http-path\/[^/]*,[^/]+(?:\/[^,]*)?$/.test(text);
 }

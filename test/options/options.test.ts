@@ -368,5 +368,7 @@ test('flags for addresses take comma-separated lists, and other flags keep their
   assert.deepEqual(bootstrap, ['/dns/a/tcp/1', '/dns/b/tcp/2', '/dns/c/tcp/3']);
   assert.deepEqual(announce, ['/dns/d/tcp/4', '/dns/e/tcp/5']);
   assert.match(JSON.stringify(shares), /\/mnt\/a,b/);
+  const proxied = '/dns4/h.example/tcp/443/wss/http-path/a,b';
+  assert.equal(resolveOptions({ bootstrap: [proxied] }, {}).bootstrap.length, 1);
   assert.throws(() => resolveOptions({ bootstrap: [','] }, {}), { code: 'OPTION_INVALID' });
 });
