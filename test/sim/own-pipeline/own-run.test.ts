@@ -103,7 +103,7 @@ test('the simulator expands a literal foreach list, but treats a computed list a
   const { exitCode, row, lines } = await runText(t, text, []);
   assert.equal(exitCode, EXIT_OK, lines.join('\n'));
   assert.match(row('note'), /^made: simulated as one execution, because /);
-  assert.equal(row('modules'), '6 of 6 recorded, none twice; 5 executions, none repeated');
+  assert.equal(row('modules'), '5 of 5 recorded, none twice; 5 executions, none repeated');
 });
 
 test('the simulator creates one item per submitted file', async (t) => {
@@ -116,11 +116,11 @@ test('the simulator creates one item per submitted file', async (t) => {
     `one=${import.meta.filename}`,
   ]);
   assert.equal(exitCode, EXIT_OK, lines.join('\n'));
-  assert.equal(row('modules'), '3 of 3 recorded, none twice; 2 executions, none repeated');
+  assert.equal(row('modules'), '2 of 2 recorded, none twice; 2 executions, none repeated');
   const blob = `blob:${cidOf('raw', new Uint8Array(32))}`;
   assert.equal(
     (await runText(t, text, ['-p', `src=${blob}`, '-p', `one=${blob}`])).row('modules'),
-    '2 of 2 recorded, none twice; 1 execution, none repeated',
+    '1 of 1 recorded, none twice; 1 execution, none repeated',
   );
 });
 
