@@ -22,6 +22,7 @@ const notices = new Set([
   'rehearsal',
   'nodejs-bug',
   'older-state',
+  'bootstrap-failed',
 ]);
 
 /** Whether a condition leaves the cluster healthy, as the intended effect of an option does. */

@@ -168,9 +168,16 @@ function Drain({ nodeId, name }: { nodeId: string; name: string }) {
   );
 }
 
+/** These leave the cluster healthy, but no option has asked for them. */
+const SHOWN_NOTICES: ReadonlySet<string> = new Set([
+  'older-state',
+  'bootstrap-failed',
+  'nodejs-bug',
+]);
+
 function conditions(): Problem[] {
   return (status.value?.troubles ?? [])
-    .filter((condition) => !isNotice(condition) || condition.code === 'older-state')
+    .filter((condition) => !isNotice(condition) || SHOWN_NOTICES.has(condition.code))
     .map(({ nodeId, name, code, text, forMs }) => ({
       key: `${nodeId} ${code}`,
       text: (
@@ -184,7 +191,8 @@ function conditions(): Problem[] {
 }
 
 function conditionActions(code: string, nodeId: string, name: string): Problem['actions'] {
-  if (code === 'bootstrap-failed') return <InlineCodeText text="Run `skein doctor` on its host" />;
+  if (code === 'bootstrap-failed' || code === 'nodejs-bug')
+    return <InlineCodeText text="Run `skein doctor` on its host" />;
   if (code === 'older-state') return <span class="muted small">Nothing to do</span>;
   return <Drain nodeId={nodeId} name={name} />;
 }
