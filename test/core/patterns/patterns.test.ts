@@ -105,8 +105,26 @@ test("file search matches Node.js's glob on groups, directories and symlinks", a
   const groups = '!(a).c !(n1)* @(a|.x).c n+([0-9]) a?(b).c *(a|b).? [[:alpha:]].md ${a,b}.*';
   const paths = '** **/* **/*.c ./**/*.c */*.c link/* link/** */ **/lib **/.* s*/../*.h src\\*.c';
   const ends = '**/ ./**/ ./src/**/ n1/** {n1,src}/** {n1,{n2,*}}/**';
-  for (const pattern of `${groups} ${paths} ${ends}`.split(' '))
-    assert.deepEqual(await search(root, pattern), globSync(pattern, { cwd: root }).sort(), pattern);
+  // Versions of Node.js 24 disagree on how `**` treats a symlink, so those results are listed below.
+  const isLinked = (path: string) => /^(link|src\/up)(\/|$)/.test(path);
+  for (const pattern of `${groups} ${paths} ${ends}`.split(' ')) {
+    const compared = (found: string[]) =>
+      pattern.includes('**') ? found.filter((path) => !isLinked(path)) : found;
+    const expected = globSync(pattern, { cwd: root }).sort();
+    assert.deepEqual(compared(await search(root, pattern)), compared(expected), pattern);
+  }
+  const linked = async (pattern: string) =>
+    (await search(root, pattern)).filter((path) => isLinked(path) && !path.startsWith('src/up/'));
+  assert.deepEqual(await linked('**'), ['link', 'src/up']);
+  assert.deepEqual(await linked('./**/'), ['link', 'src/up']);
+  assert.deepEqual(await linked('**/*'), ['link', 'link/lib', 'link/m.c', 'link/up', 'src/up']);
+  assert.deepEqual(await linked('link/**'), [
+    'link',
+    'link/lib',
+    'link/lib/u.c',
+    'link/m.c',
+    'link/up',
+  ]);
 });
 
 test('hashFiles accepts whole directories and treats parentheses literally', () => {
