@@ -670,7 +670,8 @@ const optionDefinitions = [
     env: 'SKEIN_HIDE_TOKEN',
     group: 'Logging',
     fallback: 'the banner of the `pretty` format shows a new token once',
-    meaning: 'Omit a newly generated HTTP token from the start banner, for output that is stored.',
+    meaning:
+      'Remove a newly generated HTTP token from the start banner, for output that is stored.',
   },
   {
     flag: '',

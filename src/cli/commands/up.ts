@@ -181,7 +181,7 @@ function nodeObserver(
     format: isPretty ? 'pretty' : 'json',
     output: io.stdout,
     colour: hasColour(io, io.stdout),
-    isTerminal: io.stdout.isTTY === true,
+    isTerminal: io.stdout.isTTY,
     bindings,
     secrets,
     now: io.now,
