@@ -157,7 +157,7 @@ test('the report says why an effectful module waits [full]', async (t) => {
     '--slots',
     '1',
     '--at',
-    '3s kill n1,n2 for 1s',
+    '3s kill leader',
   ]);
   assert.equal(three.exitCode, EXIT_OK);
   assert.match(
