@@ -1,7 +1,7 @@
 /** The leader of two nodes comes back from an older copy of its data directory. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, lstatSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { RunJson } from '../../../src/http/views/runs.ts';
@@ -18,10 +18,8 @@ scenario('a leader that is restored from an image loses nothing', { size: 2 }, a
     const args = ['-c', line, process.execPath, script, cluster.dataDir(name)];
     await promisify(execFile)('sh', args, { cwd, env: cluster.environmentOf('cli') });
   };
-  const runIds = async (name: string): Promise<string[]> => {
-    const { runs } = await cluster.node(name).get<{ runs: RunJson[] }>('/api/v1/runs');
-    return runs.map(({ runId }) => runId).sort();
-  };
+  const runsOn = async (name: string): Promise<RunJson[]> =>
+    (await cluster.node(name).get<{ runs: RunJson[] }>('/api/v1/runs')).runs;
 
   await cluster.redundant();
   const leader = await cluster.leader();
@@ -32,17 +30,22 @@ scenario('a leader that is restored from an image loses nothing', { size: 2 }, a
   cpSync(leader.dataDir, image, {
     recursive: true,
     preserveTimestamps: true,
-    filter: (path) => !statSync(path).isSocket(),
+    verbatimSymlinks: true,
+    filter: (path) => !lstatSync(path).isSocket() && !lstatSync(path).isFIFO(),
   });
   leader.kill('SIGCONT');
   await convert(leader.name, 'newer');
   await cluster.redundant();
-  const before = await runIds(standby!.name);
+  const before = await runsOn(standby!.name);
   assert.equal(before.length, 2);
 
   await cluster.kill(leader, standby!);
   rmSync(leader.dataDir, { recursive: true });
-  cpSync(image, leader.dataDir, { recursive: true, preserveTimestamps: true });
+  cpSync(image, leader.dataDir, {
+    recursive: true,
+    preserveTimestamps: true,
+    verbatimSymlinks: true,
+  });
   const restored = await cluster.launch(leader.name);
   const other = await cluster.launch(standby!.name);
   const expected = 'this node came back from an older state; the merge kept 1 newer run';
@@ -52,7 +55,14 @@ scenario('a leader that is restored from an image loses nothing', { size: 2 }, a
     ),
   );
   assert.ok(restored.event('older-state') && other.event('older-state'));
-  for (const { name } of [restored, other]) assert.deepEqual(await runIds(name), before);
+  for (const node of [restored, other]) {
+    assert.equal((await runsOn(node.name)).length, 2);
+    // A merge may give a run a new ID, but the old one must still lead to it.
+    for (const { runId, submittedAt } of before) {
+      const run = await node.get<RunJson>(`/api/v1/runs/${runId}`);
+      assert.deepEqual([run.submittedAt, run.phase], [submittedAt, 'succeeded']);
+    }
+  }
   await convert(leader.name, 'after');
   for (const file of files)
     assert.equal(

@@ -151,14 +151,7 @@ test('the report says why an effectful module waits [full]', async (t) => {
   const pair = await runPair(t, text, '--at', '3s kill leader', '--limit', '1m');
   assert.equal(pair.exitCode, EXIT_PENDING);
   assert.match(pair.row('waiting'), /waits? for n1, which may still be running .*node vouch n1/);
-  const three = await runText(t, text, [
-    '--nodes',
-    '3',
-    '--slots',
-    '1',
-    '--at',
-    '3s kill leader',
-  ]);
+  const three = await runText(t, text, ['--nodes', '3', '--slots', '1', '--at', '3s kill leader']);
   assert.equal(three.exitCode, EXIT_OK);
   assert.match(
     three.row('waiting'),
