@@ -8,6 +8,7 @@
  * @invariant L11 Files that are no longer needed are deleted. This is checked only if the retention
  *   is short and all wall clocks agree.
  */
+import { retainsLogs } from '../../../src/core/cell/retention/series.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
 import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
@@ -145,10 +146,20 @@ export class HousekeepingChecker implements Checker {
   demandSwept({ name, blobs }: NodeView, since: number): void {
     const young = this.#neededOn(blobs, this.#cells.states.keys(), since);
     const pinned = pinnedOn(blobs);
+    const retained = this.#retainedLogs();
     for (const [cid, { usedAt }] of blobs.whole) {
-      if (usedAt < since && !pinned.has(cid) && !young.has(cid))
+      if (usedAt < since && !pinned.has(cid) && !young.has(cid) && !retained.has(cid))
         this.#report('L11', `${name} still stores the blob ${cid}, which expired long ago`);
     }
+  }
+
+  /** Returns the logs that last as long as their runs, such as those of a trigger's last runs (S131). */
+  #retainedLogs(): ReadonlySet<Cid> {
+    const logs = new Set<Cid>();
+    for (const state of this.#cells.states.values())
+      for (const run of state.finished.values())
+        if (retainsLogs(state, run)) for (const cid of logsOf(run)) logs.add(cid);
+    return logs;
   }
 
   /**
@@ -199,16 +210,20 @@ function listedIn(shelf: BlobDisk, cid: Cid): Cid[] {
   }
 }
 
-function* refsOf({ spec, modules }: RunRecord): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
+function* refsOf(run: RunRecord): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
   // Of files on a share, only the list is stored.
-  for (const { cid, kind, share } of submittedBlobs(spec))
+  for (const { cid, kind, share } of submittedBlobs(run.spec))
     yield { cid, kind: share === undefined ? kind : 'file' };
-  for (const { outcome, checkpoint, executions } of modules) {
+  for (const { outcome, checkpoint } of run.modules) {
     yield* Object.values(outcome?.files ?? {});
     if (checkpoint !== null) yield checkpoint.files;
+  }
+  for (const cid of logsOf(run)) yield { cid, kind: 'file' };
+}
+
+function* logsOf({ modules }: RunRecord): Generator<Cid> {
+  for (const { outcome, executions } of modules)
     for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
       for (const each of [log, ...(log?.services ?? []).map((service) => service.log)])
-        for (const blob of [each, each?.index, each?.summary])
-          if (blob) yield { cid: blob.cid, kind: 'file' };
-  }
+        for (const blob of [each, each?.index, each?.summary]) if (blob) yield blob.cid;
 }
