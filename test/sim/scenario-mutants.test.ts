@@ -14,7 +14,7 @@ const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
 /** The seed to try first, for scenarios whose search would be long. */
 const FIRST_MUTANT_SEED: Readonly<Record<string, string>> = {
   'mixed-settings': '5',
-  'recovery-redistribution': '29',
+  'recovery-redistribution': '67',
 };
 
 for (const scenario of scenarios) {

@@ -9,7 +9,7 @@ export const lateNetwork: Scenario = {
   name: 'late-network',
   description:
     'a node that was confirmed off starts before its network is up, and restarts no effectful module',
-  proof: { mutants: ['no-look-around'], invariants: ['S20'] },
+  proof: { mutants: ['no-look-around'], invariants: ['S20', 'S193'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {
     const first = scene.newLeader();
