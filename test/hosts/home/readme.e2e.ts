@@ -1,39 +1,40 @@
-/** Types the commands of the README's first screen on the home cluster. */
+/** Types the README's commands for a second machine on the home cluster. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { homeTest } from '../support/home-cluster.ts';
 import type { HomeHost } from '../support/home-host.ts';
 
-const RAW_AUDIO = '--force-raw-format --endian=little --sign=signed';
+const COUNT_FRAMES =
+  'ffprobe -v error -count_frames -show_entries stream=nb_read_frames -of csv=p=0';
 
-function firstScreen(): { readonly hostName: string; readonly command: string }[] {
+/** Returns the lines whose prompt names a host. Numbered prompts are terminals of one machine. */
+function commandsOfHosts(): { readonly hostName: string; readonly command: string }[] {
   const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
-  const lines = readme.slice(0, readme.indexOf('\n## ')).matchAll(/^(\w+)\$ +(.*?)(?: +#.*)?$/gm);
+  const lines = readme.matchAll(/^([a-z]+)\$ +(.*?)(?: +#.*)?$/gm);
   return Array.from(lines, ([, hostName = '', command = '']) => ({ hostName, command }));
 }
 
-/** Writes `NAME.wav` with noise, and its samples as `NAME.raw`. */
-async function record(host: HomeHost, name: string): Promise<void> {
-  host.write(`${name}.raw`, randomBytes(200_000));
-  const encode = `flac -sc ${RAW_AUDIO} --channels=2 --bps=16 --sample-rate=44100 '${name}.raw'`;
-  await host.run(`${encode} | flac -sd -o '${name}.wav' -`);
+async function record(host: HomeHost, name: string, frames: number): Promise<void> {
+  await host.run(`ffmpeg -v error -f lavfi -i testsrc -frames:v ${frames} '${name}.mov'`);
 }
 
-async function verify(host: HomeHost, name: string): Promise<void> {
-  await host.run(`flac -sdc ${RAW_AUDIO} '${name}.flac' | cmp - '${name}.raw'`);
+async function verify(host: HomeHost, name: string, frames: number): Promise<void> {
+  assert.equal(await host.run(`${COUNT_FRAMES} '${name}.mp4'`), String(frames));
 }
 
 homeTest(
-  "the README's first screen compresses files and brings the results back",
+  "the README's commands join a machine, encode videos and bring the results back",
   async (home) => {
     const { desk, tower } = home;
-    const tracks = Array.from({ length: 4 }, (_, index) => `track ${index}`);
-    for (const track of tracks) await record(desk, track);
+    // The clips differ in length, so that a result under the wrong name is noticed.
+    const lengths = [10, 11, 12, 13];
+    for (const frames of lengths) await record(desk, `clip ${frames}`, frames);
     home.lan.setSpeed(tower.link, 100);
 
+    await desk.start();
+    await home.ready([desk]);
     let printed = '';
-    for (const { hostName, command } of firstScreen()) {
+    for (const { hostName, command } of commandsOfHosts()) {
       const host = home.hosts.find(({ name }) => name === hostName)!;
       if (command === 'skein') {
         await host.start();
@@ -41,14 +42,14 @@ homeTest(
       } else printed = await host.run(command === 'skein join skein1_…' ? printed : command);
     }
 
-    for (const track of tracks) await verify(desk, track);
+    for (const frames of lengths) await verify(desk, `clip ${frames}`, frames);
 
     // With enough cores, desk may have done all the work itself.
     const { node } = await tower.api.call('GET /api/v1/status');
-    await record(desk, 'encore');
-    await desk.run(`ls encore.wav | skein exec --node ${node.name} -- flac -8 {}`);
-    await verify(desk, 'encore');
+    await record(desk, 'encore', 14);
+    await desk.run(`ls encore.mov | skein exec --node ${node.name} -- ffmpeg -i {} {.}.mp4`);
+    await verify(desk, 'encore', 14);
     assert.equal(await tower.run('echo "$(id -un)@$(uname -n)" /home/*'), 'ben@tower /home/ben');
   },
-  { skip: !existsSync('/usr/bin/flac') && 'flac is not installed' },
+  { skip: !existsSync('/usr/bin/ffmpeg') && 'ffmpeg is not installed' },
 );
