@@ -110,6 +110,7 @@ import { restoredRemovesStandby } from './restores/restored-removes-standby.ts';
 import { restoredOldWithoutRuns } from './restores/restored-old-without-runs.ts';
 import { restoredOldVersion } from './restores/restored-old-version.ts';
 import { restoredWithoutVote } from './restores/restored-without-vote.ts';
+import { restoredMidMerge } from './restores/restored-mid-merge.ts';
 import { restoredMergeTarget } from './restores/restored-merge-target.ts';
 import { takeoverKeepsId } from './partitions/takeover-keeps-id.ts';
 import { heldUpStandby } from './partitions/held-up-standby.ts';
@@ -317,6 +318,7 @@ export const scenarios: readonly Scenario[] = [
   restoredOldWithoutRuns,
   restoredWithoutVote,
   restoredMergeTarget,
+  restoredMidMerge,
   temporaryNodes,
   minorityWorks,
   minorityWaits,

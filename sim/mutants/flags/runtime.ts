@@ -57,7 +57,7 @@ export const runtimeMutants = [
   {
     name: 'import-unchecked',
     rule: 'restored disks',
-    breaks: 'A node deletes its previous log although the merge target has forgotten the import.',
+    breaks: 'A merge source relies on an import that its restored target has forgotten.',
   },
   {
     name: 'commit-mark-ignored',

@@ -21,7 +21,7 @@ import { originOf } from '../../core/cell/state/lineage/lineage.ts';
 import { isExclusive, modulePolicy } from '../../core/cell/spec/policy.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
-import type { CellId, LogIndex, NodeId, RunNumber } from '../../core/lib/ids.ts';
+import type { CellId, LogIndex, NodeId, RunNumber, Term } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
@@ -72,10 +72,15 @@ export class MergeSource {
   readonly #attempts: MergeAttempts;
   /**
    * The runs that the merge target already has, each with the revision that was sent. The map is
-   * kept across failed attempts.
+   * kept across failed attempts, but not across the target's elections: it may have been restored.
    */
   #sent:
-    | { readonly from: CellId; readonly to: CellId; readonly runs: Map<RunNumber, LogIndex> }
+    | {
+        readonly from: CellId;
+        readonly to: CellId;
+        readonly term: Term;
+        readonly runs: Map<RunNumber, LogIndex>;
+      }
     | undefined;
   /**
    * Since when the log has marked this cell as merging although no merge attempt is in progress.
@@ -162,11 +167,12 @@ export class MergeSource {
 
   /** Runs one merge attempt. Returns whether the cell was closed. */
   *#merge(leader: Leader, replica: Replica, target: CellSighting): Flow<boolean> {
-    const to = target.id;
+    const { id: to, term } = target;
     const from = replica.cell;
-    const isRetry = this.#sent?.from === from && this.#sent.to === to;
+    const isSameTerm = this.#sent?.term === term || mutant(this.#context.init, 'import-unchecked');
+    const isRetry = this.#sent?.from === from && this.#sent.to === to && isSameTerm;
     const sent = isRetry ? this.#sent!.runs : new Map<RunNumber, LogIndex>();
-    this.#sent = { from, to, runs: sent };
+    this.#sent = { from, to, term, runs: sent };
     if (!(yield* this.#sendHeader(replica, target, sent))) return false;
     if (!(yield* this.#sendTables(replica, to, sent))) return false;
     if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
@@ -184,7 +190,7 @@ export class MergeSource {
       // More results arrived in the meantime, so send the changed runs again.
       if (isSent && isBehind(replica.state, sent)) continue;
       const upTo = replica.appliedIndex;
-      const mayClose = isSent && (yield* this.#sendTerms(replica, to));
+      const mayClose = isSent && (yield* this.#sendTerms(replica, target));
       const reply = mayClose
         ? yield* this.#command(leader, {
             type: 'close',
@@ -256,9 +262,12 @@ export class MergeSource {
   }
 
   /** Sends the terms up to the applied index, and returns whether the merge target has them. */
-  *#sendTerms(replica: Replica, to: CellId): Flow<boolean> {
+  *#sendTerms(replica: Replica, { id: to, term }: CellSighting): Flow<boolean> {
     if (!supports(replica.state.level, 'termHistory')) return true;
-    const bytes = encodeSnapshotValue(termsChunk(sender(replica), replica.state));
+    // The target would refuse the chunk. That is logged as an error, and an election is not one.
+    const hasElected = (this.#hooks.leaderOf(to)?.term ?? term) !== term;
+    if (hasElected && !mutant(this.#context.init, 'import-unchecked')) return false;
+    const bytes = encodeSnapshotValue(termsChunk(sender(replica), replica.state, term));
     return yield* this.#send(replica.cell, to, 'terms', bytes);
   }
 

@@ -1,6 +1,6 @@
 /** Encodes and decodes what a merge source sends: a header, its tables, one chunk per run, and its terms. */
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
-import type { CellId, NodeId } from '../../lib/ids.ts';
+import type { CellId, NodeId, Term } from '../../lib/ids.ts';
 import { readPause } from '../snapshot/restore.ts';
 import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
 import { encodeAuditLog } from '../state/audit.ts';
@@ -105,9 +105,10 @@ export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState
 /**
  * Encodes the terms of the source and of the cells before it. From level 9 on, this is the last
  * chunk, so a target that has these terms has imported everything.
+ * @param targetTerm The target's term when the first chunk was sent.
  */
-export function termsChunk(sender: Sender, { lineage }: CellState): EncodedValue {
-  return ['terms', senderPlain(sender), encodeTermHistory(lineage.terms)];
+export function termsChunk(sender: Sender, { lineage }: CellState, targetTerm: Term): EncodedValue {
+  return ['terms', senderPlain(sender), encodeTermHistory(lineage.terms), targetTerm];
 }
 
 /**

@@ -124,16 +124,28 @@ function unpack(
   const what = reader.text();
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
+  if (what === 'terms' && supports(state.level, 'termHistory')) return takeTerms(state, reader);
   if (what === 'tables' && supports(state.level, 'tables'))
     takeTables(state, command.cell, reader, events);
-  else if (what === 'terms' && supports(state.level, 'termHistory'))
-    mergeTermHistory(state.lineage.terms, readTermHistory(reader.list()), state.cellId);
   else if (what === 'run') {
     const refusal = takeRun(state, command, sender, reader, events);
     if (refusal !== undefined) return refusal;
     state.established = true;
     if (sender.position >= eventPosition(state)) advanceEvents(state, sender.position);
   } else throw damaged(`unknown merge chunk type ${what}`);
+  return ok;
+}
+
+/**
+ * The terms certify that all other chunks have arrived. That is only certain within one term of this
+ * cell, because a node that is restored from an image forgets chunks and is then elected again.
+ */
+function takeTerms(state: CellState, reader: EncodedReader): Reply {
+  const [terms, firstTerm] = [readTermHistory(reader.list()), reader.count()];
+  const own = state.lineage.terms.find(({ cell }) => cell === state.cellId);
+  if (own?.starts.at(-1)?.term !== firstTerm && !mutant(state.hooks, 'import-unchecked'))
+    return refuse('RUN_NOT_FOUND', 'the cluster has held an election since the merge began');
+  mergeTermHistory(state.lineage.terms, terms, state.cellId);
   return ok;
 }
 
