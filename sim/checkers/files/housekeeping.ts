@@ -8,7 +8,7 @@
  * @invariant L11 Files that are no longer needed are deleted. This is checked only if the retention
  *   is short and all wall clocks agree.
  */
-import { retainsLogs } from '../../../src/core/cell/retention/series.ts';
+import { KEEP_LAST_DEFAULT } from '../../../src/core/cell/spec/limits.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
 import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
@@ -153,12 +153,17 @@ export class HousekeepingChecker implements Checker {
     }
   }
 
-  /** Returns the logs that last as long as their runs, such as those of a trigger's last runs (S131). */
+  /** Returns the logs of each trigger's last runs, which last as long as those runs (S131). */
   #retainedLogs(): ReadonlySet<Cid> {
     const logs = new Set<Cid>();
-    for (const state of this.#cells.states.values())
-      for (const run of state.finished.values())
-        if (retainsLogs(state, run)) for (const cid of logsOf(run)) logs.add(cid);
+    for (const { finished } of this.#cells.states.values()) {
+      const newestFirst = [...finished.values()]
+        .filter(({ spec }) => spec.trigger !== undefined)
+        .sort((a, b) => b.finishedAt - a.finishedAt);
+      for (const runs of Map.groupBy(newestFirst, ({ spec }) => spec.trigger!.name).values())
+        for (const run of runs.slice(0, KEEP_LAST_DEFAULT))
+          for (const cid of logsOf(run)) logs.add(cid);
+    }
     return logs;
   }
 
