@@ -26,7 +26,6 @@ export type RuntimeMutant =
   | 'only-leader-reseals'
   | 'terms-not-compared'
   | 'forgotten-vote-awaited'
-  | 'import-unchecked'
   | 'snapshot-unchecked'
   | 'removal-unchecked'
   | 'tables-not-sent'

@@ -597,6 +597,11 @@ export const cellMutants = [
     rule: 'claims: conditions',
     breaks: 'A cancel also stops the clean-up modules.',
   },
+  {
+    name: 'import-unchecked',
+    rule: 'restored disks',
+    breaks: 'A merge source relies on an import that its restored target has forgotten.',
+  },
 ] as const;
 
 /** Mutants of the scheduling rules, which the reference model in test/core/cell must detect. */

@@ -55,11 +55,6 @@ export const runtimeMutants = [
     breaks: 'A node that has forgotten that it has the only vote waits for a leader forever.',
   },
   {
-    name: 'import-unchecked',
-    rule: 'restored disks',
-    breaks: 'A merge source relies on an import that its restored target has forgotten.',
-  },
-  {
     name: 'commit-mark-ignored',
     rule: 'merges: takeover',
     breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',

@@ -193,4 +193,5 @@ export type CellMutant =
   | 'cancels-not-migrated'
   | 'reruns-not-migrated'
   | 'removed-run-awaited'
-  | 'unmerged-run-removed';
+  | 'unmerged-run-removed'
+  | 'import-unchecked';
