@@ -653,6 +653,10 @@ export class NodeRuntime {
     return this.#finder.standIn !== '';
   }
 
+  get hasFollowedMinority(): boolean {
+    return this.#finder.hasFollowedMinority;
+  }
+
   /** Identifies the state that run numbers refer to. When it changes, they are looked up again. */
   get numbering(): string {
     return this.isCutOff ? `${this.cell} cut off` : this.cell;

@@ -25,6 +25,7 @@ import { serve, type DeclaredOperation } from './route.ts';
 import { checkPipelineText } from '../submissions/check.ts';
 import { compileTriggerText } from '../submissions/compile-trigger.ts';
 import { SUBMISSION_BYTES_MAX } from '../../io/submissions/limits.ts';
+import { honourQuorumHeader } from './quorum.ts';
 import { setStalenessHeader } from './staleness.ts';
 import { acceptJsonAs } from './json-body.ts';
 import type { NodeMetrics } from '../../io/metrics/node-metrics.ts';
@@ -94,6 +95,8 @@ function startServices(app: FastifyInstance, init: HttpInit, served: Served): Se
     agentPolls.close();
   });
   app.addHook('onClose', async () => (await metrics)?.close());
+  // This precedes authentication, because a node that is cut off may not know a new token.
+  honourQuorumHeader(app, () => api.lacksMajority?.() === true, streams);
   return {
     ...init,
     ...protect(app, init),

@@ -1,5 +1,5 @@
 /** A stream of server-sent events to one client, with a bounded buffer. */
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FastifyReply } from 'fastify';
 import { SkeinError } from '../../errors.ts';
 import { paced } from '../../io/pace.ts';
@@ -107,6 +107,10 @@ export class EventStream {
     this.#response.on('error', () => this.#close('gone'));
     this.#write(`retry: ${SSE_RETRY_MS}\n\n`);
     if (this.#response.req?.method === 'HEAD') setImmediate(() => this.#close('ended'));
+  }
+
+  get request(): IncomingMessage {
+    return this.#response.req;
   }
 
   /** @param id The value that a client sends as `Last-Event-ID` to resume after this event. */

@@ -140,6 +140,11 @@ export class CellFinder {
     return this.#parts().cutOff.known === undefined ? this.#cutOffMember : this.#context.self;
   }
 
+  /** Whether this node has no log, and has followed a minority into its own cell. */
+  get hasFollowedMinority(): boolean {
+    return this.#yieldedTo !== '';
+  }
+
   /** Whether this side of a partition leaves the runs of `cell` to the other side. */
   yieldsTo(cell: CellId): boolean {
     if (this.standIn !== '') return true;

@@ -3,6 +3,7 @@ import type { WriteOptions } from '../api.ts';
 import { cacheViews } from '../caches/view.ts';
 import type { ClusterClient, Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
+import { lacksMajority } from '../client/views/majority.ts';
 import { clusterStatus } from '../client/views/cluster-status.ts';
 import { writeId } from '../client/write-ids.ts';
 import { VOUCHED_RECOVERY, recoverAndVouch } from '../takeover/vouched-recovery.ts';
@@ -26,6 +27,7 @@ export function clusterApi(client: ClusterClient, runtime: NodeRuntime) {
   return {
     status: () => clusterStatus(runtime),
     asOf: () => runtime.asOf,
+    lacksMajority: () => lacksMajority(runtime),
     partitionWarning: () => client.partitionWarning(),
     activity: (signal) => client.read('activity', null, { signal }),
 

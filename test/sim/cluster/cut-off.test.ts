@@ -74,6 +74,20 @@ test('the takeover message lists only unreachable nodes', () => {
   );
 });
 
+test('a partitioned voter lacks the majority after a few election timeouts, until it is back', () => {
+  const stage = withOneRun(3);
+  const [voter, other] = stage.others(stage.leader) as [SimNode, SimNode];
+  const lacking = (): boolean[] => [voter, other].map((node) => apiOf(node).lacksMajority());
+  stage.isolate(voter);
+  stage.run(2000);
+  assert.deepEqual(lacking(), [false, false]);
+  stage.run(2000);
+  assert.deepEqual(lacking(), [true, false]);
+  stage.heal(voter, ...stage.others(voter));
+  stage.run(15_000);
+  assert.deepEqual(lacking(), [false, false]);
+});
+
 test('a partitioned voter shows its last known state and how old that state is', () => {
   const stage = withOneRun(3);
   const [voter] = stage.others(stage.leader) as [SimNode];
