@@ -16,15 +16,9 @@ import { failureBlocks } from '../../output/failures.ts';
 import { summaryBlock } from '../../output/render.ts';
 import { taskResultLine } from '../../output/task-result.ts';
 import { LogFollower, jsonLines, LogReader, namedLines, serviceNotes } from './run-logs.ts';
-import { OutageWatch } from './outage-watch.ts';
-import {
-  canSkipUnplaceable,
-  isCheckDue,
-  PLACEMENT_CHECK_MS,
-  stallReason,
-  type StallReason,
-} from '../waits/stall-reason.ts';
-import { RunTracker } from './tracker.ts';
+import { runNews, type RunNews, type Stall } from './run-news.ts';
+import { canSkipUnplaceable, type StallReason } from '../waits/stall-reason.ts';
+import { RunTracker, type Transition } from './tracker.ts';
 import { warningLines } from '../../output/module-warnings.ts';
 import type { FlagsOf } from '../../flags.ts';
 import { logsOption, outputOption, timeoutOptions } from '../../options.ts';
@@ -96,8 +90,6 @@ export function checkLogs({
 
 /** A second Ctrl-C within this time cancels the run. */
 const CANCEL_WINDOW_MS = 2000;
-/** The interval between requests for the run's progress. */
-const PROGRESS_CHECK_MS = 2000;
 
 const nothing: StallReason = { text: '', key: 'nothing' };
 
@@ -145,20 +137,14 @@ class Follower {
   readonly #printer: FollowPrinter;
   /** Streams the output of the modules. It is undefined without `--logs`. */
   readonly #logs: LogFollower | undefined;
-  readonly #outages: OutageWatch;
   readonly #over = new AbortController();
   /** Resolves to true if Ctrl-C is pressed a second time within `CANCEL_WINDOW_MS`. */
   readonly #again = Promise.withResolvers<boolean>();
   #ending: Ending = 'final';
   #final: RunJson | undefined;
-  #idleSince: number;
   #why: StallReason = nothing;
   #paused = false;
-  #asking = false;
-  /** Whether a request to explain the stalled run is in flight. */
-  #checking = false;
   #canSkip: Promise<boolean> | undefined;
-  #idleChecks = 0;
   #isCancelled = false;
 
   constructor(client: Client, io: CliIo, view: RunJson, options: FollowOptions) {
@@ -189,53 +175,35 @@ class Follower {
         }),
         format === 'jsonl' ? jsonLines(io) : namedLines(io, view, { titles: this.#tracker }),
       );
-    this.#outages = new OutageWatch(client, (notice, isNews) =>
-      this.#printer.outage(notice, isNews),
-    );
-    this.#idleSince = Date.now();
   }
 
   async follow(loops: readonly string[]): Promise<ExitCode> {
-    const { timeoutMs, placeTimeoutMs } = this.#options;
-    const ended = (ending: Ending) => (): void => {
-      this.#ending = ending;
-      this.#over.abort();
-    };
+    const { timeoutMs } = this.#options;
     const offInterrupt = this.#io.onSignal('SIGINT', () => {
       if (this.#options.isLocal === true && !this.#isCancelled) this.#cancelLocal();
       else if (this.#over.signal.aborted) this.#again.resolve(true);
-      else ended('interrupt')();
+      else this.#end('interrupt');
     });
-    const timeout = timeoutMs === undefined ? undefined : setTimeout(ended('timeout'), timeoutMs);
-    const checkMs = Math.min(PLACEMENT_CHECK_MS, placeTimeoutMs ?? Infinity);
-    const check = setInterval(() => void this.#checkPlacement(ended('unplaced')), checkMs);
-    const ask = isHumanReadable(this.#options.format)
-      ? setInterval(() => void this.#askProgress(), PROGRESS_CHECK_MS)
-      : undefined;
+    const timeout =
+      timeoutMs === undefined ? undefined : setTimeout(() => this.#end('timeout'), timeoutMs);
     try {
       this.#printer.begin(this.#view, this.#tracker, loops);
-      // The run is waiting for another run in its concurrency group. Show that reason now instead
-      // of at the first periodic check.
-      if ((this.#view.concurrency?.waitsFor ?? '') !== '')
-        void this.#checkPlacement(ended('unplaced'));
-      if (isHumanReadable(this.#options.format)) this.#outages.start();
-      await this.#consume();
-      this.#outages.stop();
+      for await (const news of this.#news()) this.#show(news);
       await this.#readLogs();
       this.#printer.end();
-      clearInterval(check);
-      clearInterval(ask);
       clearTimeout(timeout);
       const code = await this.#finish();
       return this.#isCancelled ? exitCodes.interrupted : code;
     } finally {
-      this.#outages.stop();
       this.#printer.end();
-      clearInterval(check);
       clearTimeout(timeout);
-      clearInterval(ask);
       offInterrupt();
     }
+  }
+
+  #end(ending: Ending): void {
+    this.#ending = ending;
+    this.#over.abort();
   }
 
   /** Cancels the run but keeps following it, so that its cleanup modules can finish. */
@@ -250,20 +218,40 @@ class Follower {
     }).catch(() => undefined);
   }
 
-  async #consume(): Promise<void> {
-    const withResults = this.#options.onArtifacts !== undefined;
-    for await (const event of this.#client.runEvents(
-      this.#view.runId,
-      this.#over.signal,
-      withResults,
-    )) {
-      this.#outages.heard();
-      if (event.event === 'final') this.#final = JSON.parse(event.data) as RunJson;
-      else this.#take(JSON.parse(event.data) as RunEventJson);
+  #news(): AsyncIterable<RunNews> {
+    const { format, onArtifacts, placeTimeoutMs } = this.#options;
+    return runNews(this.#client, {
+      tracker: this.#tracker,
+      logs: this.#logs,
+      signal: this.#over.signal,
+      withResults: onArtifacts !== undefined,
+      withOutages: isHumanReadable(format),
+      withProgress: isHumanReadable(format),
+      // The run is waiting for another run in its concurrency group.
+      expectsStall: (this.#view.concurrency?.waitsFor ?? '') !== '',
+      stallTimeoutMs: placeTimeoutMs,
+      advise: (reason) => this.#withSkipAdvice(reason),
+    });
+  }
+
+  #show(news: RunNews): void {
+    switch (news.type) {
+      case 'changed':
+        return this.#take(news.event, news.transition);
+      case 'stalled':
+        return this.#takeStall(news);
+      case 'outage':
+        return this.#printer.outage(news.notice, news.isNews);
+      case 'progress':
+        return this.#printer.progress?.(news.report);
+      case 'ended':
+        this.#final = news.final;
+        for (const transition of this.#tracker.reconcile(news.final))
+          this.#printer.changed(transition, undefined);
+        return;
+      default:
+        return unreachable(news);
     }
-    if (this.#final === undefined) return;
-    for (const transition of this.#tracker.reconcile(this.#final))
-      this.#printer.changed(transition, undefined);
   }
 
   /**
@@ -274,14 +262,11 @@ class Follower {
     await this.#logs?.ended(this.#final).catch((error: unknown) => printError(this.#io, error));
   }
 
-  #take(event: RunEventJson): void {
-    if (event.type === 'module') this.#logs?.onModuleEvent(event);
+  #take(event: RunEventJson, transition: Transition | undefined): void {
     if (event.result !== undefined) this.#options.onArtifacts?.(event.module, event.result.files);
     if (event.type === 'run') return this.#takeRunEvent(event);
     if (event.type === 'copy') return this.#printer.copy(event);
-    const transition = this.#tracker.apply(event);
     if (transition === undefined) return;
-    this.#idleSince = Date.now();
     if (this.#why.text !== '' && this.#tracker.counts.running > 0) this.#tellWhy(nothing);
     this.#printer.changed(transition, event);
   }
@@ -297,51 +282,11 @@ class Follower {
     this.#printer.runEvent(event);
   }
 
-  /**
-   * Fetches the run's progress. Errors are ignored, because progress is only informational and is
-   * polled again.
-   */
-  async #askProgress(): Promise<void> {
-    if (this.#tracker.counts.running === 0 || this.#asking) return;
-    this.#asking = true;
-    try {
-      const report = await this.#client.call('GET /api/v1/runs/{run}/progress', {
-        run: this.#view.runId,
-        signal: this.#over.signal,
-        isOptional: true,
-      });
-      this.#tracker.setProgress(report);
-      this.#printer.progress?.(report);
-    } catch {
-      // Keep showing the previous progress.
-    } finally {
-      this.#asking = false;
-    }
-  }
-
-  async #checkPlacement(unplaced: () => void): Promise<void> {
-    const { running, ready } = this.#tracker.counts;
-    if (running > 0 || ready === 0) {
-      this.#idleSince = Date.now();
-      this.#idleChecks = 0;
-      return;
-    }
-    const { placeTimeoutMs = Infinity } = this.#options;
-    if (this.#checking) return;
-    this.#idleChecks += 1;
-    if (!isCheckDue(this.#idleChecks) && Date.now() - this.#idleSince < placeTimeoutMs) return;
-    this.#checking = true;
-    const why = await stallReason(this.#client, this.#view.runId, this.#over.signal).then(
-      (reason) => this.#withSkipAdvice(reason),
-      () => nothing,
-    );
-    this.#checking = false;
-    if (this.#over.signal.aborted || this.#tracker.counts.running > 0) return;
-    if (!this.#paused) this.#tellWhy(why);
+  #takeStall({ reason = nothing, isLasting, hasTimedOut }: Stall): void {
+    if (!this.#paused) this.#tellWhy(reason);
     // No other node can join a private one.
-    const isHopeless =
-      this.#options.isLocal === true && why.isUnfit === true && this.#idleChecks > 1;
-    if (isHopeless || Date.now() - this.#idleSince >= placeTimeoutMs) unplaced();
+    const isHopeless = this.#options.isLocal === true && reason.isUnfit === true && isLasting;
+    if (isHopeless || hasTimedOut) this.#end('unplaced');
   }
 
   /** Suggests `--skip-unplaceable` if that would skip something. */

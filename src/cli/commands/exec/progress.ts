@@ -1,6 +1,5 @@
 /** Shows the progress of a batch in one transient line on the terminal. */
 import type { StatusLine } from '../../../terminal/output.ts';
-import type { Client } from '../../../client/client.ts';
 import type { RunTracker, TrackedModule, Transition } from '../../client/following/tracker.ts';
 import type { RunUpload } from '../../client/submission/run-upload.ts';
 import type { CliIo } from '../../io.ts';
@@ -10,12 +9,9 @@ import { outputFileOf } from './delivery/stdout.ts';
 import { progressText, type ActiveItem, type Activity } from './progress-text.ts';
 
 const REPAINT_MS = 500;
-/** The interval between requests for the estimate, and for the items that wait for their files. */
-const REPORT_MS = 2000;
 
 interface BatchProgressInit {
   readonly io: CliIo;
-  readonly client: Client;
   readonly batch: Batch;
   readonly tasks: readonly Task[];
   readonly upload: RunUpload;
@@ -24,15 +20,14 @@ interface BatchProgressInit {
 export class BatchProgress {
   readonly #init: BatchProgressInit;
   readonly #items: ReadonlyMap<string, string>;
-  readonly #stopped = new AbortController();
   readonly #failed = new Set<string>();
   /** When each running item started, by this host's clock. */
   readonly #startedAt = new Map<string, number>();
   readonly #deliveredEarlier: number;
   readonly #beganAt: number;
-  #timers: NodeJS.Timeout[] = [];
+  #isStopped = false;
+  #timer: NodeJS.Timeout | undefined;
   #line: StatusLine | undefined;
-  #isRequesting = false;
 
   constructor(init: BatchProgressInit) {
     this.#init = init;
@@ -42,14 +37,11 @@ export class BatchProgress {
   }
 
   start(tracker: RunTracker): void {
-    if (this.#stopped.signal.aborted) return;
+    if (this.#isStopped) return;
     const { io } = this.#init;
     // What goes into a pipe often reaches the terminal too.
     this.#line = io.stderr.statusLine(outputFileOf(io) === undefined ? [io.stdout] : []);
-    this.#timers = [
-      setInterval(() => this.#paint(tracker), REPAINT_MS),
-      setInterval(() => void this.#requestReport(tracker), REPORT_MS),
-    ];
+    this.#timer = setInterval(() => this.#paint(tracker), REPAINT_MS);
   }
 
   record({ module: { name, phase } }: Transition): void {
@@ -62,21 +54,9 @@ export class BatchProgress {
 
   /** Erases the line. It may be called more than once. */
   stop(): void {
-    this.#stopped.abort();
-    for (const timer of this.#timers) clearInterval(timer);
+    this.#isStopped = true;
+    clearInterval(this.#timer);
     this.#line?.end();
-  }
-
-  async #requestReport(tracker: RunTracker): Promise<void> {
-    if (this.#isRequesting || tracker.counts.running === 0) return;
-    this.#isRequesting = true;
-    const call = { run: tracker.runId, signal: this.#stopped.signal, isOptional: true } as const;
-    try {
-      tracker.setProgress(await this.#init.client.call('GET /api/v1/runs/{run}/progress', call));
-    } catch {
-      // The counts come from the run's events, so the line is still useful.
-    }
-    this.#isRequesting = false;
   }
 
   #paint(tracker: RunTracker): void {

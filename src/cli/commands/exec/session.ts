@@ -159,7 +159,6 @@ export class Session {
     if (job.plan.local.items !== undefined && isLive(io, io.stderr))
       this.#progress = new BatchProgress({
         io,
-        client: this.client,
         batch,
         tasks: job.plan.tasks,
         upload,

@@ -1,12 +1,11 @@
 /** Follows the run of `skein exec`, and shows its output and why it waits. */
+import { unreachable } from '../../../core/lib/assert.ts';
 import { isSkeinError, usageError } from '../../../errors.ts';
-import type { RunEventJson } from '../../../http/views/events.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { availableRun } from '../../client/available.ts';
 import type { Client } from '../../../client/client.ts';
-import { OutageWatch } from '../../client/following/outage-watch.ts';
 import { LogFollower, LogReader, namedLines, type Print } from '../../client/following/run-logs.ts';
-import { isCheckDue, PLACEMENT_CHECK_MS, stallReason } from '../../client/waits/stall-reason.ts';
+import { runNews, type RunNews } from '../../client/following/run-news.ts';
 import { RunTracker } from '../../client/following/tracker.ts';
 import { writer } from '../../client/writes/write.ts';
 import { printError } from '../../errors.ts';
@@ -42,72 +41,72 @@ export async function watchRun(
   client: Client,
   watched: Watched,
 ): Promise<RunJson | undefined> {
-  const { runId, isLocal } = watched;
+  const { runId, progress } = watched;
   const over = new AbortController();
   const signal = AbortSignal.any([watched.signal, over.signal]);
-  const view = await client.call('GET /api/v1/runs/{run}', { run: runId });
-  const tracker = new RunTracker(view);
-  const logs = new LogFollower(
-    new LogReader(client, runId, { follow: true, signal }),
-    logPrinter(io, view, watched),
-    watched.tasks[0]?.item === undefined ? 0 : ITEM_LOG_DELAY_MS,
-  );
-  const outages = new OutageWatch(client, (notice, isNews) => {
-    if (isNews)
-      line(io.stderr, `skein: ${notice === '' ? 'The cluster is reachable again.' : notice}`);
-  });
-  let idleChecks = 0;
-  let shownKey = '';
-  const checkStall = async (): Promise<void> => {
-    const { running, ready } = tracker.counts;
-    idleChecks = running > 0 || ready === 0 ? 0 : idleChecks + 1;
-    if (idleChecks === 0 || !isCheckDue(idleChecks)) return;
-    const { text, key, isUnfit } = await stallReason(client, runId, signal);
-    if (isLocal && isUnfit === true && idleChecks > 1)
-      over.abort(usageError(`This host cannot run ${text}`));
-    else if (key !== shownKey) line(io.stderr, `skein: waiting: ${text}`);
-    shownKey = key;
-  };
-  const preparation = new PreparationLines();
-  const showPreparation = async (): Promise<void> => {
-    if (!watched.hasPackages || tracker.counts.running === 0) return;
-    const call = { run: runId, signal, isOptional: true } as const;
-    const report = await client.call('GET /api/v1/runs/{run}/progress', call);
-    const text = preparation.next(report, io.now());
-    if (text !== undefined) line(io.stderr, `skein: ${text}`);
-  };
-  const timer = setInterval(
-    () => void Promise.allSettled([checkStall(), showPreparation()]),
-    PLACEMENT_CHECK_MS,
-  );
-  outages.start();
-  watched.progress?.start(tracker);
   try {
-    for await (const { event, data } of client.runEvents(runId, signal, true)) {
-      outages.heard();
-      if (event === 'final') {
-        const final = JSON.parse(data) as RunJson;
-        clearInterval(timer);
-        outages.stop();
-        await logs.ended(final).catch((error: unknown) => printError(io, error));
-        return final;
-      }
-      const change = JSON.parse(data) as RunEventJson;
-      if (change.type === 'module') logs.onModuleEvent(change);
-      const transition = tracker.apply(change);
-      if (transition !== undefined) watched.progress?.record(transition);
-      const { type, module: name, phase, result } = change;
-      if (type === 'module' && (phase === 'succeeded' || phase === 'failed'))
-        watched.onEnded({ name, phase, files: result?.files });
-    }
-    over.signal.throwIfAborted();
-    return undefined;
+    const view = await client.call('GET /api/v1/runs/{run}', { run: runId, signal });
+    const tracker = new RunTracker(view);
+    const logs = new LogFollower(
+      new LogReader(client, runId, { follow: true, signal }),
+      logPrinter(io, view, watched),
+      watched.tasks[0]?.item === undefined ? 0 : ITEM_LOG_DELAY_MS,
+    );
+    const show = newsPrinter(io, watched);
+    const withProgress = watched.hasPackages || progress !== undefined;
+    const following = { tracker, logs, signal, withResults: true, withOutages: true, withProgress };
+    let final: RunJson | undefined;
+    progress?.start(tracker);
+    for await (const news of runNews(client, following))
+      if (news.type === 'ended') final = news.final;
+      else show(news);
+    if (final !== undefined)
+      await logs.ended(final).catch((error: unknown) => printError(io, error));
+    return final;
+  } catch (error) {
+    if (watched.signal.aborted && error === watched.signal.reason) return undefined;
+    throw error;
   } finally {
-    clearInterval(timer);
-    outages.stop();
-    logs.stop();
     over.abort();
   }
+}
+
+function newsPrinter(
+  io: CliIo,
+  { isLocal, hasPackages, progress, onEnded }: Watched,
+): (news: Exclude<RunNews, { type: 'ended' }>) => void {
+  const say = (text: string): void => line(io.stderr, `skein: ${text}`);
+  const preparation = new PreparationLines();
+  let shownKey = '';
+  return (news) => {
+    switch (news.type) {
+      case 'changed': {
+        if (news.transition !== undefined) progress?.record(news.transition);
+        const { type, module: name, phase, result } = news.event;
+        if (type === 'module' && (phase === 'succeeded' || phase === 'failed'))
+          onEnded({ name, phase, files: result?.files });
+        return;
+      }
+      case 'stalled': {
+        if (news.reason === undefined) return;
+        const { text, key, isUnfit = false } = news.reason;
+        if (isLocal && isUnfit && news.isLasting) throw usageError(`This host cannot run ${text}`);
+        if (key !== shownKey) say(`waiting: ${text}`);
+        shownKey = key;
+        return;
+      }
+      case 'outage':
+        if (news.isNews) say(news.notice === '' ? 'The cluster is reachable again.' : news.notice);
+        return;
+      case 'progress': {
+        const text = hasPackages ? preparation.next(news.report, io.now()) : undefined;
+        if (text !== undefined) say(text);
+        return;
+      }
+      default:
+        return unreachable(news);
+    }
+  };
 }
 
 /** Cancels a run unless it has ended, and returns its last state. */
