@@ -108,7 +108,7 @@ export class LogReader {
   }
 
   async #read(module: string, print: Print, details: string): Promise<LogEnd | undefined> {
-    let announcedFence: number | undefined;
+    const announced = new Set<number>();
     for await (const { data } of this.#client.events(
       `${this.#path}/modules/${encodeURIComponent(module)}/log${this.#query}${details}`,
       0,
@@ -117,8 +117,8 @@ export class LogReader {
       const event = JSON.parse(data) as LogEventJson;
       if (event.type === 'execution') {
         // A stream that resumes before an execution's first output announces it again.
-        if (event.fence === announcedFence) continue;
-        announcedFence = event.fence;
+        if (announced.has(event.fence)) continue;
+        announced.add(event.fence);
       }
       print(module, event);
       if (event.type === 'end') return event;
