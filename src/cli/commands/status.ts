@@ -31,6 +31,7 @@ export const statusCommand = defineCommand({
     ...readOptions,
   },
   async run({ io, client, flags, print }) {
+    client.keepNode();
     const status = await client.call('GET /api/v1/status');
     const isForPeople = isHumanReadable(flags.output);
     const checksBlocked = flags.checkBlocked === true;

@@ -2,7 +2,7 @@
  * Keeps connections open between requests. An `http.Agent` cannot do that here, because the client
  * opens TLS and proxy connections itself, before it sends anything.
  */
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Endpoint } from './endpoints.ts';
 
@@ -48,11 +48,4 @@ export class ConnectionPool {
   close(endpoint: Endpoint): void {
     for (let socket; (socket = this.take(endpoint)) !== undefined;) socket.destroy();
   }
-}
-
-/** Opens a connection without TLS or a proxy. */
-export function plainSocket({ url, socketPath }: Endpoint): Socket {
-  if (url === undefined) return connect(socketPath!);
-  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
-  return connect({ host, port: Number(url.port || 80), noDelay: true });
 }

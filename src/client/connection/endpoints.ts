@@ -8,8 +8,6 @@ import { httpTokenFor } from './http-token.ts';
 import { ENDPOINTS_MAX } from '../limits.ts';
 import type { ClientIo } from '../io.ts';
 
-const CONNECT_BEFORE_FALLBACK_MS = 5000;
-
 export interface Endpoint {
   /** The name of the endpoint in messages. */
   readonly shown: string;
@@ -29,11 +27,6 @@ export interface Endpoint {
   readonly token?: string;
   /** Set for the local node that stands in for SKEIN_API. */
   readonly isFallback?: true;
-  /**
-   * How long a plain HTTP connection may take to open.
-   * @default the system's limit, which is minutes for a host that is off
-   */
-  readonly connectMs?: number;
 }
 
 export interface EndpointFlags {
@@ -66,10 +59,7 @@ export function findEndpoints(
     const urls = byVariable.slice(0, ENDPOINTS_MAX);
     const fallback = (io.givenEnv ?? io.env)['SKEIN_DATA_DIR'] ?? '';
     if (fallback === '') return urls;
-    return [
-      ...urls.map((endpoint) => ({ ...endpoint, connectMs: CONNECT_BEFORE_FALLBACK_MS })),
-      { ...socketEndpoint(resolve(io.cwd, fallback), io.env), isFallback: true },
-    ];
+    return [...urls, { ...socketEndpoint(resolve(io.cwd, fallback), io.env), isFallback: true }];
   }
   const folder = io.env['SKEIN_DATA_DIR'];
   const local =

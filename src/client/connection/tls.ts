@@ -3,10 +3,9 @@
  * has been accepted, so nothing can be sent to a server that is not trusted.
  */
 import { once } from 'node:events';
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { SkeinError } from '../../errors.ts';
-import { routedSocket } from './routed-socket.ts';
 import type { ClientIo } from '../io.ts';
 
 /** No request was sent, because the server is not trusted or does not speak TLS. */
@@ -45,10 +44,12 @@ export function pinnedFingerprints(
 /**
  * Connects to a server. If fingerprints are pinned, its certificate must have one of them, and its
  * issuer, names and expiry do not matter. Otherwise a trusted authority must have issued it.
+ * @param timeoutMs The timeout of the handshake.
  * @throws TlsRefusal, or the error of the socket
  */
 export async function connectTls(
   url: URL,
+  openSocket: () => Promise<Socket>,
   fingerprints: readonly string[],
   timeoutMs: number,
   signal: AbortSignal | undefined,
@@ -61,9 +62,8 @@ export async function connectTls(
     );
   const { connect } = await import('node:tls');
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
-  const routed = await routedSocket(url, signal);
   const socket = connect({
-    ...(routed && { socket: routed }),
+    socket: await openSocket(),
     host,
     ca,
     port: url.port === '' ? 443 : Number(url.port),

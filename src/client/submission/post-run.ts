@@ -16,16 +16,21 @@ import { isSkeinError } from '../../errors.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import type { Client } from '../client.ts';
 
-/** @param isRepeatable Whether to use an idle connection, which may hide that a node got the request. */
+/**
+ * @param isRepeatable Whether to use an idle connection, which may hide that a node got the request.
+ * @param signalUntilSent Ends the submission, unless a node may have received it.
+ */
 export function postRun(
   client: Client,
   spec: RunSpec,
   requestKey: string,
   isRepeatable = false,
+  signalUntilSent?: AbortSignal,
 ): Promise<AcceptedJson> {
   return sendSpec(spec, async (known) => {
     const body = { spec: known, ...(usesShares(known) && { justListed: true }) };
-    const accepted = await client.call('POST /api/v1/runs', { body, requestKey, isRepeatable });
+    const input = { body, requestKey, isRepeatable, signalUntilSent };
+    const accepted = await client.call('POST /api/v1/runs', input);
     if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;
     const warning =
       'this node gives Python functions 1 for 1.0, and no exact large integers; upgrade Skein on all nodes';

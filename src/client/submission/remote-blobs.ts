@@ -59,14 +59,19 @@ async function fetchBlob(
 /**
  * Returns a `BlobClient` that stores and reads a run's files on the node that `client` is connected
  * to.
+ * @param signal Returns the signal that ends the uploads, and the requests that precede them.
  */
-export function remoteBlobStore(client: Client, meter = UNMETERED): BlobClient {
+export function remoteBlobStore(
+  client: Client,
+  meter = UNMETERED,
+  signal: () => AbortSignal | undefined = () => undefined,
+): BlobClient {
   return {
     shares: remoteShares(client),
     putByPath: (files) => putByPath(client, files, (bytes, total) => meter.copied(bytes, total)),
     has: async (cid) => {
       try {
-        return (await client.call('GET /api/v1/blobs/{cid}', { cid })).whole;
+        return (await client.call('GET /api/v1/blobs/{cid}', { cid, signal: signal() })).whole;
       } catch (error) {
         if (isSkeinError(error, 'BLOB_NOT_FOUND')) return false;
         throw error;
@@ -74,7 +79,7 @@ export function remoteBlobStore(client: Client, meter = UNMETERED): BlobClient {
     },
     missing: async (cids) => {
       try {
-        const input = { body: { cids }, isRepeatable: true };
+        const input = { body: { cids }, isRepeatable: true, signal: signal() };
         for (;;) {
           const answer = await client.call('POST /api/v1/blobs:missing', input);
           if (answer.isVerifying !== true) return answer.cids as Cid[];
@@ -88,18 +93,17 @@ export function remoteBlobStore(client: Client, meter = UNMETERED): BlobClient {
     upload: (bytes) => {
       const metered = meter.add(bytes.byteLength);
       const wrap = (content: Readable): Readable => metered(0, content);
-      return client.uploadBytes('/api/v1/blobs', bytes, wrap).then(namedBlob);
+      return client.uploadBytes('/api/v1/blobs', bytes, wrap, signal()).then(namedBlob);
     },
     uploadFile: (file) => {
       const metered = meter.add(file.size);
       const open = (offset: number): Readable => metered(offset, file.from(offset));
-      return client.uploadFile('/api/v1/blobs', open).then(namedBlob);
+      return client.uploadFile('/api/v1/blobs', open, undefined, signal()).then(namedBlob);
     },
     uploadPack: async (pack) => {
       const metered = meter.add(pack.byteLength);
-      const { blobs } = await client.uploadBytes('/api/v1/blobs:pack', pack, (content) =>
-        metered(0, content),
-      );
+      const wrap = (content: Readable): Readable => metered(0, content);
+      const { blobs } = await client.uploadBytes('/api/v1/blobs:pack', pack, wrap, signal());
       return blobs.map(namedBlob);
     },
     fetch: async (cid) => {

@@ -1,6 +1,5 @@
 /** Reads runs over a bounded number of connections. */
-import { setTimeout as pause } from 'node:timers/promises';
-import { isTransient, type Client } from '../../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { RunProgressJson } from '../../http/views/events.ts';
 import type { RunResultsJson } from '../../http/views/results.ts';
@@ -10,9 +9,6 @@ import { hasEnded } from './run-facts.ts';
 import { Semaphore } from './semaphore.ts';
 
 const READS_AT_ONCE_MAX = 16;
-/** How long reads wait for a cluster that has responded before, for example while a node restarts. */
-const OUTAGE_MS_MAX = 30_000;
-const RETRY_MS = 500;
 
 export class RunReader {
   readonly #client: Client;
@@ -88,17 +84,7 @@ export class RunReader {
     return this.#read(() => read('strong'), signal);
   }
 
-  async #read<T>(read: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    let deadline: number | undefined;
-    for (;;) {
-      try {
-        return await this.#reads.run(read);
-      } catch (error) {
-        deadline ??= performance.now() + OUTAGE_MS_MAX;
-        const mayRecover = isTransient(error) && this.#client.hasReachedNode;
-        if (!mayRecover || performance.now() > deadline) throw error;
-      }
-      await pause(RETRY_MS, undefined, { signal });
-    }
+  #read<T>(read: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    return this.#client.patiently(() => this.#reads.run(read), signal);
   }
 }

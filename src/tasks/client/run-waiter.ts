@@ -12,8 +12,11 @@ import type { RunReader } from './run-reader.ts';
 import { SharedStream, type Ending } from './shared-stream.ts';
 
 const OWN_STREAMS_MAX = 4;
-const RECONNECT_MS_MIN = 100;
-const RECONNECT_MS_MAX = 2000;
+/** How long a stream reconnects. The reads that follow wait for a longer outage. */
+const STREAM_PATIENCE_MS = 1000;
+/** A run is polled at these intervals while it has no stream, for example at a node's limit. */
+const STREAMLESS_POLL_MS_MIN = 100;
+const STREAMLESS_POLL_MS_MAX = 2000;
 const POLL_MS_MIN = 5000;
 const POLL_MS_MAX = 60_000;
 
@@ -57,18 +60,20 @@ export class RunWaiter {
       if (ending !== undefined) return ending;
       const { phase } = await this.#reader.summary(run.id, signal);
       if (hasEnded(phase)) return { phase };
-      await pause(backoffMs(RECONNECT_MS_MIN, RECONNECT_MS_MAX, round), undefined, { signal });
+      const pollMs = backoffMs(STREAMLESS_POLL_MS_MIN, STREAMLESS_POLL_MS_MAX, round);
+      await pause(pollMs, undefined, { signal });
     }
   }
 
-  async #finalEvent({ id, isLarge }: AwaitedRun, signal: AbortSignal): Promise<Ending | undefined> {
+  async #finalEvent({ id, isLarge }: AwaitedRun, signal: AbortSignal): Promise<Ending> {
     const path = `/api/v1/runs/${encodeURIComponent(id)}/events?final=${isLarge ? 'summary' : 'run'}`;
-    const headers = { 'last-event-id': '0', prefer: 'events=final' };
+    const headers = () => ({ 'last-event-id': '0', prefer: 'events=final' });
+    const patience = { ms: STREAM_PATIENCE_MS };
     let final: RunJson | undefined;
     // Reading to the end keeps the connection usable.
-    for await (const { event, data } of await this.#client.openStream(path, headers, signal))
+    for await (const { event, data } of this.#client.subscribe(path, { headers, patience, signal }))
       if (event === 'final') final = JSON.parse(data) as RunJson;
-    return final && { phase: final.phase, ...(!isLarge && { view: final }) };
+    return { phase: final!.phase, ...(!isLarge && { view: final! }) };
   }
 
   async #onSharedStream(run: AwaitedRun, signal: AbortSignal | undefined): Promise<Ending> {

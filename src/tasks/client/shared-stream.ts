@@ -1,5 +1,4 @@
 /** One stream of all runs' events, which reports the end of any number of runs. */
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../client/client.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
@@ -24,7 +23,6 @@ interface Subscription {
 
 /** A run can end before the response to its submission arrives, so this many ends are remembered. */
 const EARLY_ENDS_MAX = 1000;
-const RECONNECT_MS = 500;
 
 export class SharedStream {
   readonly #client: Client;
@@ -58,7 +56,8 @@ export class SharedStream {
     if (this.#earlyEnds.has(runId)) listener(this.#earlyEnds.get(runId));
     if (this.#stop === undefined) {
       this.#stop = new AbortController();
-      void this.#follow(name, this.#stop.signal);
+      // The stream ends with an error when it is stopped.
+      this.#follow(name, this.#stop.signal).catch(() => undefined);
     }
     return () => {
       listeners.delete(listener);
@@ -78,20 +77,22 @@ export class SharedStream {
 
   async #follow(name: string | undefined, signal: AbortSignal): Promise<void> {
     const query = name === undefined ? '' : `?valuesOf=${encodeURIComponent(name)}`;
-    while (!signal.aborted) {
-      this.#openedAt = Infinity;
+    const events = this.#client.subscribe(`/api/v1/events${query}`, {
+      signal,
       // The subscribers also poll, and those requests report any lasting problem.
-      await this.#read(`/api/v1/events${query}`, signal).catch(() => undefined);
-      await pause(RECONNECT_MS, undefined, { signal }).catch(() => undefined);
-    }
+      patience: { ms: Infinity, alsoRetries: () => true },
+      onConnection: (isOpen) => {
+        if (!signal.aborted) this.#connectionChanged(isOpen);
+      },
+    });
+    for await (const { data } of events) this.#receive(JSON.parse(data) as RunEventJson);
   }
 
-  async #read(path: string, signal: AbortSignal): Promise<void> {
-    const events = await this.#client.openStream(path, {}, signal);
-    this.#openedAt = performance.now();
+  #connectionChanged(isOpen: boolean): void {
+    this.#openedAt = isOpen ? performance.now() : Infinity;
+    if (!isOpen) return;
     for (const { listeners } of this.#subscriptions.values())
       for (const listener of listeners) listener(undefined);
-    for await (const { data } of events) this.#receive(JSON.parse(data) as RunEventJson);
   }
 
   #receive({ type, runId, runName, module, phase, values }: RunEventJson): void {

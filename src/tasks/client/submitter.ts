@@ -20,6 +20,7 @@ import { withGiven } from '../../pipeline/params/given.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { TaskCompiler } from '../compile.ts';
 import type { AnyTask } from '../types.ts';
+import { SharedWork } from './shared-work.ts';
 
 /** The node that received a run's files may fail before the submission, so they are sent again. */
 const ATTEMPTS_MAX = 3;
@@ -33,10 +34,12 @@ export class Submitter {
   readonly #client: Client;
   readonly #place: Uploads;
   readonly #compiler: TaskCompiler;
+  readonly #uploads = new SharedWork();
 
   constructor(client: Client) {
     this.#client = client;
-    this.#place = new Uploads(remoteBlobStore(client), path.join(cacheRoot(process.env), 'files'));
+    const store = remoteBlobStore(client, undefined, () => this.#uploads.signal);
+    this.#place = new Uploads(store, path.join(cacheRoot(process.env), 'files'));
     this.#compiler = new TaskCompiler(this.#place);
   }
 
@@ -44,9 +47,9 @@ export class Submitter {
   async submit(work: Work, requestKey: string, signal?: AbortSignal): Promise<AcceptedJson> {
     for (let attempt = 1; ; attempt++) {
       try {
-        const spec = await this.#compile(work);
+        const spec = await this.#uploads.join(() => this.#compile(work), signal);
         signal?.throwIfAborted();
-        return await postRun(this.#client, spec, requestKey, true);
+        return await postRun(this.#client, spec, requestKey, true, signal);
       } catch (error) {
         if (attempt === ATTEMPTS_MAX || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
         if (work.kind !== 'file') this.#compiler.forgetUploads(work.task);

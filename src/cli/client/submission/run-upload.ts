@@ -16,6 +16,7 @@ import { line, type CliIo } from '../../io.ts';
 import { UploadMeter } from '../../output/upload-meter.ts';
 import { isTransient, type Client } from '../../../client/client.ts';
 import { remoteBlobStore } from '../../../client/submission/remote-blobs.ts';
+import { notingSent, withSentFiles } from './sent-files.ts';
 
 /** How long an upload continues after its run has failed, because a rerun needs all files. */
 const LINGER_MS = 5000;
@@ -39,7 +40,7 @@ export class RunUpload {
     this.#io = io;
     this.#client = client;
     this.meter = new UploadMeter(io);
-    this.#node = remoteBlobStore(client, this.meter);
+    this.#node = notingSent(client, remoteBlobStore(client, this.meter));
     const cache = path.join(cacheRoot(io.env), 'files');
     this.place = mayOverlap
       ? new DeferredUploads(this.#node, cache, (bytes, total) => this.meter.hashed(bytes, total))
@@ -54,23 +55,30 @@ export class RunUpload {
   /** Calls `post`, which submits the run with the key given to `begin`. */
   async submit<T>(post: () => Promise<T>): Promise<T> {
     try {
-      return await post().catch(async (error: unknown) => {
-        const { place } = this;
-        const canSend = place instanceof DeferredUploads && place.hasFiles;
-        if (!canSend || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
-        // Only the node that took the first report accepts the run without its files.
-        const failure = await this.#sending;
-        if (failure !== undefined) throw failure;
-        await place.resendLost().catch((problem: unknown) => {
-          // A file has changed. The original refusal lets `skein run` compile the run again.
-          throw isSkeinError(problem, 'OPTION_INVALID') ? error : problem;
-        });
-        return post();
-      });
+      const accepted = await withSentFiles(this.#client, () => this.#postWithLostFiles(post));
+      // The run exists only on that side of the partition, so its remaining files must go there.
+      if (this.filesLeft > 0 && this.#client.usesMinority) this.#client.keepNode();
+      return accepted;
     } catch (error) {
       await this.stop();
       throw error;
     }
+  }
+
+  #postWithLostFiles<T>(post: () => Promise<T>): Promise<T> {
+    return post().catch(async (error: unknown) => {
+      const { place } = this;
+      const canSend = place instanceof DeferredUploads && place.hasFiles;
+      if (!canSend || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
+      // Only the node that took the first report accepts the run without its files.
+      const failure = await this.#sending;
+      if (failure !== undefined) throw failure;
+      await place.resendLost().catch((problem: unknown) => {
+        // A file has changed. The original refusal lets `skein run` compile the run again.
+        throw isSkeinError(problem, 'OPTION_INVALID') ? error : problem;
+      });
+      return post();
+    });
   }
 
   async #begin(spec: RunSpec, requestKey: string): Promise<void> {

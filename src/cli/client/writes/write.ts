@@ -11,6 +11,7 @@ import {
 import { oneLine, painter } from '../../output/format.ts';
 import { hasColour, line, type CliIo } from '../../io.ts';
 import { newRequestKey } from '../../../client/request-key.ts';
+import { withSentFiles } from '../submission/sent-files.ts';
 import type { Answer, WriteName } from '../../../http/operations.ts';
 
 interface WriteOptions {
@@ -38,11 +39,10 @@ export type Write = <N extends WriteName>(
 export function writer(io: CliIo, client: Client, givenKey?: string): Write {
   const write = async (name: WriteName, input: WriteOptions = {}): Promise<unknown> => {
     const requestKey = input.requestKey ?? givenKey ?? newRequestKey(io.now());
-    const answer = await client
-      .call(name, { ...input, requestKey } as never)
-      .catch((error: unknown) => {
-        throw withAdvice(error, input.advice ?? repeatAdvice(requestKey, input.command));
-      });
+    const send = (): Promise<unknown> => client.call(name, { ...input, requestKey } as never);
+    const answer = await withSentFiles(client, send).catch((error: unknown) => {
+      throw withAdvice(error, input.advice ?? repeatAdvice(requestKey, input.command));
+    });
     const { warning } = answer as WarningJson;
     if (warning !== undefined) {
       const paint = painter(hasColour(io, io.stderr));
@@ -63,8 +63,9 @@ export function repeatAdvice(requestKey: string, command = 'the command'): strin
  */
 export function withAdvice(error: unknown, advice: string): unknown {
   if (!isSkeinError(error) || !isOutcomeUnknown(error)) return error;
-  // A node may know a better remedy than the usual one, for example if it waits for its key.
-  const given = error.code === 'NO_QUORUM' ? error.data['hint'] : undefined;
+  // There may be a better remedy than the usual one, for example if a proxy has answered.
+  const hasRemedy = error.code === 'NO_QUORUM' || error.code === 'API_UNREACHABLE';
+  const given = hasRemedy ? error.data['hint'] : undefined;
   const usual = hintOf(error.code);
   const remedy = typeof given === 'string' && !given.startsWith(usual) ? given : usual;
   const hint = unknownOutcomeHint(error.code, advice, remedy);

@@ -9,6 +9,7 @@ import { withAdvice } from '../../client/writes/write.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { isLive, line, type CliIo } from '../../io.ts';
 import { prepareLocalRun, withClient } from '../../local/local-node.ts';
+import { noteSent } from '../../client/submission/sent-files.ts';
 import { postRun } from '../../../client/submission/post-run.ts';
 import { compilePlan, planRun, type Compiled } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
@@ -320,7 +321,7 @@ async function run(session: Session, job: Job): Promise<number> {
     const placed = await withRequiredPrograms(io, client, job, marked);
     const submitted = flags.local === true ? spec : await withReaderNode(client, placed, flags);
     const { runId } = await upload
-      .submit(() => postRun(client, submitted, requestKey))
+      .submit(() => postRun(client, submitted, requestKey, false, session.signal))
       .catch((error: unknown) => {
         throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
       });
@@ -411,7 +412,7 @@ async function compile(
 ): Promise<Compiled> {
   const stdin =
     flags.stdin === true
-      ? namedBlob(await client.upload('/api/v1/blobs', Readable.from(io.stdin)))
+      ? noteSent(client, namedBlob(await client.upload('/api/v1/blobs', Readable.from(io.stdin))))
       : undefined;
   return compilePlan(plan, flags, place, stdin).finally(() => meter.end());
 }
