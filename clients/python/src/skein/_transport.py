@@ -8,15 +8,18 @@ import json
 import logging
 import math
 import os
+import re
+import socket
 import ssl
 import threading
 import time
 import urllib.parse
 import uuid
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
+from ._endpoint_order import EndpointOrder
 from ._endpoints import Connection, Connector, Endpoint, endpoints_of_nodes
 from ._errors import ApiError, SkeinError, UnreachableError, UntrustedError, error_of_problem
 from ._local import known_data_dirs
@@ -30,11 +33,18 @@ RETRY_SECONDS = 0.25
 #: How long a request is repeated while it exceeds the request rate of its token.
 _RATE_PATIENCE_SECONDS = 300.0
 _IDLE_CONNECTIONS_MAX = 16
-_ENDPOINTS_MAX = 64
 #: The list of nodes is requested at most this often, and only along with other requests.
 _LEARN_EVERY_SECONDS = 30.0
 _LEARN_SECONDS = 3.0
 _TRANSIENT_CODES = ("NO_LEADER", "NO_QUORUM", "CELL_CLOSED", "NODE_STOPPING", "VERSION_MISMATCH")
+#: With these statuses, a proxy says that its node is down, overloaded or slow.
+_GATEWAY_STATUSES = (502, 503, 504)
+#: A request has it to ask for a node with the majority, and a response if its node is not one.
+_QUORUM_HEADER = "X-Skein-Quorum"
+#: How often a client that follows a stream on a minority looks for the majority.
+_RECHECK_SECONDS = 5.0
+#: The routes that read the logs or the outputs of a run.
+_OUTPUT_ROUTE = re.compile(r"GET /api/v1/runs/|\w+ /api/v1/blobs/\w+(?::fetch|/content|/files)")
 
 
 def new_request_key() -> str:
@@ -83,6 +93,10 @@ class Response:
         self.status = raw.status
         self.headers = raw.headers
         self.connection = connection
+        #: Whether the node lacks the majority, and is used because no other can help.
+        self.is_last_resort = False
+        #: Is called before the connection is closed or reused.
+        self.on_close: Callable[[], None] = lambda: None
         self._raw = raw
         self._release = release
         self._is_complete = False
@@ -108,12 +122,13 @@ class Response:
         try:
             return json.loads(data) if data else None
         except ValueError:
-            raise BrokenConnection(f"it is not a Skein node; it sent {data[:60]!r}") from None
+            raise BrokenConnection(_foreign_text(self.status, data)) from None
 
     def close(self) -> None:
         if self._is_closed:
             return
         self._is_closed = True
+        self.on_close()
         self._raw.close()
         if self._is_complete and not self._raw.will_close:
             self._release(self.connection)
@@ -133,16 +148,49 @@ def _failure_text(error: BaseException) -> str:
     return str(error) or type(error).__name__
 
 
+def _foreign_text(status: int, body: bytes) -> str:
+    """Describes a response that did not come from a node."""
+    if status in _GATEWAY_STATUSES:
+        return f"the proxy answered {status}"
+    if status == 413:
+        return "the proxy answered 413, because it limits the size of uploads"
+    return f"it is not a Skein node; it answered with HTTP status {status} and {body[:60]!r}"
+
+
 def _is_transient(error: ApiError) -> bool:
-    is_proxy_error = not error.code and error.status in (502, 503, 504)
-    return is_proxy_error or error.code in _TRANSIENT_CODES or bool(error.problem.get("retryable"))
+    return error.code in _TRANSIENT_CODES or bool(error.problem.get("retryable"))
+
+
+def _must_stay(error: ApiError, request: Request) -> bool:
+    """Whether a node that may be cut off may have recorded a write, whose effects must not repeat."""
+    is_replicated = request.method != "GET" and not request.path.startswith("/api/v1/blobs")
+    may_be_cut_off = error.code in ("NO_LEADER", "NO_QUORUM")
+    return is_replicated and may_be_cut_off and not error.problem.get("unrecorded")
+
+
+def _is_missing(error: ApiError, request: Request) -> bool:
+    """Whether a minority may have what was requested. A run that it accepts exists only there."""
+    is_output = _OUTPUT_ROUTE.match(f"{request.method} {request.path}") is not None
+    return error.code == "RUN_NOT_FOUND" or (error.code == "BLOB_NOT_FOUND" and is_output)
+
+
+@dataclass
+class _Round:
+    """One attempt on each endpoint."""
+
+    failures: dict[Endpoint, Exception] = field(default_factory=dict)
+    #: A node's answer that it lacks what was requested.
+    missing: ApiError | None = None
+    #: Whether only the nodes without the majority are left to try.
+    skips_majority: bool = False
 
 
 class Transport:
     """The HTTP layer. It may be shared between threads.
 
     Every request must be safe to repeat. It goes to the node that responded last, then to the
-    others, until one responds or `retry_for` seconds have passed since the first failure.
+    others, until one responds or `retry_for` seconds have passed since the first failure. If several
+    nodes are named, one without the majority is used only if no other can help.
     """
 
     def __init__(
@@ -156,8 +204,7 @@ class Transport:
         self.retry_for = retry_for
         #: Other nodes of the cluster, which are tried after the named or local ones.
         self.learned: list[Endpoint] = []
-        #: The node that responded last.
-        self.current: Endpoint | None = None
+        self._order = EndpointOrder()
         self._named = list(named)
         #: The local node that stands in for the named ones. It may be in another cluster, so the
         #: first connection decides for good which of the two this client uses.
@@ -165,10 +212,14 @@ class Transport:
         self._uses_fallback: bool | None = None
         self._connector = connector
         self._idle: list[Connection] = []
-        self._failed_at: dict[Endpoint, float] = {}
         self._lock = threading.Lock()
         self._pid = os.getpid()
         self._learn_at = -math.inf if discover else math.inf
+
+    @property
+    def current(self) -> Endpoint | None:
+        """The node that responded last."""
+        return self._order.current
 
     def request(
         self,
@@ -205,11 +256,31 @@ class Transport:
 
     def open(self, request: Request) -> Response:
         """Returns the response as a stream. Call `report_failure` if it breaks."""
-        return self._with_failover(request, lambda response: response)
+        response = self._with_failover(request, _checked_stream)
+        if response.is_last_resort:
+            closed = threading.Event()
+            response.on_close = closed.set
+            arguments = (request, response, closed)
+            threading.Thread(target=self._leave_for_majority, args=arguments, daemon=True).start()
+        return response
+
+    def _leave_for_majority(
+        self, request: Request, stream: Response, closed: threading.Event
+    ) -> None:
+        """Breaks a stream on a minority once a node with the majority can serve it."""
+        probe = replace(request, on_send=None)
+        while not closed.wait(_RECHECK_SECONDS):
+            for endpoint in self._order.sorted(self._known()):
+                with contextlib.suppress(SkeinError, BrokenConnection, OSError):
+                    _checked_stream(self._send(endpoint, probe, requires_quorum=True)).close()
+                    if not closed.is_set():
+                        # A TLS socket's own method would disturb its reader.
+                        socket.socket.shutdown(stream.connection.connected, socket.SHUT_RDWR)
+                    return
 
     def report_failure(self, endpoint: Endpoint) -> None:
         """Makes the next request try the other nodes first."""
-        self._failed_at[endpoint] = time.monotonic()
+        self._order.failed(endpoint)
 
     def close(self) -> None:
         """Closes the idle connections. A later request opens a new one."""
@@ -218,17 +289,46 @@ class Transport:
         for connection in idle:
             connection.close()
 
-    def _endpoints(self) -> Iterable[Endpoint]:
-        first = self.current
-        if first is not None and first not in self._failed_at:
-            yield first
-        else:
-            first = None
+    def _known(self) -> list[Endpoint]:
         known = self._named or [Endpoint(path) for path in known_data_dirs()]
-        others = [each for each in dict.fromkeys(known + self.learned) if each != first]
-        yield from sorted(others, key=lambda each: self._failed_at.get(each, 0))[:_ENDPOINTS_MAX]
+        return list(dict.fromkeys(known + self.learned))
+
+    def _endpoints(self) -> Iterator[Endpoint]:
+        # Finding the local nodes is slow, so it is put off until the current one has failed.
+        first = self._order.preferred
+        if first is not None:
+            yield first
+        known = self._known()
+        yield from self._order.sorted([each for each in known if each != first])
         if self._fallback and self._fallback not in known and self._uses_fallback is not False:
             yield self._fallback
+
+    def _candidates(self, request: Request, round_: _Round) -> Iterator[tuple[Endpoint, str]]:
+        """Yields each endpoint with what it is tried as: "any", "majority" or "minority"."""
+        if len(self._named) < 2:
+            for endpoint in self._endpoints():
+                if round_.skips_majority:
+                    return
+                yield endpoint, "any"
+            return
+        # An upload is too large to be sent again only to learn whether a majority is back.
+        is_upload = request.headers.get("Content-Type") == "application/octet-stream"
+        settled = self._order.minority_in_use if is_upload else self._order.settled
+        if settled is not None:
+            yield settled, "minority"
+        began = time.monotonic()
+        for endpoint in self._endpoints():
+            if round_.skips_majority:
+                break
+            if endpoint not in round_.failures:
+                yield endpoint, "majority"
+        search_seconds = time.monotonic() - began
+        for endpoint in self._order.minority(self._known()):
+            failure = round_.failures.get(endpoint)
+            if failure is None or isinstance(failure, _NoMajority):
+                if not round_.skips_majority:
+                    self._order.settle(endpoint, search_seconds)
+                yield endpoint, "minority"
 
     def _choose(self, endpoint: Endpoint) -> bool:
         """Notes a new connection, and returns whether it may be used."""
@@ -248,40 +348,59 @@ class Transport:
     def _with_failover(self, request: Request, read: Callable[[Response], _Answer]) -> _Answer:
         deadline: float | None = None
         was_sent = False
+        pinned: Endpoint | None = None
         while True:
-            failures: dict[Endpoint, Exception] = {}
-            for endpoint in self._endpoints():
+            round_ = _Round()
+            candidates = [(pinned, "any")] if pinned else self._candidates(request, round_)
+            for endpoint, role in candidates:
                 try:
-                    response = self._send_within_rate(endpoint, request)
+                    response = self._send_within_rate(endpoint, request, role == "majority")
+                    response.is_last_resort = role == "minority"
                     self._learn_from(endpoint)
                     return read(response)
                 except ApiError as error:
+                    round_.failures[endpoint] = error
+                    if _is_missing(error, request):
+                        round_.missing = error
+                        round_.skips_majority |= role != "minority"
+                        continue
                     # A node's own token, unlike one of the cluster, is unknown to other hosts.
                     if endpoint.node_id and error.status == 401:
                         self.learned = [each for each in self.learned if each != endpoint]
                     elif error.retry_after or not _is_transient(error):
                         raise
-                    failures[endpoint], was_sent = error, True
-                except _NotConnected as error:
-                    failures[endpoint] = error
+                    was_sent = True
+                    if _must_stay(error, request):
+                        pinned, round_.missing = endpoint, None
+                except _ForeignResponse as error:
+                    round_.failures[endpoint] = error
+                    was_sent |= error.status >= 500
+                except (_NotConnected, _NoMajority) as error:
+                    round_.failures[endpoint] = error
                 except BrokenConnection as error:
-                    failures[endpoint], was_sent = error, True
-                self.report_failure(endpoint)
-                if time.monotonic() >= request.deadline:
+                    round_.failures[endpoint], was_sent = error, True
+                if not isinstance(round_.failures[endpoint], _NoMajority):
+                    self.report_failure(endpoint)
+                if pinned or time.monotonic() >= request.deadline:
                     break
+            key = request.headers.get("Idempotency-Key") if was_sent else None
+            lasting = round_.missing or _lasting_refusal(round_.failures, key)
+            if lasting is not None:
+                raise lasting
             deadline = deadline or min(request.deadline, time.monotonic() + self.retry_for)
             # If no node has ever responded, the address is probably wrong, so waiting is useless.
             if time.monotonic() >= deadline or (self.current is None and not was_sent):
-                key = request.headers.get("Idempotency-Key") if was_sent else None
-                raise _unreachable(failures, key)
+                raise _unreachable(round_.failures, key)
             time.sleep(RETRY_SECONDS)
 
-    def _send_within_rate(self, endpoint: Endpoint, request: Request) -> Response:
+    def _send_within_rate(
+        self, endpoint: Endpoint, request: Request, requires_quorum: bool
+    ) -> Response:
         """Sends a request, and sends it again after Retry-After if it exceeds the token's rate."""
         deadline = min(request.deadline, time.monotonic() + _RATE_PATIENCE_SECONDS)
         while True:
             try:
-                return self._send(endpoint, request)
+                return self._send(endpoint, request, requires_quorum)
             except ApiError as error:
                 if not error.retry_after or time.monotonic() + error.retry_after > deadline:
                     raise
@@ -297,11 +416,13 @@ class Transport:
             with self._send(endpoint, request) as response:
                 self.learned = endpoints_of_nodes(response.json()["nodes"], self._named)
 
-    def _send(self, endpoint: Endpoint, request: Request) -> Response:
+    def _send(
+        self, endpoint: Endpoint, request: Request, requires_quorum: bool = False
+    ) -> Response:
         kept = self._take_idle(endpoint)
         if kept is not None:
             try:
-                return self._send_on(kept, request)
+                return self._send_on(kept, request, requires_quorum)
             except BrokenConnection as error:
                 # The node may only have closed a connection that was idle for long.
                 if not isinstance(error.__cause__, (ConnectionError, ssl.SSLError)):
@@ -314,12 +435,14 @@ class Transport:
         if not self._choose(endpoint):
             connection.close()
             raise _NotConnected("another thread has already chosen a different node")
-        return self._send_on(connection, request)
+        return self._send_on(connection, request, requires_quorum)
 
-    def _send_on(self, connection: Connection, request: Request) -> Response:
+    def _send_on(self, connection: Connection, request: Request, requires_quorum: bool) -> Response:
         headers = {"Accept": "application/json", **request.headers}
         if connection.token:
             headers["Authorization"] = f"Bearer {connection.token}"
+        if requires_quorum:
+            headers[_QUORUM_HEADER] = "required"
         usual = _READ_SECONDS if request.method == "GET" else _WRITE_SECONDS
         body = request.body() if callable(request.body) else request.body
         try:
@@ -336,16 +459,23 @@ class Transport:
             if isinstance(error, (OSError, http.client.HTTPException)):
                 raise BrokenConnection(_failure_text(error)) from error
             raise
-        if response.status >= 300:
-            with response:
-                refusal = error_of_problem(response.status, _problem_in(response.read()))
-            if "x-skein-rate-limit" in response.headers:
-                seconds = response.headers.get("Retry-After", "")
-                refusal.retry_after = int(seconds) if seconds.isdecimal() else 1
-            raise refusal
-        self.current = connection.endpoint
-        self._failed_at.pop(connection.endpoint, None)
-        return response
+        has_majority = response.headers.get(_QUORUM_HEADER) != "lost"
+        if response.status < 300:
+            self._order.responded(connection.endpoint, has_majority if requires_quorum else None)
+            return response
+        with response:
+            content = response.read()
+        if not has_majority and response.status == 503:
+            self._order.refused(connection.endpoint)
+            raise _NoMajority("it cannot reach a majority of the voters")
+        problem = _problem_in(content)
+        if problem is None:
+            raise _ForeignResponse(response.status, _foreign_text(response.status, content))
+        refusal = error_of_problem(response.status, problem)
+        if "x-skein-rate-limit" in response.headers:
+            seconds = response.headers.get("Retry-After", "")
+            refusal.retry_after = int(seconds) if seconds.isdecimal() else 1
+        raise refusal
 
     def _take_idle(self, endpoint: Endpoint) -> Connection | None:
         if self._pid != os.getpid():
@@ -368,12 +498,66 @@ class _NotConnected(BrokenConnection):
     """The connection could not be opened, so nothing was sent."""
 
 
-def _problem_in(body: bytes) -> Mapping[str, Any]:
+class _NoMajority(BrokenConnection):
+    """The node has refused a request that required a quorum, and has recorded nothing."""
+
+
+class _ForeignResponse(BrokenConnection):
+    """A proxy or another server has answered with an error."""
+
+    def __init__(self, status: int, text: str) -> None:
+        super().__init__(text)
+        self.status = status
+
+
+def _checked_stream(response: Response) -> Response:
+    # A proxy may answer with its login page.
+    if response.headers.get_content_type() == "text/html":
+        with response:
+            raise BrokenConnection(_foreign_text(response.status, response.read_some()))
+    return response
+
+
+def _problem_in(body: bytes) -> Mapping[str, Any] | None:
+    """Returns a node's error, or None if the body is from another server."""
     with contextlib.suppress(ValueError):
         problem = json.loads(body)
-        if isinstance(problem, dict):
+        if not isinstance(problem, dict):
+            return None
+        # An internal error and a failed health check have no code.
+        is_uncoded = (
+            problem.get("title") == "Internal error" or problem.get("status") == "unhealthy"
+        )
+        if is_uncoded or isinstance(problem.get("code"), str):
             return problem
-    return {}
+    return None
+
+
+def _lasting_refusal(
+    failures: Mapping[Endpoint, Exception], request_key: str | None
+) -> SkeinError | None:
+    """Returns the error for another server's refusal, unless a node may yet serve the request."""
+    reached = {
+        endpoint: error
+        for endpoint, error in failures.items()
+        if not isinstance(error, _NotConnected)
+    }
+    refusals = [
+        (endpoint, error)
+        for endpoint, error in reached.items()
+        if isinstance(error, _ForeignResponse) and error.status not in _GATEWAY_STATUSES
+    ]
+    if not refusals or len(refusals) < len(reached):
+        return None
+    if request_key is not None:
+        return _unreachable(failures, request_key)
+    endpoint, error = refusals[0]
+    problem = {"detail": f"{endpoint}: {error}"}
+    if error.status == 413:
+        problem["hint"] = (
+            "Raise the proxy's limit. nginx allows 1 MB unless you set client_max_body_size."
+        )
+    return error_of_problem(error.status, problem)
 
 
 def _unreachable(failures: Mapping[Endpoint, Exception], request_key: str | None) -> SkeinError:

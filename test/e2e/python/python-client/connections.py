@@ -115,6 +115,28 @@ class Faults(ClientTest):
         self.assertNotIn(other, repeated)
         self.assertEqual(len({address for _, _, address in to_second}), 1)
 
+    def test_a_write_stays_with_a_node_that_may_have_recorded_it(self):
+        for problem, expected in [(b"", "stayed"), (b',"unrecorded":true', "moved")]:
+            refusal = (503, b'{"code":"NO_QUORUM"%s}' % problem, 0)
+            first, _ = self.serve(refusal, (200, b'"stayed"', 0))
+            second, _ = self.serve((200, b'"moved"', 0))
+            client = skein.Client([first, second], discover=False)
+            self.assertEqual(client.request("POST", "/x"), expected)
+
+    def test_only_several_named_nodes_require_a_quorum(self):
+        url, requests = self.serve((200, b"1", 0), (200, b"1", 0))
+        for api in (url, [url, NODES[0]["url"]]):
+            skein.Client(api, discover=False).request("GET", "/x")
+        self.assertEqual([each[1]["X-Skein-Quorum"] for each in requests], [None, "required"])
+
+    def test_a_proxy_is_reported_with_its_status_and_address(self):
+        url, _ = self.serve((413, b"<html>", 0), (504, b"<html>", 0))
+        client = skein.Client(url, discover=False, retry_for=0)
+        with self.assertRaisesRegex(skein.ApiError, f"{url}.*413.*\n.*client_max_body_size"):
+            client.request("POST", "/x")
+        with self.assertRaisesRegex(skein.UnreachableError, f"{url}.*504.*may have been applied"):
+            client.request("POST", "/x")
+
     def test_a_request_beyond_the_rate_is_repeated_after_retry_after(self):
         url, _ = self.serve((429, b'{"code":"LIMIT_EXCEEDED","retryable":true}', 0), (200, b"1", 0))
         client = skein.Client(url, discover=False, retry_for=0)
