@@ -1,5 +1,6 @@
 /** All cases, in the order in which they are played. */
 import type { HostCase } from '../support/world.ts';
+import { clientCases } from './clients.ts';
 import { effectCases } from './effects.ts';
 import { elasticCases } from './elastic.ts';
 import { exampleCases } from './examples.ts';
@@ -22,4 +23,5 @@ export const cases: readonly HostCase[] = [
   ...remoteCases,
   ...pathCases,
   ...transferCases,
+  ...clientCases,
 ];
