@@ -7,9 +7,11 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import test, { type TestContext } from 'node:test';
 import { LogReader } from '../../../src/cli/client/following/run-logs.ts';
+import { noteSent, withSentFiles } from '../../../src/cli/client/submission/sent-files.ts';
 import { withAdvice } from '../../../src/cli/client/writes/write.ts';
 import { Client, isOutcomeUnknown, isTransient } from '../../../src/client/client.ts';
 import type { Endpoint } from '../../../src/client/connection/endpoints.ts';
+import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../../src/errors.ts';
 import { SharedWork } from '../../../src/tasks/client/shared-work.ts';
 
@@ -87,6 +89,23 @@ test('a write stays with a node that may have recorded it without a quorum', asy
   const client = new Client({ endpoints: () => [losing, other] });
   assert.equal(await client.request('POST', '/a', keyed), 'minority');
   assert.deepEqual([losing.requests, other.requests], [['/a!', '/a'], []]);
+});
+
+test('a write that moves to the majority takes its files along', async (t) => {
+  const minority = await serve(t, cutOff(says('content')));
+  let stored: string | undefined;
+  const majority = await serve(t, (request, response) => {
+    void text(request).then((body) => {
+      if (request.url === '/api/v1/blobs') stored = body;
+      if (request.url === '/api/v1/blobs:missing') response.end(body);
+      else if (stored === undefined) says({ code: 'BLOB_NOT_FOUND' }, 404)(request, response);
+      else response.end(stored);
+    });
+  });
+  const client = clientOf(minority, majority);
+  noteSent(client, { cid: 'bafk' as Cid });
+  assert.equal(await withSentFiles(client, () => client.request('POST', '/a', keyed)), 'content');
+  assert.deepEqual(minority.requests, ['/a!', '/api/v1/blobs/bafk/content']);
 });
 
 test('a stream that can be read only once goes whole to the node that can take it', async (t) => {

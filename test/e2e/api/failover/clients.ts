@@ -43,7 +43,11 @@ const tasks: NewClient = (api) => {
   return {
     submit: async (file, data) => (await skein.submitFile(file, data ? { data } : {})).id,
     wait: (run) => skein.attach(run).result(),
-    logs: async (run) => (await Array.fromAsync(skein.attach(run).logs())).map(({ text }) => text),
+    logs: async (run) => {
+      const lines: string[] = [];
+      for await (const { text } of skein.attach(run).logs()) lines.push(text);
+      return lines;
+    },
     download: (run, directory) => skein.attach(run).download(directory),
   };
 };
