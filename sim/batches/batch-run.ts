@@ -17,12 +17,16 @@ export interface BatchRunner {
   run(items: readonly BatchItem[]): BatchResult;
 }
 
+/** Items without any bytes are values. */
 export function batchSpec(
   { cid }: SimBlob,
   items: readonly BatchItem[],
   readerNode: string,
 ): RunSpec {
   const size = items.reduce((sum, { bytes }) => sum + bytes, 0);
+  const values = items.map((_, at) => String(at));
+  const source =
+    size === 0 ? ({ type: 'list', values } as const) : ({ type: 'param', param: 'files' } as const);
   const each: ModuleSpec = {
     name: 'crunch',
     needs: [],
@@ -33,7 +37,7 @@ export function batchSpec(
     effectful: false,
     durationMs: 0,
     timeoutMs: 0,
-    foreach: { source: { type: 'param', param: 'files' }, failFast: true, parallelMax: 0 },
+    foreach: { source, failFast: true, parallelMax: 0 },
     files: { inputs: [], outputs: [{ name: 'result', pattern: 'result' }] },
     invocation: {
       words: [{ pieces: ['crunch'] }],
@@ -48,5 +52,6 @@ export function batchSpec(
     },
   };
   const files = { kind: 'tree', cid, name: '', size, count: items.length };
-  return { name: 'exec', params: { files }, env: {}, bundles: {}, modules: [each], readerNode };
+  const params = size === 0 ? {} : { files };
+  return { name: 'exec', params, env: {}, bundles: {}, modules: [each], readerNode };
 }

@@ -1,9 +1,10 @@
 /** Entry point of `npm run sim:batches -- FIRST LAST`. A single or missed case gets timelines. */
 import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
 import type { BatchResult } from './batch-run.ts';
-import { drawCase, type BatchCase } from './cases.ts';
+import { drawCase, drawUnevenCase, type BatchCase } from './cases.ts';
 import { compare, type Comparison } from './comparison.ts';
 import { ModelCluster } from './model-cluster.ts';
+import { RATING_COST_MEAN_MAX, ratingCost } from './rating-cost.ts';
 
 /** Another node may make a batch this much slower, except in `MISSED_SHARE_MAX` of the cases. */
 const ADDED_NODE_RATIO_MAX = 1.1;
@@ -37,14 +38,31 @@ function printRatios(name: string, ratios: readonly number[]): void {
   );
 }
 
+/** Prints what ratings cost batches of uneven items, and returns the exit code. */
+function compareUneven(first: number, last: number): number {
+  const seeds = Array.from({ length: last - first + 1 }, (_, at) => String(first + at));
+  const means = [false, true].map((hasFiles) => {
+    const costs = seeds.map((seed) => ratingCost(drawUnevenCase(seed, hasFiles)));
+    const mean = costs.reduce((sum, cost) => sum + cost) / costs.length;
+    const worst = Math.max(...costs);
+    print(
+      `${hasFiles ? 'with' : 'without'} files, with ratings / without: mean ${mean.toFixed(3)}, worst ${worst.toFixed(2)} (seed ${seeds[costs.indexOf(worst)]})`,
+    );
+    return mean;
+  });
+  return Math.max(...means) > RATING_COST_MEAN_MAX ? 1 : 0;
+}
+
 async function main(): Promise<number> {
   const isFull = process.argv[2] === '--full';
-  const given = process.argv.slice(isFull ? 3 : 2).map(Number);
+  const isUneven = process.argv[2] === '--uneven';
+  const given = process.argv.slice(isFull || isUneven ? 3 : 2).map(Number);
   const [first = 1, last = given[0] ?? 100] = given;
   if (given.length > 2 || !given.every(Number.isSafeInteger) || last < first) {
-    stderr.write('Usage: npm run sim:batches -- [--full] [FIRST_SEED [LAST_SEED]]\n');
+    stderr.write('Usage: npm run sim:batches -- [--full | --uneven] [FIRST_SEED [LAST_SEED]]\n');
     return 2;
   }
+  if (isUneven) return compareUneven(first, last);
   // Loading the whole runtime takes longer than dozens of modelled cases.
   const full = isFull ? await import('./batch-cluster.ts') : undefined;
   const results: Comparison[] = [];

@@ -171,11 +171,12 @@ export class ModelCluster implements BatchRunner {
       const module = this.#state.runs.get(claim.run)!.modules[claim.module]!;
       assert(module.phase === 'claimed', 'a planned claim was refused');
       const host = this.#hostOf(module.nodeId);
+      const { bytes } = this.#items[module.item]!;
       const job: Job = {
         module,
         host,
         phase: isAhead ? 'queued' : 'fetching',
-        hasInput: host === this.#origin,
+        hasInput: host === this.#origin || bytes === 0,
       };
       this.#jobs.set(module, job);
       if (job.hasInput) continue;
@@ -183,7 +184,6 @@ export class ModelCluster implements BatchRunner {
         job.hasInput = true;
         this.#advance();
       };
-      const { bytes } = this.#items[module.item]!;
       job.stopFetching = this.#origin.send(host, bytes, arrived, () => job.phase !== 'queued');
     }
   }

@@ -151,6 +151,33 @@ test('only large files that would end the batch late are outliers', () => {
   assert.deepEqual(of(1, 1, 1, 1000), []);
 });
 
+test('one slow item rates a node only if its file says how much work it was', () => {
+  const [a, b] = [nodeId('a'), nodeId('b')];
+  const learn = (speeds: Speeds, bytes: number, onA: number[], onB: number[]): number => {
+    const samplesOf = (seconds: number[]) =>
+      seconds.map((s) => ({ ms: 1000 * s, bytes, resultBytes: 0 }));
+    const samples = new Map([
+      [a, samplesOf(onA)],
+      [b, samplesOf(onB)],
+    ]);
+    // The planner learns from a batch again whenever an item ends.
+    for (const now of [0, 1]) speeds.learn(samples, now);
+    return Math.round(speeds.slownessOf(b));
+  };
+  const even = [1, 1, 1, 1, 1];
+  assert.equal(learn(new Speeds(), 0, even, [30]), 1);
+  assert.equal(learn(new Speeds(), 4000, even, [30]), 1);
+  assert.equal(learn(new Speeds(), MB, [1, 4, 1, 1, 3], [30]), 1);
+  assert.equal(learn(new Speeds(), MB, even, [30]), 30);
+  assert.equal(learn(new Speeds(), 0, even, [30, 30]), 30);
+  const inTurn = (...batches: number[][]): number[] => {
+    const speeds = new Speeds();
+    return batches.map((onB) => learn(speeds, 0, even, onB));
+  };
+  assert.deepEqual(inTurn([10], [10]), [1, 10]);
+  assert.deepEqual(inTurn([10], [1], [10]), [1, 1, 1]);
+});
+
 test('neither file sizes nor noise make a node look slow', () => {
   const slowness = (seconds: number[], megabytes: number[]): number => {
     const all = seconds.map((s, at) => ({

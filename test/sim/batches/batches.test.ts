@@ -2,10 +2,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { BatchCluster } from '../../../sim/batches/batch-cluster.ts';
-import { drawCase, type BatchHost, type BatchItem } from '../../../sim/batches/cases.ts';
+import {
+  drawCase,
+  drawUnevenCase,
+  type BatchHost,
+  type BatchItem,
+} from '../../../sim/batches/cases.ts';
 import { compare } from '../../../sim/batches/comparison.ts';
 import { ModelCluster } from '../../../sim/batches/model-cluster.ts';
 import { pullSchedulerMs } from '../../../sim/batches/pull-scheduler.ts';
+import { RATING_COST_MEAN_MAX, ratingCost } from '../../../sim/batches/rating-cost.ts';
 
 function host(mbit = 1000, slowness = 1): BatchHost {
   return { slots: 2, slowness, upMbit: mbit, downMbit: mbit };
@@ -61,3 +67,29 @@ test('adding a node to a warm cluster costs at most 10 % in 95 of 100 cases [ful
   });
   assert.ok(missed.length <= 5, `seeds ${missed.join(', ')}`);
 });
+
+const single = { ...host(), slots: 1 };
+
+function values(...seconds: number[]): BatchItem[] {
+  return seconds.map((each) => ({ bytes: 0, resultBytes: 100, workMs: 1000 * each }));
+}
+
+test('one long item does not idle its node in the next batch [full]', () => {
+  const batches = [values(30, 1, 1, 1, 1, 1), values(3, 3, 3, 3, 3, 3)];
+  assert.equal(ratingCost({ hosts: [single, single], batches }), 1);
+});
+
+test('a slow node that runs one value in each batch is passed over in the third [full]', () => {
+  const batches = Array.from({ length: 3 }, () => values(3, 3, 3, 3, 3, 3));
+  assert.ok(ratingCost({ hosts: [single, { ...single, slowness: 10 }], batches }) < 0.7);
+});
+
+for (const hasFiles of [false, true])
+  test(`ratings cost uneven items ${hasFiles ? 'with' : 'without'} files at most 2 % on average [full]`, (t) => {
+    const costs = Array.from({ length: 100 }, (_, at) =>
+      ratingCost(drawUnevenCase(String(at + 1), hasFiles)),
+    );
+    const mean = costs.reduce((sum, cost) => sum + cost) / costs.length;
+    t.diagnostic(`mean ${mean.toFixed(3)}, worst ${Math.max(...costs).toFixed(2)}`);
+    assert.ok(mean <= RATING_COST_MEAN_MAX);
+  });

@@ -6,6 +6,7 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { COMPARED_NODES_MAX } from '../limits.ts';
+import { OUTLIER_BYTES_MIN } from './outliers.ts';
 
 /** The number of recent items that are kept for each node. */
 const SAMPLES_MAX = 8;
@@ -16,6 +17,8 @@ const SLOW_SAMPLES = 3;
 /** An item is slow if it exceeds most items of each normal node by this factor and this time. */
 const SLOW_FACTOR = 1.25;
 const SLOW_MS_MIN = 100;
+/** Items are even if none takes this many times as long as another, allowing for their sizes. */
+const EVEN_FACTOR = 2;
 /** Files of similar sizes fit either model, so the model changes only if the errors differ this much. */
 const CLEAR_DIFFERENCE = 0.05;
 /** A rating that no item has confirmed for this long is dropped. */
@@ -80,6 +83,8 @@ export class Speeds {
   private readonly durations = new SizeModel('ms');
   private readonly results = new SizeModel('resultBytes');
   private readonly slow = new Map<NodeId, { readonly factor: number; readonly at: number }>();
+  /** The nodes whose only item in a batch was slow. That item may have been long by nature. */
+  private readonly suspected = new Map<NodeId, { readonly item: Sample; readonly at: number }>();
 
   /** Returns how many times as long as the fastest nodes this one takes. */
   slownessOf(node: NodeId): number {
@@ -87,7 +92,8 @@ export class Speeds {
   }
 
   expire(now: number): void {
-    for (const [node, { at }] of this.slow) if (now - at > RATING_VALID_MS) this.slow.delete(node);
+    for (const marks of [this.slow, this.suspected])
+      for (const [node, { at }] of marks) if (now - at > RATING_VALID_MS) marks.delete(node);
     this.findSlowest();
   }
 
@@ -114,22 +120,41 @@ export class Speeds {
 
   /** Compares each node, from the fastest on, with the faster nodes that are not slow. */
   private rate(paces: readonly NodePace[], usualMs: BySize, now: number): void {
-    const normal = { samples: 0, sum: 0, upper: 0 };
+    const normal = { samples: 0, sum: 0, upper: 0, least: Infinity, most: 0 };
     const isSlow = ({ ms, bytes }: Sample): boolean =>
       ms > normal.upper * usualMs(bytes) * SLOW_FACTOR + SLOW_MS_MIN;
     for (const { node, own, all } of paces) {
       if (normal.samples === 0 || !own.slice(-SLOW_SAMPLES).every(isSlow)) {
         this.slow.delete(node);
+        this.suspected.delete(node);
         normal.samples += all.length;
         normal.sum += mean(all) * all.length;
         normal.upper = Math.max(normal.upper, quantile(all, 0.75));
+        normal.least = Math.min(normal.least, ...all);
+        normal.most = Math.max(normal.most, ...all);
       } else if (normal.samples + own.length >= COMPARED_SAMPLES_MIN) {
         const factor = mean(all.slice(-SLOW_SAMPLES)) / (normal.sum / normal.samples);
-        this.slow.set(node, { factor: Math.max(1, factor), at: now });
+        const areItemsEven = normal.most <= normal.least * EVEN_FACTOR;
+        if (this.isConclusive(node, own, areItemsEven))
+          this.slow.set(node, { factor: Math.max(1, factor), at: now });
+        else this.suspected.set(node, { item: own[0]!, at: now });
       }
     }
     trimOldest(this.slow, COMPARED_NODES_MAX);
+    trimOldest(this.suspected, COMPARED_NODES_MAX);
     this.findSlowest();
+  }
+
+  /**
+   * Whether a node's slow items show that the node is slow. That takes two, which may be from
+   * different batches, unless the size of a large file says how much work the only one was.
+   * @param areItemsEven Whether all items of the normal nodes took the usual time for their size.
+   */
+  private isConclusive(node: NodeId, own: readonly Sample[], areItemsEven: boolean): boolean {
+    const [only] = own;
+    if (own.length > 1 || this.slow.has(node)) return true;
+    if (areItemsEven && only!.bytes >= OUTLIER_BYTES_MIN) return true;
+    return (this.suspected.get(node)?.item ?? only) !== only;
   }
 }
 
