@@ -1,5 +1,6 @@
 /** Decides what the words of one shell command mean. */
 import { interpreterPattern, isShell, programName } from './interpreters.ts';
+import { wrapperPattern } from './wrappers.ts';
 
 /**
  * - `argument`: any number of arguments of a command.
@@ -15,10 +16,10 @@ export const ARITHMETIC = '((';
 export const ARRAY = '=(';
 
 /** Programs and keywords that run the rest of their line with the same environment variables. */
-const WRAPPER = /^(?:command|env|exec|find|flock|nice|nohup|setsid|stdbuf|time|timeout|xargs)$/;
+const WRAPPER = new RegExp(`^${wrapperPattern('inner-shell')}$`);
 const BEFORE_PROGRAM = /^(?:[!{]|do|elif|else|if|then|until|while|\w+=.*)$/s;
 /** Programs that are directly followed by another one, with their options and assignments. */
-const LAUNCHER = /^(?:command|env|exec|nohup|sudo|time|xargs|-.*|\w+\+=.*)$/s;
+const LAUNCHER = new RegExp(String.raw`^(?:${wrapperPattern('role')}|-.*|\w+\+=.*)$`, 's');
 const INTERPRETER = new RegExp(`^${interpreterPattern('github-code')}$`);
 const CODE_OPTION = /^-(?:[a-z]*[ce]|Command|-eval)$/;
 /** Commands whose arguments are not split into words. */

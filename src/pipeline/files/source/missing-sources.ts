@@ -10,6 +10,7 @@ import { programOf } from '../../fields/module/action/shell.ts';
 import type { Pipeline, PipelineModule } from '../../model.ts';
 import { interpreterPattern } from '../../shell/interpreters.ts';
 import { scanShell } from '../../shell/scanner.ts';
+import { wrapperPattern } from '../../shell/wrappers.ts';
 import { NOWHERE, Problems, quote } from '../../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
 import { selects } from './source-selection.ts';
@@ -23,7 +24,7 @@ const inline = /^-(?:[a-z]*[cemprs]|-eval|-print|-import|-require|-test)$/i;
 /** Programs that read every file argument. */
 const readers = /^(?:cat|head|tail|wc|sort|sha256sum|md5sum)$/;
 /** Prefixes that can precede the program in a shell command, such as `sudo` or `NAME=value`. */
-const wrappers = /^(?:exec|time|command|nohup|env|sudo|[A-Za-z_]\w*=.*)$/;
+const wrappers = new RegExp(String.raw`^(?:${wrapperPattern('missing-sources')}|[A-Za-z_]\w*=.*)$`);
 /** A word that has substitutions, operators and spaces only in quotes. */
 const plainWord = /^(?:"[^"]*"|'[^']*'|[^"'\s;&|<>()`])*$/;
 /** What may follow a command that must succeed. */
