@@ -1,5 +1,6 @@
 /** The port to this node's shares (`--share`). No call blocks, even if a mount hangs. */
 import type { ShareFiles } from '../core/cell/spec/run-types.ts';
+import type { SharePath } from '../core/cell/spec/shares/share-path.ts';
 import type { Cid } from '../core/lib/ids.ts';
 import type { BlobFile } from '../core/cell/spec/types.ts';
 
@@ -27,7 +28,61 @@ export interface StampRequest {
 /** A `problem` is a whole clause, such as "share:lab/a.txt does not exist". */
 export type Stamps = { readonly files: readonly StampedFile[] } | { readonly problem: string };
 
+/** An execution of an item of `skein exec`. */
+export interface ResultWriter {
+  readonly batch: string;
+  /** The item's number in its batch. */
+  readonly item: number;
+  readonly execution: string;
+}
+
+/**
+ * What was at the path of a result before its command started.
+ * - `clear`: nothing, or a file that no unfinished execution of the item has written.
+ * - `renamed`, `stuck`: a half-written file, which now has this name, or could not be renamed.
+ * - `doubtful`: something that may be half written, but is not this item's to rename.
+ * - `unmarkable`: a file about which an earlier execution cannot have left a mark.
+ */
+export type ResultFinding =
+  | { readonly type: 'clear' | 'doubtful' | 'unmarkable' }
+  | { readonly type: 'renamed'; readonly name: string }
+  | { readonly type: 'stuck'; readonly reason: string };
+
+export interface BegunResult {
+  readonly path: SharePath;
+  readonly finding: ResultFinding;
+  /** The state of the file that the command finds, or '' if there is none. */
+  readonly version: string;
+}
+
+export interface EndedResult {
+  readonly path: SharePath;
+  /** Whether the command succeeded, but a later execution has renamed its file. */
+  readonly isSuperseded: boolean;
+}
+
+/** Records on the shares which results are unfinished. The callbacks are like that of `stamp`. */
+export interface ResultMarks {
+  /** Returns the share and path of an absolute path on this node, if it is on a share. */
+  locate(absolute: string): SharePath | undefined;
+  /** Renames what an earlier execution of the item has left, and marks the absent files. */
+  begin(
+    paths: readonly SharePath[],
+    writer: ResultWriter,
+    done: (result: readonly BegunResult[] | Error) => void,
+  ): () => void;
+  /** Removes the marks of the files that are finished, or were not written. */
+  end(
+    begun: readonly BegunResult[],
+    writer: ResultWriter,
+    hasSucceeded: boolean,
+    done: (result: readonly EndedResult[] | Error) => void,
+  ): () => void;
+}
+
 export interface Shares {
+  /** It is absent if commands cannot write to the shares, as in the simulator. */
+  readonly marks?: ResultMarks;
   /** Returns the share's directory with symlinks resolved, or undefined while it is unavailable. */
   root(name: string): string | undefined;
   /**

@@ -2,8 +2,12 @@
  * Declares the command of `skein exec` as data. A node that knows the record ignores the module's
  * `run` command, which does the same in shell code for older nodes.
  */
-import { COMMAND_LENGTH_MAX } from './limits.ts';
-import { flag, list, struct, text, values, type Infer } from './shape.ts';
+import { COMMAND_LENGTH_MAX, NAME_LENGTH_MAX } from './limits.ts';
+import { flag, list, struct, text, values, whole, type Infer } from './shape.ts';
+import { added, drop } from './spec-field.ts';
+
+/** A node looks at this many paths of a command before an item on a share starts. */
+export const SHARE_RESULTS_MAX = 64;
 
 const anyText = text(COMMAND_LENGTH_MAX);
 const texts = values(anyText, COMMAND_LENGTH_MAX);
@@ -31,6 +35,22 @@ export const invocation = struct({
   isNumbered: flag,
   /** Whether files that the program has not changed may be left out of the outputs. */
   omitsUnchanged: flag,
+  /**
+   * The umask of the program.
+   * @default the node's
+   */
+  umask: added(9, whole(0, 0o777), drop('the client applies its umask to replaced files')),
+  /** The files on shares that an item may leave half written (`runtime/worker/unfinished-results.ts`). */
+  shareResults: added(
+    9,
+    struct({
+      /** It is the same for all runs of a batch. */
+      batch: text(NAME_LENGTH_MAX, 1),
+      /** Paths with placeholders, such as `{.}.mp4`. */
+      paths: values(anyText, SHARE_RESULTS_MAX),
+    }),
+    drop('a repeated item finds its files, as in older versions, and the client warns of that'),
+  ),
 });
 
 export type InvocationSpec = Infer<typeof invocation>;

@@ -104,7 +104,10 @@ export interface JobHead {
 }
 
 /** The invocation of a `skein exec` module (`records/invocation.ts`), resolved for one item. */
-export interface ProgramHead extends Omit<InvocationSpec, 'words' | 'env' | 'isNumbered'> {
+export interface ProgramHead extends Omit<
+  InvocationSpec,
+  'words' | 'env' | 'isNumbered' | 'shareResults'
+> {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   /** The path of the item's file in the working directory, or '' if there is none. */

@@ -23,8 +23,10 @@ export const SHARE_LOST = 'SHARE_LOST';
 /** A running module is stopped if its share is unavailable at two looks that are this far apart. */
 const LOOK_EVERY_MS = 30_000;
 
-/** The failures that a changed or missing file may have caused. */
-const OWN_FAILURE = /^MODULE_(?!CANCELLED|FENCED)/;
+/** Whether the command ended by itself, so that a changed or missing file may be the cause. */
+export function isOwnFailure(code: string): boolean {
+  return /^MODULE_(?!CANCELLED|FENCED)/.test(code);
+}
 
 /** The state of an execution's files just before it starts. */
 export interface ShareCheck {
@@ -121,7 +123,7 @@ export class ShareGuard {
         if (error !== undefined) this.#disturbed++;
         done(judged(own, check, error, spec.effectful));
       };
-      if (outcome.error !== null && !OWN_FAILURE.test(outcome.error.code)) return end(stop);
+      if (outcome.error !== null && !isOwnFailure(outcome.error.code)) return end(stop);
       const abandon = this.#stamp(check.uses, (result) => {
         const { item, uses } = check;
         const error = changeSince(check, result);

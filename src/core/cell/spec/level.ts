@@ -148,6 +148,8 @@
  *    - The lineage has `terms`, and a predecessor may be `isContradicted`. The merge chunk `terms`,
  *      and the message `termHistory`.
  *    - A merge imports a run whose ID belongs to another run under a new ID.
+ *    - An `invocation` has `umask` and `shareResults`. The warnings `resultRenamed` and
+ *      `resultDoubtful` in a result's remark.
  */
 export const LEVEL = 9;
 
@@ -382,6 +384,10 @@ export const featureLevels = {
   termHistory: 9,
   /** A merge imports a run under a new ID if another run has or had its ID. */
   displacedIds: 9,
+  /** The command of `skein exec` runs under the user's umask. */
+  execUmask: 9,
+  /** A repeated item of `skein exec` does not find its half-written results on a share. */
+  shareResults: 9,
 };
 
 export type Feature = keyof typeof featureLevels;

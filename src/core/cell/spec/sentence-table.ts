@@ -176,6 +176,13 @@ export const notes = {
     stored:
       'it keeps restarting from the beginning, because its nodes stop it within {seconds} s; give it a `checkpoint`, or a node or allocation that lasts longer',
   },
+  resultRenamed: {
+    stored: 'an unfinished execution had left {file}, which was renamed to {name}',
+  },
+  resultDoubtful: {
+    stored:
+      'the command found {file}, which an unfinished command may have left, so check that it is complete',
+  },
 } as const;
 
 /** The reasons why a run failed or was cancelled. */

@@ -185,6 +185,8 @@ const warnings: readonly SentenceCode[] = [
   'untypedResult',
   'untypedRun',
   'keepsRestarting',
+  'resultRenamed',
+  'resultDoubtful',
 ];
 
 /** Returns the warning that Skein has added to a module's note. */

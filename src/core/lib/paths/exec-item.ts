@@ -13,6 +13,9 @@ export interface ExecItem {
  */
 export const ITEM_STAMP = 'itemStamp';
 
+/** `${#}` and the like belong to the shell. */
+export const PLACEHOLDER = /(\{\.?\}|(?<!\$)\{(?:\/[./]?|#)\})/;
+
 /** The environment variable behind each placeholder. */
 export const placeholderVariables = {
   '{}': 'SKEIN_ITEM',
@@ -43,6 +46,20 @@ export function variablesOfItem({ argument, number }: ExecItem): Record<ItemVari
     SKEIN_ITEM_BASENAME_STEM: dot === -1 ? basename : basename.slice(0, dot),
     SKEIN_ITEM_NUMBER: String(number),
   };
+}
+
+/** Returns the environment variable that holds the value of a placeholder. */
+export function variableOf(placeholder: string): ItemVariable {
+  return placeholderVariables[placeholder as keyof typeof placeholderVariables];
+}
+
+/** Replaces the placeholders in a text with the item's values. */
+export function expandPlaceholders(text: string, item: ExecItem): string {
+  const variables = variablesOfItem(item);
+  return text
+    .split(PLACEHOLDER)
+    .map((piece, at) => (at % 2 === 0 ? piece : variables[variableOf(piece)]))
+    .join('');
 }
 
 function dirnameOf(path: string): string {

@@ -50,13 +50,17 @@ export interface LaunchRequest extends ModuleProgram, StartRequest {
     readonly stdout: string;
     /** The soft limit on open files, or 0 to leave it unchanged. */
     readonly openFiles: number;
+    /** By default it is inherited. */
+    readonly umask?: number | undefined;
   };
 }
 
 /** Returns the strings of a request, or undefined if one contains a NUL byte. */
 export function launchTexts(request: LaunchRequest): string[] | undefined {
   const { output, relay } = request;
-  const relayed = relay ? [relay.shell, relay.stdin, relay.stdout, String(relay.openFiles)] : [];
+  const relayed = relay
+    ? [relay.shell, relay.stdin, relay.stdout, String(relay.openFiles), String(relay.umask ?? '')]
+    : [];
   return requestTexts(request, [output, ...relayed]);
 }
 
@@ -145,7 +149,7 @@ sub launch {
 
 # Returns only if the program's process cannot be created.
 sub relay {
-  my ($argv, $env, $shell, $stdin, $stdout, $files) = @_;
+  my ($argv, $env, $shell, $stdin, $stdout, $files, $umask) = @_;
   my ($from, $to, $file);
   # The output passes through a pipe, because opening /dev/stdout would truncate a file.
   $stdout eq '' or pipe($from, $to) or return;
@@ -160,6 +164,7 @@ sub relay {
       substr($limits, 0, 8) = pack('Q', $files);
       syscall(${system.prlimit}, 0, 7, $limits, 0);
     }
+    umask($umask + 0) if length $umask;
     my $name = $argv->[0];
     my ($path) = map { /^PATH=(.*)/s } @$env;
     for my $each ($name =~ m{/} ? $name : map { (length $_ ? $_ : '.') . "/$name" } split(/:/, $path, -1)) {

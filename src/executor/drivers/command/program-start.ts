@@ -35,6 +35,7 @@ export function directStart(
       stdin: stdin && join(work, stdin),
       stdout: stdout && join(work, stdout),
       openFiles,
+      umask: program.umask,
     },
   };
 }
@@ -45,7 +46,7 @@ export function shellCommand(
   folder: ExecutionDirectory,
   shell: Shell,
 ): string {
-  const { env, directory, stdin, stdout } = program;
+  const { env, directory, stdin, stdout, umask } = program;
   const quoted = (path: string): string =>
     singleQuote(`${executionPaths(folder.path).work}/${path}`);
   const exports = Object.entries(env).map(
@@ -53,7 +54,8 @@ export function shellCommand(
   );
   // `exec` runs the program itself, even if the shell has a builtin of that name.
   const words = argvOf(program, shell).map(singleQuote);
-  const run = `(${exports.join('')}exec ${words.join(' ')})${stdin && ` < ${quoted(stdin)}`}`;
+  const mask = umask === undefined ? '' : `umask 0${umask.toString(8)}; `;
+  const run = `(${mask}${exports.join('')}exec ${words.join(' ')})${stdin && ` < ${quoted(stdin)}`}`;
   const start = `set +e; cd ${quoted(directory)} || exit ${START_FAILED}`;
   if (stdout === '') return `${start}; ${run}; exit $?`;
   // The output passes through a pipe, because opening /dev/stdout would truncate a file.

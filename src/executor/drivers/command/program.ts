@@ -24,7 +24,7 @@ export function programOf(
 ): ProgramHead {
   const pathOf = (name: string | undefined): string | undefined =>
     inputs.find(({ variable }) => variable === name)?.realPath;
-  const { isShell, directory, directories, stdin, stdout, omitsUnchanged } = spec;
+  const { isShell, directory, directories, stdin, stdout, omitsUnchanged, umask } = spec;
   const item =
     given &&
     (decodeItem(given, spec, pathOf(given.rowFiles?.[0]?.variable)) ??
@@ -46,7 +46,8 @@ export function programOf(
   for (const path of [directory, ...directories, ...[stdin, stdout, itemPath].filter(Boolean)])
     if (!isSafePath(path)) refuse(`${JSON.stringify(path)} is not a path in the working directory`);
   const env = Object.fromEntries(variables);
-  return { argv, isShell, env, directory, directories, stdin, stdout, itemPath, omitsUnchanged };
+  const settings = { isShell, directory, directories, stdin, stdout, omitsUnchanged };
+  return { ...settings, argv, env, itemPath, ...(umask !== undefined && { umask }) };
 }
 
 /** @param rowPath The path of the item's file on a share, if the item is a row. */

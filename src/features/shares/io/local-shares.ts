@@ -1,6 +1,9 @@
 /** The shares of this node. Each has its own reader process, so that one cannot block another. */
+import { relative, isAbsolute, sep } from 'node:path';
+import type { SharePath } from '../../../core/cell/spec/shares/share-path.ts';
+import { isWithin } from '../../../pipeline/files/links.ts';
 import type { ModuleUser } from '../../../executor/shared/confinement.ts';
-import type { Shares, StampRequest, Stamps } from '../../../ports/shares.ts';
+import type { ResultMarks, Shares, StampRequest, Stamps } from '../../../ports/shares.ts';
 import { byShare } from './by-share.ts';
 import { SHARE_CHECK_MS } from './limits.ts';
 import type { ReaderRequest, ReaderResults, ShareHealth } from './messages.ts';
@@ -10,6 +13,26 @@ export class LocalShares implements Shares {
   /** Called when the health of a share changes, before any request fails because of it. */
   onChange: (() => void) | undefined;
   readonly #links = new Map<string, ReaderLink>();
+  #directories: Readonly<Record<string, string>> = {};
+
+  readonly marks: ResultMarks = {
+    locate: (absolute) => this.#locate(absolute),
+    begin: (all, writer, done) =>
+      askEachShare(
+        all,
+        ({ name }) => name,
+        (name, paths, signal) => this.request(name, { type: 'begin', paths, writer }, signal),
+        done,
+      ),
+    end: (all, writer, hasSucceeded, done) =>
+      askEachShare(
+        all,
+        ({ path }) => path.name,
+        (name, begun, signal) =>
+          this.request(name, { type: 'end', begun, writer, hasSucceeded }, signal),
+        done,
+      ),
+  };
 
   /** @param user The module user. Only files that a module could find are then listed. */
   start(
@@ -17,6 +40,7 @@ export class LocalShares implements Shares {
     user?: ModuleUser,
     checkMs = SHARE_CHECK_MS,
   ): void {
+    this.#directories = directories;
     const changed = (): void => this.onChange?.();
     for (const [name, directory] of Object.entries(directories))
       this.#links.set(name, new ReaderLink({ name, directory, user, checkMs, changed }));
@@ -49,16 +73,23 @@ export class LocalShares implements Shares {
     requests: readonly StampRequest[],
     done: (result: readonly Stamps[] | Error) => void,
   ): () => void {
-    const cancel = new AbortController();
-    const end = (result: readonly Stamps[] | Error): void => {
-      if (!cancel.signal.aborted) done(result);
-    };
-    byShare(
+    return askEachShare(
       requests,
       ({ share }) => share.name,
-      (name, batch) => this.request(name, { type: 'stamp', requests: batch }, cancel.signal),
-    ).then(end, end);
-    return () => cancel.abort();
+      (name, batch, signal) => this.request(name, { type: 'stamp', requests: batch }, signal),
+      done,
+    );
+  }
+
+  /** A command may name a share by its directory as declared, or with its symlinks resolved. */
+  #locate(absolute: string): SharePath | undefined {
+    if (!isAbsolute(absolute)) return undefined;
+    for (const [name, declared] of Object.entries(this.#directories)) {
+      const root = this.root(name);
+      const top = root && [root, declared].find((directory) => isWithin(directory, absolute));
+      if (top !== undefined) return { name, path: relative(top, absolute).replaceAll(sep, '/') };
+    }
+    return undefined;
   }
 
   /** @throws SkeinError SHARE_UNAVAILABLE */
@@ -72,4 +103,19 @@ export class LocalShares implements Shares {
       Promise.reject(unavailable(name, `this node was started without --share ${name}=PATH`))
     );
   }
+}
+
+/** Returns a function that stops the work without calling `done`. */
+function askEachShare<Query, Result>(
+  queries: readonly Query[],
+  nameOf: (query: Query) => string,
+  ask: (name: string, batch: Query[], signal: AbortSignal) => Promise<readonly Result[]>,
+  done: (result: readonly Result[] | Error) => void,
+): () => void {
+  const cancel = new AbortController();
+  const end = (result: readonly Result[] | Error): void => {
+    if (!cancel.signal.aborted) done(result);
+  };
+  byShare(queries, nameOf, (name, batch) => ask(name, batch, cancel.signal)).then(end, end);
+  return () => cancel.abort();
 }

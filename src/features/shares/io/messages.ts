@@ -5,12 +5,26 @@ import type {
   ShareProblem,
   ShareQuery,
 } from '../../../pipeline/files/params/param-files.ts';
-import type { StampRequest, Stamps } from '../../../ports/shares.ts';
+import type { SharePath } from '../../../core/cell/spec/shares/share-path.ts';
+import type {
+  BegunResult,
+  EndedResult,
+  ResultWriter,
+  StampRequest,
+  Stamps,
+} from '../../../ports/shares.ts';
 
 export type ReaderRequest =
   | { readonly type: 'check' }
   | { readonly type: 'list'; readonly queries: readonly ShareQuery[] }
   | { readonly type: 'stamp'; readonly requests: readonly StampRequest[] }
+  | { readonly type: 'begin'; readonly paths: readonly SharePath[]; readonly writer: ResultWriter }
+  | {
+      readonly type: 'end';
+      readonly begun: readonly BegunResult[];
+      readonly writer: ResultWriter;
+      readonly hasSucceeded: boolean;
+    }
   | { readonly type: 'read'; readonly path: string; readonly bytesMax: number };
 
 /** A tree has no CID until the node has stored its `list`. */
@@ -24,6 +38,8 @@ export interface ReaderResults {
   readonly check: string;
   readonly list: readonly Listed[];
   readonly stamp: readonly Stamps[];
+  readonly begin: readonly BegunResult[];
+  readonly end: readonly EndedResult[];
   readonly read: Uint8Array | ShareProblem;
 }
 

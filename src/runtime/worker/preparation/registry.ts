@@ -9,6 +9,7 @@ import { pinsStep } from './pins.ts';
 import { publishStep } from './publish.ts';
 import { shareCheckStep } from './share-check.ts';
 import { sharePathsStep } from './share-paths.ts';
+import { shareResultsStep } from './share-results.ts';
 import type { PreparationStep } from './step.ts';
 import { typedNeedsStep } from './typed-needs.ts';
 import { programsStep } from './programs.ts';
@@ -24,11 +25,12 @@ import { programsStep } from './programs.ts';
  * - `pinsStep` precedes the large transfers, because the leader may answer with a reusable result,
  *   which needs none of them.
  * - `cachesStep` follows `pinsStep`, because the pinned packages are part of a cache's scope.
- * - `shareCheckStep` is last, so that it sees the shares as they are when the module starts. It may
- *   also discard the checkpoint that `checkpointStep` has fetched.
+ * - `shareCheckStep` follows all that takes long, so that it sees the shares as they are when the
+ *   module starts. It may also discard the checkpoint that `checkpointStep` has fetched.
+ * - `shareResultsStep` is last, so that nothing is renamed for an item that does not start.
  *
  * The outcome passes through the steps' wrappers in reverse order. The check of the shares thus
- * decides whether the module has succeeded before any other step sees the outcome.
+ * decides whether the module has succeeded before any earlier step sees the outcome.
  */
 export const preparationSteps: readonly PreparationStep[] = [
   programsStep,
@@ -44,4 +46,5 @@ export const preparationSteps: readonly PreparationStep[] = [
   cachesStep,
   typedNeedsStep,
   shareCheckStep,
+  shareResultsStep,
 ];

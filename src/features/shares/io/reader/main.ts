@@ -10,6 +10,7 @@ import { becomeUser } from '../../../../executor/isolation/become-user.ts';
 import type { FromReader, ReaderRequest, ReaderResults, ToReader } from '../messages.ts';
 import { HealthCheck } from './health.ts';
 import { PathProblem, problemOf } from './problem.ts';
+import { beginResult, endResult } from './result-marks.ts';
 import { ShareView } from './share-view.ts';
 import { Stamper } from './stamper.ts';
 
@@ -34,6 +35,10 @@ async function perform(
       for (const one of request.requests) results.push(await stamper.stamp(one));
       return results;
     }
+    case 'begin':
+      return request.paths.map((path) => beginResult(view, path, request.writer));
+    case 'end':
+      return request.begun.map((one) => endResult(view, one, request.writer, request.hasSucceeded));
     case 'read':
       return read(view, request.path, request.bytesMax).catch(problemOf);
   }

@@ -1,0 +1,93 @@
+/**
+ * Keeps a repeated item of `skein exec` from finding its own half-written result on a share, which a
+ * command such as `ffmpeg -n` would take for a finished one. See src/features/shares/DESIGN.md.
+ */
+import { execRowOf } from '../../core/cell/spec/lists/exec-rows.ts';
+import { sentence } from '../../core/cell/spec/sentences.ts';
+import {
+  isSharePath,
+  readSharePath,
+  sharePathText,
+  type SharePath,
+} from '../../core/cell/spec/shares/share-path.ts';
+import type { ModuleError, Outcome } from '../../core/cell/spec/types.ts';
+import { expandPlaceholders } from '../../core/lib/paths/exec-item.ts';
+import type { Execution } from '../../ports/executor.ts';
+import type { BegunResult, EndedResult, ResultMarks, ResultWriter } from '../../ports/shares.ts';
+
+export interface NamedResults {
+  readonly writer: ResultWriter;
+  readonly paths: readonly SharePath[];
+}
+
+/** Returns the files on this node's shares that the command names through its item. */
+export function namedResultsOf(
+  { spec, item, runId, fence }: Execution,
+  own: SharePath,
+  marks: Pick<ResultMarks, 'locate'>,
+): NamedResults | undefined {
+  const declared = spec.invocation?.shareResults;
+  const row = execRowOf(item?.value);
+  if (declared === undefined || row === undefined) return undefined;
+  const argument = sharePathText(own);
+  const paths = new Map<string, SharePath>();
+  for (const template of declared.paths) {
+    const text = withoutParents(expandPlaceholders(template, { argument, number: row.number }));
+    const path = isSharePath(text) ? readSharePath(text) : marks.locate(text);
+    if (path !== undefined && 'name' in path && path.path !== '')
+      paths.set(sharePathText(path), path);
+  }
+  paths.delete(argument);
+  const writer = { batch: declared.batch, item: row.number, execution: `${runId} ${fence}` };
+  return paths.size === 0 ? undefined : { writer, paths: [...paths.values()] };
+}
+
+/** Resolves the `..` in a path such as `{//}/../small/{/}`. */
+function withoutParents(text: string): string {
+  const parts: string[] = [];
+  for (const part of text.split('/'))
+    if (part === '..' && parts.length > 1) parts.pop();
+    else if (part !== '.') parts.push(part);
+  return parts.join('/');
+}
+
+/** Refuses to start a command that would find a file which is known to be half written. */
+export function stuckResultError(begun: readonly BegunResult[]): ModuleError | undefined {
+  for (const { path, finding } of begun)
+    if (finding.type === 'stuck') {
+      const message = `an unfinished execution of this item has left ${sharePathText(path)}, which cannot be renamed (${finding.reason}); remove the file, and run the item again`;
+      return { code: 'MODULE_INPUT', message };
+    }
+  return undefined;
+}
+
+/** Returns what the user must know about the files that the command found. */
+export function resultWarnings(begun: readonly BegunResult[], isFirst: boolean): string[] {
+  return begun.flatMap(({ path, finding }) => {
+    const file = sharePathText(path);
+    if (finding.type === 'renamed') return sentence('resultRenamed', { file, name: finding.name });
+    const isDoubtful = finding.type === 'doubtful' || (finding.type === 'unmarkable' && !isFirst);
+    return isDoubtful ? sentence('resultDoubtful', { file }) : [];
+  });
+}
+
+/** Adds warnings to an outcome. A failure has no remark, so its message gets them. */
+export function withResultWarnings(outcome: Outcome, warnings: readonly string[]): Outcome {
+  if (warnings.length === 0) return outcome;
+  const { error, remark } = outcome;
+  if (error !== null)
+    return { ...outcome, error: { ...error, message: [error.message, ...warnings].join('; ') } };
+  const warning = sentence('warning', { warning: warnings.join('; ') });
+  return { ...outcome, remark: [warning, remark ?? []].flat().join('; ') };
+}
+
+/** Fails an execution that was thought lost, if its successor has renamed the file that it wrote. */
+export function supersededError(ended: readonly EndedResult[]): ModuleError | undefined {
+  const taken = ended.find(({ isSuperseded }) => isSuperseded);
+  return (
+    taken && {
+      code: 'MODULE_INPUT',
+      message: `another execution of this item renamed ${sharePathText(taken.path)} while this one was writing it`,
+    }
+  );
+}
