@@ -16,9 +16,12 @@ import type { CliIo } from '../io.ts';
 const DIRECTORIES_MAX = 256;
 const FILES_MAX = 200_000;
 
-/** The directories for the two kinds of record. */
+/** The directories for each kind of record. */
 const STAMPS = 'downloads';
 const RESULTS = 'downloaded-results';
+const OWN_PATHS = 'result-directories';
+
+type OwnPath = readonly [path: string, identity: string];
 
 export function recordDownloads(env: CliIo['env'], folder: string, files: readonly string[]): void {
   try {
@@ -50,6 +53,25 @@ export function writeResults(
   writeRecord(recordOf(env, folder, RESULTS), JSON.stringify(results));
 }
 
+/** Returns the directories and symlinks that a command of `skein exec` has made from `folder`. */
+export function readOwnPaths(env: CliIo['env'], folder: string, command: string): OwnPath[] {
+  const read = (): unknown =>
+    JSON.parse(fs.readFileSync(recordOf(env, folder, OWN_PATHS, command), 'utf8'));
+  const entries = tryOr(read, undefined);
+  const isOwnPath = (entry: unknown): entry is OwnPath =>
+    Array.isArray(entry) && entry.length === 2;
+  return Array.isArray(entries) ? entries.filter(isOwnPath) : [];
+}
+
+export function writeOwnPaths(
+  env: CliIo['env'],
+  folder: string,
+  command: string,
+  entries: readonly OwnPath[],
+): void {
+  writeRecord(recordOf(env, folder, OWN_PATHS, command), JSON.stringify(entries));
+}
+
 function writeRecord(record: string, text: string): void {
   const records = path.dirname(record);
   const temporary = `${record}.${process.pid}`;
@@ -68,8 +90,11 @@ function readStamps(env: CliIo['env'], folder: string): string[] {
   return tryOr(() => fs.readFileSync(recordOf(env, folder), 'utf8').split('\n'), []);
 }
 
-function recordOf(env: CliIo['env'], folder: string, kind = STAMPS): string {
-  const name = createHash('sha256').update(fs.realpathSync(folder)).digest('hex').slice(0, 24);
+function recordOf(env: CliIo['env'], folder: string, kind = STAMPS, key = ''): string {
+  const name = createHash('sha256')
+    .update(fs.realpathSync(folder) + key)
+    .digest('hex')
+    .slice(0, 24);
   return path.join(cacheRoot(env), kind, name);
 }
 

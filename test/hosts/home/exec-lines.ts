@@ -12,6 +12,8 @@ export interface Line {
   readonly parallel?: string;
   /** What Skein must say. Without it, Skein must say nothing. */
   readonly says?: RegExp;
+  /** Set if Skein can only guess what the command does, and so must not offer another line. */
+  readonly isGuess?: true;
   /**
    * What removes the difference. Without it, there must be none.
    * - `advised`: the line that Skein prints.
@@ -49,6 +51,18 @@ const AWKWARD = `for n in "it's" '$(id)' 'é *' '"q"' 'x;y'; do echo "$n" > "$n.
 const unsent = { says: /here but (?:is|are) not sent/, remedy: 'advised' } as const;
 const absolute = { says: /is an absolute path/, remedy: 'advised' } as const;
 const removed = { says: /removed .* on the node/, remedy: { afterwards: 'rm *.txt' } };
+
+/** A path that the program takes as data. It exists here, so Skein cannot rule out that it is opened. */
+const data = { says: /if the command (?:opens|writes to) /, isGuess: true } as const;
+
+/** A file that the program may or may not open. The warning names the option that sends it. */
+function perhapsUnsent(input: string) {
+  return {
+    says: unsent.says,
+    isGuess: true,
+    remedy: { instead: { options: `--in ${input}` } },
+  } as const;
+}
 
 export const LINES: Readonly<Record<string, Line>> = {
   'plain: output in order': { command: 'wc -l {}' },
@@ -128,9 +142,10 @@ export const LINES: Readonly<Record<string, Line>> = {
   'unsent: subtitles': { list: FILMS, command: SUBTITLE, ...unsent },
   'unsent: a script': { command: './helper.sh {}', ...unsent },
   'unsent: a file in an option': { command: 'grep --file=words {}', ...unsent },
+  'unsent: a file whose name is printed': { command: 'wc -l {} words', ...perhapsUnsent('words') },
   'unsent: a file in code': {
     command: `awk 'BEGIN { getline s < "o.srt" } { print s, $0 }' {}`,
-    ...unsent,
+    ...perhapsUnsent('o.srt'),
   },
   'unsent: a redirected input': { command: `'cat {} - < ../words'`, ...unsent },
   'unsent: finished work': {
@@ -159,13 +174,21 @@ export const LINES: Readonly<Record<string, Line>> = {
     ...unsent,
   },
   'unsent: a wildcard': { command: `'cat {} *.srt | wc -l'`, ...unsent },
-  'unsent: a wildcard for each item': { list: FILMS, command: `'echo {.}.*'`, ...unsent },
+  'unsent: a wildcard for each item': {
+    list: FILMS,
+    command: `'echo {.}.*'`,
+    ...perhapsUnsent(`'{.}.*'`),
+  },
   'unsent: a file after cd': {
     list: 'ls albums/one/*.wav',
     command: `'cd {//} && cat {/} cover.jpg'`,
     ...unsent,
   },
-  'unsent: the current directory': { list: 'echo srt', command: `'ls | grep {}'`, ...unsent },
+  'unsent: the current directory': {
+    list: 'echo srt',
+    command: `'ls | grep {}'`,
+    ...perhapsUnsent('.'),
+  },
   'unsent: two kinds of file': { list: 'ls o.mp4', command: 'cat {} {.}.srt words', ...unsent },
   'unsent: an environment variable': {
     setup: 'export QUALITY=8',
@@ -241,6 +264,33 @@ export const LINES: Readonly<Record<string, Line>> = {
     remedy: { instead: { options: '--values' } },
   },
 
+  'data: a script of sed': { command: 'sed -i "s|apple|$HOME/case/dest|" {}', ...data },
+  'data: a pattern of grep': {
+    setup: 'for f in *.txt; do echo "$HOME/case/dest" >> "$f"; done',
+    command: 'grep -c "$HOME/case/dest" {}',
+    ...data,
+  },
+  'data: a filter of jq': { command: String.raw`jq -R "\"$HOME/case/dest/\" + ." {}`, ...data },
+  'data: a script of perl': { command: 'perl -pi -e "s|apple|$HOME/case/dest|" {}', ...data },
+  'data: --prefix': {
+    setup: `printf '#!/bin/sh\necho "$2" > "$3.conf"\n' > configure; chmod +x configure`,
+    options: '--in configure',
+    command: './configure --prefix /tmp/results/app {}',
+    ...data,
+  },
+  'data: text behind a wrapper': { command: 'stdbuf -oL echo ~/case/dest {}' },
+  'data: text beside a result at the same path': {
+    command: `'echo ~/case/dest/{} > ~/case/dest/{}'`,
+    ...absolute,
+  },
+
+  'edit: a private file is replaced': {
+    setup: 'umask 077; chmod 600 *.txt',
+    command: `'sort {} > {#}.tmp && mv {#}.tmp {}'`,
+  },
+  'edit: a replaced file gets a wider mode': {
+    command: `'sort {} > {#}.tmp && mv {#}.tmp {} && chmod g+w {}'`,
+  },
   'edit: in place': { setup: 'chmod 660 a.txt', command: 'sed -i s/apple/plum/ {}' },
   'edit: only the mode': { command: 'chmod 600 {}' },
   'edit: gzip removes its input': { command: 'gzip -n {}', ...removed },

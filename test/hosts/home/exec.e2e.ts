@@ -66,16 +66,21 @@ async function compare(desk: HomeHost, nas: string, line: Line): Promise<void> {
     if (message === undefined) assert.doesNotMatch(stderr, MESSAGE);
     else assert.match(stderr, message);
   };
-  if (remedy === undefined || (remedy !== 'advised' && 'afterwards' in remedy))
-    return check(await type(desk, nas, line, withSkein(line), remedy?.afterwards), says);
+  const afterwards = typeof remedy === 'object' && 'afterwards' in remedy ? remedy.afterwards : '';
+  const first = await type(desk, nas, line, withSkein(line), afterwards);
+  // Whatever the table expects, a line that Skein offers must do what the typed one does here.
+  const advised = ADVISED.exec(first.stderr)?.[1];
+  if (advised !== undefined) check(await type(desk, nas, line, advised), undefined);
+  else assert.notEqual(remedy, 'advised', first.stderr);
+  if (line.isGuess === true) assert.equal(advised, undefined);
+  if (remedy === undefined || afterwards !== '') return check(first, says);
 
-  const first = await type(desk, nas, line, withSkein(line));
   assert.match(first.stderr, says!);
   assert.notDeepEqual(first.compared, expected.compared, 'the warning was needless');
   assert.equal(expected.compared.code, 0, expected.stderr);
-  const remedied = remedy === 'advised' ? line : { ...line, ...remedy.instead };
-  const next = remedy === 'advised' ? ADVISED.exec(first.stderr)?.[1] : withSkein(remedied);
-  check(await type(desk, nas, remedied, next ?? assert.fail(first.stderr)), undefined);
+  if (remedy === 'advised' || !('instead' in remedy)) return;
+  const remedied = { ...line, ...remedy.instead };
+  check(await type(desk, nas, remedied, withSkein(remedied)), undefined);
 }
 
 homeTest(

@@ -7,10 +7,9 @@ import type { Client } from '../../../client/client.ts';
 import { newRequestKey } from '../../../client/request-key.ts';
 import { withAdvice } from '../../client/writes/write.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
-import { isLive, line, type CliIo } from '../../io.ts';
+import { line, type CliIo } from '../../io.ts';
 import { prepareLocalRun, withClient } from '../../local/local-node.ts';
 import { noteSent } from '../../client/submission/sent-files.ts';
-import { postRun } from '../../../client/submission/post-run.ts';
 import { compilePlan, planRun, type Compiled } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
 import { listWarnings, readItems } from './inputs/items.ts';
@@ -43,7 +42,6 @@ import { foreignPlaceholderWarning, hasPlaceholder, takesItems } from './inputs/
 import type { Invocation } from './invocation.ts';
 import { namedBlob } from '../../../client/submission/remote-blobs.ts';
 import { uploading } from '../../client/submission/uploading.ts';
-import { withReaderNode } from '../../client/submission/reader-node.ts';
 import { RunUpload } from '../../client/submission/run-upload.ts';
 import { fullNodeName, checkNodeName } from '../../client/names/named-node.ts';
 import { followAllNodes } from './all-nodes.ts';
@@ -56,7 +54,7 @@ import {
 } from './inputs/shares.ts';
 import { splitArguments, type SplitArguments } from './inputs/argument-list.ts';
 import { printCommands } from './dry-run.ts';
-import { withRequiredPrograms } from './programs.ts';
+import { adaptToNodes, postSubmission } from './submission.ts';
 import { reviewShareItems } from './batches/share-items.ts';
 import { closingNotes } from './lookahead/closing-notes.ts';
 import { formatCommandLine, type CommandLine } from './lookahead/command-line.ts';
@@ -174,7 +172,7 @@ async function start(
       batch.add({ type: 'command', words: command.words, flags });
       batch.add({ type: 'lines', lines });
     }
-    const session = new Session(io, client, batch, lines?.map((_, at) => at + 1) ?? [1]);
+    const session = new Session(io, client, batch, lines?.map((_, at) => at + 1) ?? [1], command);
     return session
       .perform(async () => {
         const code = await run(session, await withNamedNode(session, job));
@@ -202,7 +200,7 @@ function advise(
     options: [...typed.options, ...remedy.options],
     words: remedy.words,
   });
-  line(io.stderr, `skein: to get the same result as here: ${advised}`);
+  line(io.stderr, `skein: to follow this advice, run: ${advised}`);
   return advised;
 }
 
@@ -225,7 +223,7 @@ function resume(
     const batch = takeOver(io, stored);
     batch.add({ type: 'command', words, flags });
     const numbers = numbersOf(io, batch, lines);
-    const session = new Session(io, client, batch, numbers);
+    const session = new Session(io, client, batch, numbers, command);
     const localFiles = async (own: readonly number[]): Promise<LocalFiles> => {
       const texts = own.map((number) => batch.lines[number - 1]!);
       return findLocalFiles(io.cwd, words, flags, texts, await shares.pathsAmong(texts), own);
@@ -237,6 +235,7 @@ function resume(
       await uploading(io, client, (place) => checkStamps(place, batch));
       await checkItems(io, batch, wanted);
       await collectEarlier(io, client, batch, session.delivery, wanted);
+      await session.delivery.placeAgain(wanted);
       await checkStdout(io, client, batch, wanted);
       const { held, messages } = await uploading(io, client, (place) =>
         reviewShareItems(place, batch, wanted),
@@ -317,15 +316,13 @@ async function run(session: Session, job: Job): Promise<number> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   await upload.begin(spec, requestKey);
   const submit = async (): Promise<string> => {
-    const marked = isLive(io, io.stderr) ? { ...spec, watched: true } : spec;
-    const placed = await withRequiredPrograms(io, client, job, marked);
-    const submitted = flags.local === true ? spec : await withReaderNode(client, placed, flags);
+    const submission = await adaptToNodes(session, job, spec);
     const { runId } = await upload
-      .submit(() => postRun(client, submitted, requestKey, false, session.signal))
+      .submit(() => postSubmission(session, submission, requestKey))
       .catch((error: unknown) => {
         throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
       });
-    session.submitted = submitted;
+    session.submitted = submission.spec;
     return runId;
   };
   const ended =

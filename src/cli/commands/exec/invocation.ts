@@ -3,7 +3,7 @@
  * command's files below `FILES`, and its standard streams beside them.
  */
 import path from 'node:path';
-import type { InvocationSpec } from '../../../core/cell/spec/types.ts';
+import type { InvocationSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { usageError } from '../../../errors.ts';
 import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.ts';
 import { interpreterPattern } from '../../../pipeline/shell/interpreters.ts';
@@ -88,6 +88,15 @@ export function invocationSpecOf(
     isNumbered: hasItems && typed.some((word) => word.split(PLACEHOLDER).includes('{#}')),
     omitsUnchanged,
   };
+}
+
+/** Sets fields in the invocations of all modules. */
+export function withInvocations(spec: RunSpec, fields: Partial<InvocationSpec>): RunSpec {
+  const modules = spec.modules.map((module) => ({
+    ...module,
+    invocation: { ...module.invocation!, ...fields },
+  }));
+  return { ...spec, modules };
 }
 
 /** Returns the input that holds the node's path for one of `shareInputs`. */

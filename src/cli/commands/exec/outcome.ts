@@ -5,7 +5,7 @@ import type { ModuleJson } from '../../../http/views/runs.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
-import { itemDirectories, mentionedPaths } from './inputs/mentioned-paths.ts';
+import { fragmentsOf, itemDirectories } from './command/fragments.ts';
 import { expandPlaceholders } from './inputs/placeholders.ts';
 import type { Plan, Task } from './compile.ts';
 import { nameOf } from './delivery/layout.ts';
@@ -26,6 +26,7 @@ interface Outcome {
   readonly io: CliIo;
   readonly plan: Plan;
   readonly ended: readonly EndedTask[];
+  /** The line that avoids what the command certainly lacks. */
   readonly advisedLine?: string | undefined;
 }
 
@@ -92,7 +93,7 @@ function absentDirectoryHint(
   words: readonly string[],
   { item, result }: EndedTask,
 ): string | undefined {
-  const paths = mentionedPaths(words);
+  const paths = fragmentsOf(words);
   if (item === undefined || paths.includes('mkdir')) return undefined;
   const errors = result.tail
     .split('\n')

@@ -9,7 +9,7 @@ import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { isLive, line, type CliIo, type StopSignal } from '../../io.ts';
 import { warningLines } from '../../output/module-warnings.ts';
 import { secondCopiesHint } from '../../hints/second-copies.ts';
-import type { Batch } from './batches/batch.ts';
+import type { Batch, Command } from './batches/batch.ts';
 import type { Compiled, Plan } from './compile.ts';
 import type { ExecFlags } from './flags.ts';
 import { layoutOfPlan } from './delivery/layout.ts';
@@ -23,6 +23,8 @@ import { cancelRun, watchRun } from './watch.ts';
 import { checkUnedited } from './batches/share-items.ts';
 import { changedTimesNote } from './delivery/changed-times.ts';
 import { removedInputsNote } from './delivery/removed-inputs.ts';
+import { ownDirectories, recordOwnDirectories } from './delivery/own-directories.ts';
+import { withheldBits } from './umask.ts';
 import { BatchProgress } from './progress.ts';
 import { summaryText } from './progress-text.ts';
 import type { RunUpload } from '../../client/submission/run-upload.ts';
@@ -34,7 +36,7 @@ export interface Job {
   readonly plan: Plan;
   /** A time before the local files were read. */
   readonly foundMs: number;
-  /** The line that was advised before the start, because the command may lack something. */
+  /** The line that was advised before the start, because the command certainly lacks something. */
   readonly advisedLine?: string | undefined;
 }
 
@@ -47,6 +49,9 @@ export class Session {
   submitted: RunSpec | undefined;
   /** The items of the batch that the user has listed, in order. */
   readonly #numbers: readonly number[];
+  readonly #command: Command;
+  /** What earlier runs of the command have made. */
+  readonly #ownDirectories: ReadonlySet<string>;
   readonly #stdout: OrderedStdout;
   /** Aborted by the first stop signal. What has finished is still delivered. */
   readonly #interrupt = new AbortController();
@@ -60,7 +65,15 @@ export class Session {
   #needsOtherCommand = false;
   #held: ReadonlySet<number> = new Set();
 
-  constructor(io: CliIo, client: Client, batch: Batch, numbers: readonly number[]) {
+  constructor(
+    io: CliIo,
+    client: Client,
+    batch: Batch,
+    numbers: readonly number[],
+    command: Command,
+  ) {
+    this.#command = command;
+    this.#ownDirectories = ownDirectories(io, command);
     this.io = io;
     this.client = client;
     this.batch = batch;
@@ -120,6 +133,8 @@ export class Session {
   async #close(isSignalled: boolean, isCutShort: boolean): Promise<void> {
     const { io, batch } = this;
     await this.delivery.close();
+    const made = new Set([...this.#ownDirectories, ...this.delivery.made]);
+    recordOwnDirectories(io, this.#command, made);
     const isDelivered = (number: number): boolean =>
       batch.isDone(number) &&
       (batch.ended.get(number)!.stdout === undefined || batch.written.has(number));
@@ -127,6 +142,8 @@ export class Session {
     batch.add({ type: 'stop', isInterrupted: isSignalled || isCutShort });
     const canResume = batch.journal?.isOpen === true;
     batch.journal?.close(batch.lines.every((_, at) => isDelivered(at + 1)));
+    if (canResume && this.delivery.hasFailedWrites)
+      line(io.stderr, `skein: to deliver the results once that is repaired: ${resumeCommand(io)}`);
     if (!canResume || (!isSignalled && this.#shortId === undefined)) return;
     const finished = `${this.#numbers.length - left} of ${formatCount(this.#numbers.length, 'item')}`;
     if (isSignalled) line(io.stderr, `skein: interrupted; ${finished} finished`);
@@ -152,7 +169,10 @@ export class Session {
     const runId = await submit();
     const shortId = runId.split('-')[0]!;
     this.#shortId = shortId;
-    const layout = layoutOfPlan(io.cwd, runId, job.invocation, job.plan, sent);
+    const layout = {
+      ...layoutOfPlan(io.cwd, runId, job.invocation, job.plan, sent),
+      withheldBits: withheldBits(this.submitted!),
+    };
     batch.add({ type: 'run', layout, foundMs: job.foundMs, packages: job.plan.packages });
     this.delivery.begin(layout);
     this.#stdout.advance();

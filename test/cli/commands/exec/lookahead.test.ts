@@ -1,16 +1,28 @@
 /** The advice of `skein exec` before it starts. test/hosts/home/exec.e2e.ts also follows it. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync, type Dirent } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+  type Dirent,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { recordOwnDirectories } from '../../../../src/cli/commands/exec/delivery/own-directories.ts';
 import type { ExecFlags } from '../../../../src/cli/commands/exec/flags.ts';
 import {
   filesOfItem,
   findLocalFiles,
 } from '../../../../src/cli/commands/exec/inputs/local-files.ts';
 import { PathSearch } from '../../../../src/cli/commands/exec/inputs/path-search.ts';
-import { formatCommandLine } from '../../../../src/cli/commands/exec/lookahead/command-line.ts';
+import {
+  formatCommandLine,
+  quoteWord,
+} from '../../../../src/cli/commands/exec/lookahead/command-line.ts';
 import { lookAhead } from '../../../../src/cli/commands/exec/lookahead/lookahead.ts';
 
 const FILES = [
@@ -68,6 +80,7 @@ test('does not warn about a command that has all that it needs', async (t) => {
 
 test('warns once about unsent files, and not after its advice is followed', async (t) => {
   const { look } = workspace(t);
+  const certain = /^(?:test|\.\/sort|echo|cd|cp) /;
   for (const [script, ...inputs] of [
     ['test -f {.}.srt', '{.}.srt'],
     ['ffmpeg -i {} -vf subtitles={.}.srt:x=1 {.}.mkv', '{.}.srt'],
@@ -86,11 +99,13 @@ test('warns once about unsent files, and not after its advice is followed', asyn
     ['rsync -au {.}.mp4 "kept [1]"', 'kept [1]/{/.}.mp4'],
   ] as const) {
     const { warnings, remedy } = await look(script);
+    const options = inputs.flatMap((input) => ['--in', input]);
     assert.deepEqual(
       [warnings.length, remedy?.options],
-      [1, inputs.flatMap((input) => ['--in', input])],
+      [1, certain.test(script) ? options : undefined],
       script,
     );
+    assert.ok(warnings[0]!.endsWith(options.map(quoteWord).join(' ')), warnings[0]);
     assert.deepEqual((await look(script, { in: inputs })).warnings, [], script);
   }
 });
@@ -98,16 +113,75 @@ test('warns once about unsent files, and not after its advice is followed', asyn
 test('advises the relative form of an absolute result', async (t) => {
   const { home, look } = workspace(t);
   for (const [script, advised] of [
-    [`convert {} ${home}/dest/small-{/}`, 'convert {} ../dest/small-{/}'],
+    [`timeout -s KILL 5 cp {} ${home}/dest/small-{/}`, 'timeout -s KILL 5 cp {} ../dest/small-{/}'],
     ['cp {} ~/My\\ Films', 'cp {} "../My Films"'],
     ['dd if={} of="$HOME/dest/$(basename {})"', 'dd if={} of="../dest/$(basename {})"'],
-    ['to=~/dest; zip $to/{#}.zip {}', 'to=~/dest; zip ../dest/{#}.zip {}'],
     ['mkdir -p ~/new && sort {} >~/new/{/}', 'mkdir -p ../new && sort {} >../new/{/}'],
   ] as const) {
     assert.deepEqual((await look(script)).remedy, { options: [], words: [advised] });
     assert.deepEqual((await look(advised)).warnings, [], advised);
     assert.deepEqual((await look(script, { local: true })).warnings, [], script);
   }
+});
+
+test('warns of an absolute path that may be data, but advises no line', async (t) => {
+  const { home, look } = workspace(t);
+  for (const script of [
+    `sed -i "s|D:/Films|${home}/dest|" {}`,
+    `grep -c ${home}/dest {}`,
+    `perl -pi -e "s|x|${home}/dest|" {}`,
+    `configure --prefix ${home}/app {}`,
+    `convert {} ${home}/dest/small-{/}`,
+    'ln -s ~/dest {.}.link',
+    'cp -s ~/dest/x {.}.link',
+    'wc -l ~/dest/x {}',
+    'to=~/dest; cp {} $to',
+    'cd d && cp c.mp4 ~/dest/{#}',
+    `cp {} '~/dest'`,
+    'cp() { echo "$@"; }; cp {} ~/dest',
+  ]) {
+    const { warnings, remedy } = await look(script, { in: ['d'] });
+    assert.match(warnings.join('\n'), /^if the command (?:opens|writes to) /, script);
+    assert.equal(remedy, undefined, script);
+  }
+});
+
+test('advises no line while a guess or another difference remains', async (t) => {
+  const { home, look } = workspace(t);
+  for (const script of [
+    `sed "s|x|${home}/dest|" {} > ~/dest/{#}`,
+    'wc -l bb.srt > ~/dest/{#}',
+    'realpath {} > ~/dest/{#}',
+  ]) {
+    const { warnings, remedy } = await look(script);
+    assert.deepEqual([warnings.length, remedy], [2, undefined], script);
+  }
+});
+
+test('creates no directory on the node that the command has made itself', async (t) => {
+  const { home, cwd, look } = workspace(t);
+  const script = 'cp -r {//} out';
+  const out = join(cwd, 'out');
+  recordOwnDirectories(
+    { cwd, env: { HOME: home } },
+    { words: [script], flags: {} },
+    new Set([out]),
+  );
+  const { local, warnings } = await look(script, { in: ['d'] }, ['d/c.mp4']);
+  assert.deepEqual([local.directories, warnings], [[], []]);
+  assert.deepEqual((await look('cp {} out')).local.directories, [out]);
+  renameSync(out, `${out}.old`);
+  mkdirSync(out);
+  assert.deepEqual((await look(script)).local.directories, [out], 'the user has made this one');
+});
+
+test('creates no directory in place of a symlink that the command may replace', async (t) => {
+  const { cwd, look } = workspace(t);
+  const link = join(cwd, 'latest');
+  symlinkSync('out', link, 'junction');
+  assert.deepEqual((await look('ln -sfn {} latest')).local.directories, []);
+  for (const script of ['cp {} latest', 'mv {} latest/'])
+    assert.deepEqual((await look(script)).local.directories, [link], script);
 });
 
 test('an advised path keeps its wildcards and its literal characters', async (t) => {

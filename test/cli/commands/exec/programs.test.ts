@@ -22,6 +22,11 @@ test('finds the programs of a command, behind wrappers and in shell scripts', ()
     ['PATH+=:/opt/bin; flac {}', ''],
     [['bash', '-lc', 'flac {}'], 'bash'],
     [['timeout', '-s', 'KILL', '5m', 'flac'], 'timeout flac'],
+    [['sudo', '-u', 'media', 'flac', '{}'], 'sudo flac'],
+    [['taskset', '-c', '0-3', 'flock', '-w', '5', 'lock', 'flac'], 'taskset flock flac'],
+    [['ssh', 'nas', 'sh', '-c', 'flac {}'], 'ssh'],
+    ['ls | xargs -I % -P4 stdbuf -oL flac %', 'ls xargs stdbuf flac'],
+    ['if test -s {}; then flac {}; else lame {}; fi', 'flac lame'],
   ];
   for (const [command, programs] of cases) {
     const found = programsOf({ words: [command].flat(), isShell: typeof command === 'string' });

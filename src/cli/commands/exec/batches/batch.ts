@@ -27,6 +27,8 @@ export interface Writer {
   readonly isChange: boolean;
   /** The path of the result in the directory for results that cannot be placed. */
   readonly aside: string;
+  /** The permissions that the command left, if it changed a file that it was sent. */
+  readonly mode?: number | undefined;
 }
 
 /** How a result took its place, so that it can be taken back. */
@@ -244,7 +246,8 @@ export class Batch {
   #addResult({ path, writer, placement, problem }: Of<'result'>): void {
     const results = this.#resultsAt(path);
     if (results.writers.at(-1)?.number !== writer.number) results.writers.push(writer);
-    if (results.writers.length === 1) Object.assign(results, { placement, problem });
+    if (results.writers.length === 1 || placement !== undefined)
+      Object.assign(results, { placement, problem });
   }
 
   #resultsAt(path: string): PathResults {

@@ -53,6 +53,11 @@ export class Journal {
     return new Journal(io, path.join(directory, name));
   }
 
+  /** Identifies the batch, without revealing its command or directory. */
+  get id(): string {
+    return digestOf(path.basename(this.#file));
+  }
+
   get isOpen(): boolean {
     return this.#files !== undefined;
   }

@@ -6,11 +6,20 @@ import type { SentFile } from './layout.ts';
 
 /** A node's file system may round times by this much. */
 const ROUNDING_US = 2_000_000;
+/** Setting a time may move it forward by this much. */
+const PRECISION_US = 1000;
 
 /** @param marks What the file had on the node when the command ended. */
 export function hasChangedTime({ modifiedNs }: SentFile, marks: FileMarks): boolean {
   if (modifiedNs === undefined) return false;
   return Math.abs(marks.changedUs - clampFileTime(Number(modifiedNs) / 1000)) > ROUNDING_US;
+}
+
+/** Whether a file still has the time with which it was sent, as after `chmod`, or that is unknown. */
+export function hasKeptTime({ modifiedNs }: SentFile, { changedUs }: FileMarks): boolean {
+  if (modifiedNs === undefined) return true;
+  const earlierUs = clampFileTime(Number(modifiedNs) / 1000) - changedUs;
+  return earlierUs > -PRECISION_US && earlierUs <= ROUNDING_US;
 }
 
 export function changedTimesNote(paths: ReadonlySet<string>): string | undefined {

@@ -47,6 +47,8 @@ export interface Layout {
   readonly links: readonly { readonly path: string; readonly link: string }[];
   /** The versions of the paths of `--in` that are on a share. */
   readonly stamps?: readonly (readonly [path: string, stamp: string])[];
+  /** The permission bits that a file does not gain by being rewritten. See `withheldBits`. */
+  readonly withheldBits?: number;
   /** The tasks in the order of the items. */
   readonly tasks: readonly RunTask[];
 }

@@ -25,6 +25,7 @@ import { line, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
 import type { Batch, Placement, Writer } from '../batches/batch.ts';
 import { nameOf, type SentFile } from './layout.ts';
+import { removeSetAside, type SetAsideResult } from './set-aside.ts';
 import { applyAccess, type FileAccess } from './file-access.ts';
 
 /** A copy on another file system may have a slightly different time. */
@@ -59,12 +60,13 @@ export class Placer {
   aside = '';
   /** The number of files that were set aside, by directory. */
   readonly setAside = new Map<string, number>();
+  /** The directories and symlinks that were created as results, or for them. */
+  readonly made = new Set<string>();
+  hasFailedWrites = false;
   readonly #init: PlacerInit;
   readonly #staging: Staging;
   /** The relative paths of all results and their parents, by `foldedPath`. */
   readonly #spellings = new Map<string, Set<string>>();
-  /** The directories that were created for results. */
-  readonly #created = new Set<string>();
 
   constructor(init: PlacerInit, staging: Staging) {
     this.#init = init;
@@ -98,9 +100,23 @@ export class Placer {
         if (problem === undefined) return await this.#putInPlace(result, beforeMove);
       } catch (error) {
         problem = errorMessage(error);
+        this.hasFailedWrites = true;
       }
     batch.add({ type: 'result', path: target, writer, problem });
     await this.putAside(result.staged, writer);
+  }
+
+  /** Delivers a result that was set aside, if its problem is gone. Otherwise it stays where it is. */
+  async placeAgain(result: SetAsideResult): Promise<void> {
+    try {
+      if ((await this.#problemOf(result)) !== undefined) return;
+      await this.#putInPlace(result);
+    } catch (error) {
+      this.hasFailedWrites = true;
+      const problem = errorMessage(error);
+      return this.#init.batch.add({ type: 'takenBack', path: result.target, problem });
+    }
+    removeSetAside(this.#init.home, result);
   }
 
   /** Applies a command's `chmod` to the file that it was sent. Returns the problem, if any. */
@@ -233,12 +249,13 @@ export class Placer {
     beforeMove?.();
     if (how.replaced === 'same') fs.rmSync(staged);
     else await moveFile(staged, how.real ?? target, access);
+    if (link !== undefined && original === undefined) this.made.add(target);
   }
 
   async #createDirectory(directory: string): Promise<void> {
     if (tryOr(() => fs.statSync(directory).isDirectory(), false)) return;
     for (let missing = directory; !pathExists(missing); missing = path.dirname(missing))
-      this.#created.add(missing);
+      this.made.add(missing);
     await ensureDirectory(directory);
   }
 
@@ -281,7 +298,7 @@ export class Placer {
   /** Deletes a result, and the directories that were created only for it. */
   #remove(file: string): void {
     fs.rmSync(file);
-    for (let above = path.dirname(file); this.#created.has(above); above = path.dirname(above))
+    for (let above = path.dirname(file); this.made.has(above); above = path.dirname(above))
       if (!tryOr(() => (fs.rmdirSync(above), true), false)) return;
   }
 }

@@ -25,7 +25,8 @@ import {
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
-import { hasChangedTime } from './changed-times.ts';
+import { hasChangedTime, hasKeptTime } from './changed-times.ts';
+import { setAsideResults } from './set-aside.ts';
 import { spoolStdout } from './stdout.ts';
 import { recordStamp, type StampReport } from '../batches/share-items.ts';
 
@@ -86,6 +87,22 @@ export class Delivery {
   /** Whether the result of a finished command could not be downloaded. */
   get hasLostResults(): boolean {
     return this.#lost.length > 0;
+  }
+
+  /** Whether a result was set aside because its place could not be written. */
+  get hasFailedWrites(): boolean {
+    return this.#placer.hasFailedWrites;
+  }
+
+  /** The directories and symlinks that were created as results, or for them. */
+  get made(): ReadonlySet<string> {
+    return this.#placer.made;
+  }
+
+  /** Delivers the results of these finished items that an earlier process had to set aside. */
+  async placeAgain(wanted: ReadonlySet<number>): Promise<void> {
+    for (const result of await setAsideResults(this.#init, wanted))
+      await this.#placer.placeAgain(result);
   }
 
   /** Forgets the results that could not be downloaded, because their items will run again. */
@@ -291,7 +308,9 @@ export class Delivery {
             ? link === (ownLinks.get(target) ?? links.get(target))
             : original?.executable === file.executable && original.cid === file.cid;
         const marks = link === undefined ? file?.marks : undefined;
-        const mode = marks?.mode;
+        const isRewritten = original && marks && !(isUnchanged && hasKeptTime(original, marks));
+        const withheld = isRewritten ? (layout.withheldBits ?? 0) & ~(original.mode ?? 0o777) : 0;
+        const mode = marks && marks.mode & ~withheld;
         if (isUnchanged) {
           if (mode !== undefined && original?.mode !== undefined && mode !== original.mode)
             modes.set(original, mode);
@@ -305,6 +324,7 @@ export class Delivery {
           content: link ?? file!.cid,
           isChange: original !== undefined,
           aside: asidePath(remote),
+          ...(original && { mode }),
         };
         changes.set(target, { target, file, link, original, mode, writer });
       }

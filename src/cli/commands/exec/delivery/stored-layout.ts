@@ -9,6 +9,7 @@ import type { DownloadFile } from '../../../../io/results/result-tree.ts';
 import type { Tree, Trees } from '../../../../client/download/trees.ts';
 import { linksAmong, mirroredPath, type Layout, type RunTask, type SentFile } from './layout.ts';
 import { STDOUT } from '../invocation.ts';
+import { withheldBits } from '../umask.ts';
 import { execRowOf } from '../../../../core/cell/spec/lists/exec-rows.ts';
 import { submittedRows } from '../../../../core/cell/spec/lists/rows.ts';
 
@@ -100,6 +101,7 @@ export async function storedLayout(
     allowed: [home],
     shared: source.files.map(sentFile),
     links: linksOf(source),
+    withheldBits: withheldBits(spec),
     tasks: numbered(tasks),
   };
 }

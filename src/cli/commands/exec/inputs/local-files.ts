@@ -12,7 +12,7 @@ import type { FoundFile, FoundTree } from '../../../../pipeline/files/params/fin
 import { isWithin } from '../../../../pipeline/files/links.ts';
 import { EXEC_ITEM_FILES_MAX } from '../../../limits.ts';
 import type { ExecFlags } from '../flags.ts';
-import { itemDirectories } from './mentioned-paths.ts';
+import { itemDirectories } from '../command/fragments.ts';
 import { hasWildcard, PathSearch, statOf } from './path-search.ts';
 import { isWithinAny, sentTreeOf, upwardsFrom, type SentTree } from './sent-tree.ts';
 import { hasPlaceholder } from './placeholders.ts';
@@ -123,6 +123,13 @@ export async function findLocalFiles(
 export function withDirectories(local: LocalFiles, added: readonly string[]): LocalFiles {
   const directories = [...new Set([...local.directories, ...added])];
   return { ...local, root: commonRoot(local.root, added), directories };
+}
+
+/** Keeps directories from being created on the node, unless `--in` sends them. */
+export function withoutDirectories(local: LocalFiles, removed: ReadonlySet<string>): LocalFiles {
+  const isKept = (directory: string): boolean =>
+    !removed.has(directory) || isWithinAny(local.named ?? new Set(), directory);
+  return { ...local, directories: local.directories.filter(isKept) };
 }
 
 /** Returns all files that are sent to this item alone. */

@@ -1,13 +1,12 @@
 /** Finds the placeholders in the arguments of `skein exec`. */
-import {
-  placeholderVariables,
-  variablesOfItem,
-  type ExecItem,
-} from '../../../../core/lib/paths/exec-item.ts';
+import { placeholderVariables, PLACEHOLDER } from '../../../../core/lib/paths/exec-item.ts';
 import type { ExecFlags } from '../flags.ts';
 
-/** `${#}` and the like belong to the shell. */
-export const PLACEHOLDER = /(\{\.?\}|(?<!\$)\{(?:\/[./]?|#)\})/;
+export {
+  expandPlaceholders,
+  PLACEHOLDER,
+  variableOf,
+} from '../../../../core/lib/paths/exec-item.ts';
 
 /**
  * The other placeholders of GNU parallel: positional ones, the slot, Perl expressions, and those of
@@ -29,20 +28,6 @@ export function withoutPlaceholders(text: string): string {
 export function takesItems(words: readonly string[], flags: ExecFlags): boolean {
   if (flags.literal === true) return false;
   return words.some(hasPlaceholder) || flags.null === true || flags.values === true;
-}
-
-/** Returns the environment variable that holds the value of a placeholder. */
-export function variableOf(placeholder: string): keyof ReturnType<typeof variablesOfItem> {
-  return placeholderVariables[placeholder as keyof typeof placeholderVariables];
-}
-
-/** Replaces the placeholders in a text with the item's values. */
-export function expandPlaceholders(text: string, item: ExecItem): string {
-  const variables = variablesOfItem(item);
-  return text
-    .split(PLACEHOLDER)
-    .map((piece, at) => (at % 2 === 0 ? piece : variables[variableOf(piece)]))
-    .join('');
 }
 
 /** Returns a warning if the command has a placeholder that only GNU parallel replaces. */

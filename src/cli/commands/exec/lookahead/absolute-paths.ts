@@ -1,11 +1,12 @@
 /** Finds the absolute paths by which a command seems to mean this host, and makes them relative. */
 import path from 'node:path';
 import { isWithin } from '../../../../pipeline/files/links.ts';
+import { fixedPartOf, type Mention } from '../command/findings.ts';
+import { expandsWildcards } from '../command/path-finder.ts';
 import { withSlashes, type Item } from '../inputs/local-files.ts';
 import { statOf } from '../inputs/path-search.ts';
 import { expandPlaceholders, hasPlaceholder } from '../inputs/placeholders.ts';
 import { isWithinAny, upwardsFrom } from '../inputs/sent-tree.ts';
-import { expandsWildcards, fixedPartOf, type Mention } from './mentions.ts';
 
 const DEVICES = /^\/(?:dev|proc|sys)(?:\/|$)/;
 const WILDCARD = /([*?]+|\[[^\]]+\]|\{[^{},]*,[^{}]*\})/;
@@ -98,7 +99,10 @@ function quotedLike(original: string, text: string): string {
     .join('');
 }
 
-/** @param words The arguments, with a shell script as one of them. */
+/**
+ * @param words The arguments, with a shell script as one of them.
+ * @param mentions They must be certain, because a program may take any other path as data.
+ */
 export function withRelativePaths(
   words: readonly string[],
   mentions: readonly Mention[],

@@ -1,9 +1,5 @@
 /** Finds the calls that have the intended effect only on the user's own files. */
-
-export interface Call {
-  readonly program: string;
-  readonly args: readonly string[];
-}
+import type { Call } from '../command/findings.ts';
 
 const WORKING_DIRECTORY = /\$\{?PWD\b/;
 

@@ -1,16 +1,20 @@
 /**
- * Predicts how a command would behave differently on a node, before it starts. It can only guess
- * what a program does, so it never refuses a command or sends a file: it warns, and creates empty
- * directories that exist here too.
+ * Predicts how a command would behave differently on a node, before it starts. It never refuses a
+ * command or sends a file: it warns, and creates empty directories that exist here too. It advises
+ * another line only if all that it warns of is certain, and that line avoids all of it.
  */
 import path from 'node:path';
+import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
 import {
   isMisreadByShell,
   misreadScriptsNotice,
 } from '../../../../pipeline/files/windows-scripts.ts';
 import type { CliIo } from '../../../io.ts';
 import type { Command } from '../batches/batch.ts';
-import { withDirectories, type LocalFiles } from '../inputs/local-files.ts';
+import { isCertain, type Mention } from '../command/findings.ts';
+import { readCommand } from '../command/read-command.ts';
+import { ownDirectories } from '../delivery/own-directories.ts';
+import { withDirectories, withoutDirectories, type LocalFiles } from '../inputs/local-files.ts';
 import { hasPlaceholder } from '../inputs/placeholders.ts';
 import {
   absolutePaths,
@@ -20,11 +24,12 @@ import {
 } from './absolute-paths.ts';
 import { quoteWord } from './command-line.ts';
 import { localEffectWarnings } from './local-effects.ts';
-import { readCommand, withScript, type Mention } from './mentions.ts';
 import { resultDirectories, unsentPaths, type UnsentPath } from './unsent-paths.ts';
-import { unsentVariables } from './unsent-variables.ts';
 
 const NAMES_SHOWN_MAX = 3;
+/** These variables describe the host or the shell, so the node's own values are the right ones. */
+const OF_HOST =
+  /^(?:_|HOME|HOSTNAME|LANG|LOGNAME|(?:OLD)?PWD|\w*PATH|SHELL|SHLVL|TERM|TMPDIR|USER|(?:CUDA|LC|SKEIN|XDG)_\w+)$/;
 
 export interface Lookahead {
   /** The given files, with the directories that results need. */
@@ -32,25 +37,28 @@ export interface Lookahead {
   readonly mentions: readonly Mention[];
   /** One warning for each kind of difference. */
   readonly warnings: readonly string[];
-  /** The options to add and the command to run, if that avoids any of the differences. */
+  /** The options to add and the command to run, if that avoids what the warnings name. */
   readonly remedy?: { readonly options: readonly string[]; readonly words: readonly string[] };
 }
 
 export async function lookAhead(
   { cwd, env }: Pick<CliIo, 'cwd' | 'env'>,
-  { words: typed, flags }: Command,
-  given: LocalFiles,
+  command: Command,
+  found: LocalFiles,
 ): Promise<Lookahead> {
+  const { words: typed, flags } = command;
+  const own = ownDirectories({ cwd, env }, command);
+  const given = withoutDirectories(found, own);
   const { items = [] } = given;
   const isShell = flags.shell === true;
-  const { words, scriptAt } = withScript(typed, isShell);
-  const variables = knownVariables(env['HOME'], flags.env ?? []);
-  const { mentions, calls } = readCommand(typed, isShell, variables);
+  const values = knownVariables(env['HOME'], flags.env ?? []);
+  const { words, paths, calls, variables } = readCommand({ words: typed, isShell }, values);
+  const mentions = paths.filter((each) => !isSharePath(each.path));
 
   // A repeated request must stay the same, even after its results have made new directories here.
   const withResultDirectories = (all: readonly Mention[]): LocalFiles =>
     flags.requestKey === undefined
-      ? withDirectories(given, resultDirectories(all.filter(isRelative), cwd))
+      ? withDirectories(given, resultDirectories(all.filter(isRelative), cwd, own))
       : given;
   const isSharedLog = (mention: Mention): boolean =>
     mention.use === 'append' &&
@@ -65,38 +73,48 @@ export async function lookAhead(
 
   const separate = mentions.filter((mention) => !isSharedLog(mention));
   const absolute = absolutePaths(meansNodePaths ? [] : separate, { cwd, home: env['HOME'], items });
-  const advised = withRelativePaths(words, absolute.all, cwd);
-  const relative = readCommand(advised, isShell, variables).mentions.filter(
+  const advised = withRelativePaths(words, absolute.all.filter(isCertain), cwd);
+  const relative = readCommand({ words: advised, isShell }, values).paths.filter(
     (each) => isRelative(each) && !isSharedLog(each),
   );
-  const unsent = await unsentPaths(relative, withResultDirectories(relative), cwd);
-  const sentNames = [...variables.keys(), ...(flags.secret ?? [])];
-  const names = isSameHost ? [] : unsentVariables(words[scriptAt] ?? '', env, sentNames);
+  const lacking = await unsentPaths(relative, withResultDirectories(relative), cwd);
+  const unsent = lacking.filter(({ example }) => !own.has(example));
+  const isSent = (name: string): boolean =>
+    isSameHost || values.has(name) || flags.secret?.includes(name) === true;
+  const unsentVariables = variables.filter(
+    ({ name }) => Object.hasOwn(env, name) && !isSent(name) && !OF_HOST.test(name),
+  );
+  const names = unsentVariables.map(({ name }) => name);
 
   const options = [
     ...unsent.flatMap(({ input }) => ['--in', input]),
     ...names.flatMap((name) => ['--env', name]),
   ];
+  const unavoided = [
+    log &&
+      `the items do not share ${log.typed}, so what they append is not combined; let them print it, and put >> ${quoteWord(log.path)} after the quoted command`,
+    ...(items.some((item) => item.file ?? item.directory) ? localEffectWarnings(calls) : []),
+  ].filter((text) => text !== undefined);
   const warnings = [
     ...absoluteWarnings(absolute, cwd),
     unsentWarning(unsent, cwd),
     variablesWarning(names),
-    log &&
-      `the items do not share ${log.typed}, so what they append is not combined; let them print it, and put >> ${quoteWord(log.path)} after the quoted command`,
-    ...(items.some((item) => item.file ?? item.directory) ? localEffectWarnings(calls) : []),
+    ...unavoided,
     ...inputWarnings(given, cwd),
     scriptsWarning(given, cwd),
   ];
+  const avoided = [...absolute.all, ...unsent, ...unsentVariables];
+  const hasRemedy = avoided.length > 0 && avoided.every(isCertain) && unavoided.length === 0;
   return {
     local: withResultDirectories(mentions),
     mentions,
     warnings: warnings.filter((text) => text !== undefined),
-    ...(options.length + absolute.all.length > 0 && { remedy: { options, words: advised } }),
+    ...(hasRemedy && { remedy: { options, words: advised } }),
   };
 }
 
 function isRelative(mention: Mention): boolean {
-  return !path.isAbsolute(mention.path);
+  return !path.isAbsolute(mention.path) && !isSharePath(mention.path);
 }
 
 function knownVariables(
@@ -110,16 +128,21 @@ function knownVariables(
   return variables;
 }
 
-function absoluteWarnings(
-  { written: [written], read: [read] }: AbsolutePaths,
-  cwd: string,
-): (string | undefined)[] {
-  return [
-    written &&
-      `${written.path} is an absolute path, so what the command writes there stays on its node; unless all nodes mount it, write ${relativeForm(written, cwd)}`,
-    read &&
-      `${read.path} is an absolute path, so the command looks for it on its node; unless all nodes have it, write ${relativeForm(read, cwd)}`,
-  ];
+function absoluteWarnings({ written, read }: AbsolutePaths, cwd: string): (string | undefined)[] {
+  const [result, input] = [written, read].map((all) => all.find(isCertain) ?? all[0]);
+  return [result && absoluteResultWarning(result, cwd), input && absoluteInputWarning(input, cwd)];
+}
+
+function absoluteResultWarning(mention: Mention, cwd: string): string {
+  return isCertain(mention)
+    ? `${mention.path} is an absolute path, so what the command writes there stays on its node; unless all nodes mount it, write ${relativeForm(mention, cwd)}`
+    : `if the command writes to ${mention.path}, that stays on its node; to get such a result here, give it a relative path`;
+}
+
+function absoluteInputWarning(mention: Mention, cwd: string): string {
+  return isCertain(mention)
+    ? `${mention.path} is an absolute path, so the command looks for it on its node; unless all nodes have it, write ${relativeForm(mention, cwd)}`
+    : `if the command opens ${mention.path}, it looks for it on its node; to use your own, give it a relative path, and send it with --in`;
 }
 
 function unsentWarning(unsent: readonly UnsentPath[], cwd: string): string | undefined {

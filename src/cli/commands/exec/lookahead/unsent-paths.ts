@@ -1,14 +1,16 @@
 /** Compares the relative paths that a command mentions with what its node will have. */
+import { lstatSync } from 'node:fs';
 import path from 'node:path';
+import { tryOr } from '../../../../errors.ts';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { isSystemFile } from '../../../../core/lib/paths/system-files.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
+import { fixedPartOf, isCertain, type Certainty, type Mention } from '../command/findings.ts';
+import type { PathUse } from '../command/path-uses.ts';
 import { pathsOfItem, type LocalFiles } from '../inputs/local-files.ts';
 import { PathSearch, statOf } from '../inputs/path-search.ts';
 import { hasPlaceholder } from '../inputs/placeholders.ts';
 import { isWithinAny, upwardsFrom } from '../inputs/sent-tree.ts';
-import { fixedPartOf, type Mention } from './mentions.ts';
-import type { PathUse } from './path-uses.ts';
 
 /** Such a command needs a directory, but not the files that are in it. */
 const DESTINATIONS: ReadonlySet<PathUse> = new Set([
@@ -24,23 +26,34 @@ export interface UnsentPath {
   readonly input: string;
   /** One local path that it stands for. */
   readonly example: string;
+  readonly certainty: Certainty;
 }
 
-/** Returns the local directories that the command seems to write to, and does not create itself. */
-export function resultDirectories(mentions: readonly Mention[], cwd: string): string[] {
+/**
+ * Returns the local directories that the command seems to write to, and does not create itself.
+ * @param own The directories and symlinks that earlier runs of the command have made.
+ */
+export function resultDirectories(
+  mentions: readonly Mention[],
+  cwd: string,
+  own: ReadonlySet<string>,
+): string[] {
   const created = new Set(
     mentions.filter(({ use }) => use === 'create').map((each) => path.resolve(cwd, each.path)),
   );
   return mentions.flatMap((mention) => {
     const isDestination = DESTINATIONS.has(mention.use);
     const local = path.resolve(cwd, fixedPartOf(mention));
+    const named = path.resolve(cwd, mention.path);
     const mayBeNew =
       ['last', 'unknown'].includes(mention.use) &&
       !mention.isPattern &&
-      statOf(path.resolve(cwd, mention.path)) === undefined;
+      (statOf(named) === undefined || own.has(named));
+    const isReplaced = (above: string): boolean =>
+      own.has(above) || (above === named && mayReplaceLink(mention, named));
     if (!isDestination && !mayBeNew) return [];
     const nearest = upwardsFrom(local).find(
-      (above) => !isWithinAny(created, above) && statOf(above)?.isDirectory(),
+      (above) => !isWithinAny(created, above) && !isReplaced(above) && statOf(above)?.isDirectory(),
     );
     return nearest === undefined ||
       nearest === cwd ||
@@ -48,6 +61,12 @@ export function resultDirectories(mentions: readonly Mention[], cwd: string): st
       ? []
       : [nearest];
   });
+}
+
+/** Whether the command may mean a local symlink itself, as `ln -sfn v2 latest` does. */
+function mayReplaceLink({ program, path: written }: Mention, local: string): boolean {
+  if (!/^(?:ln|mv)$/.test(program) || written.endsWith('/')) return false;
+  return tryOr(() => lstatSync(local).isSymbolicLink(), false);
 }
 
 /** Returns the mentioned paths that exist here, but that some item would not find. */
@@ -65,16 +84,17 @@ export async function unsentPaths(
     if (needs.size === 0) break;
     const own = item === undefined ? new Set<string>() : withParents(pathsOfItem(item));
     for (const need of needs) {
-      const { template, isPattern } = need;
+      const { template, isPattern, certainty } = need;
       // A pattern that cannot be read is an ordinary argument.
       const matches = await search.find(template, item, isPattern).catch(() => []);
       const example = node.firstMissing(matches, need, own);
-      if (example !== undefined) unsent.push({ input: template, example });
+      if (example !== undefined) unsent.push({ input: template, example, certainty });
       const isAbsentForAll = position === 0 && matches.length === 0 && !hasPlaceholder(template);
       if (example !== undefined || isAbsentForAll) needs.delete(need);
     }
   }
-  return [...new Map(unsent.map((each) => [each.input, each])).values()];
+  const byInput = Map.groupBy(unsent, ({ input }) => input);
+  return Array.from(byInput.values(), (same) => same.find(isCertain) ?? same[0]!);
 }
 
 interface Need {
@@ -82,6 +102,7 @@ interface Need {
   readonly isPattern: boolean;
   /** Whether the files in it are needed too, if it is a directory. */
   readonly isRead: boolean;
+  readonly certainty: Certainty;
 }
 
 /** Returns what must exist before the command starts, which excludes what it makes first. */
@@ -92,14 +113,14 @@ function needsOf(mentions: readonly Mention[]): Set<Need> {
     const isItem = /^(?:\.\/)?\{\}$/.test(need.template);
     if (!isItem && !made.has(need.template)) needs.set(JSON.stringify(need), need);
   };
-  for (const { path: written, use, isPattern } of mentions) {
+  for (const { path: written, use, isPattern, certainty } of mentions) {
     const template = written.replace(/(?<=.)\/\.?$/, '');
     if (use === 'overwrite' || use === 'create') made.add(template);
-    add({ template, isPattern, isRead: !DESTINATIONS.has(use) });
+    add({ template, isPattern, isRead: !DESTINATIONS.has(use), certainty });
     const parent = parentOf(template);
     const mayWrite = use === 'last' || (DESTINATIONS.has(use) && use !== 'create');
     if (parent !== undefined && mayWrite && !isPattern)
-      add({ template: parent, isPattern, isRead: false });
+      add({ template: parent, isPattern, isRead: false, certainty });
   }
   return new Set(needs.values());
 }

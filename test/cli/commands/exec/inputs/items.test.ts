@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test from 'node:test';
 import { readItems } from '../../../../../src/cli/commands/exec/inputs/items.ts';
-import { itemDirectories } from '../../../../../src/cli/commands/exec/inputs/mentioned-paths.ts';
+import { itemDirectories } from '../../../../../src/cli/commands/exec/command/fragments.ts';
 import { foreignPlaceholderWarning } from '../../../../../src/cli/commands/exec/inputs/placeholders.ts';
 import { TestBed } from '../../../harness.ts';
 

@@ -24,7 +24,8 @@ export type PathUse =
 
 /** The programs that treat all their arguments alike. */
 const PROGRAMS: readonly (readonly [PathUse, RegExp])[] = [
-  ['text', /^(?:basename|case|dirname|echo|exit|expr|printenv|printf|read|seq|sleep|tr|which)$/],
+  ['text', /^(?:basename|case|dirname|echo|exit|expr|printenv|printf|read|seq|sleep|tr)$/],
+  ['text', /^(?:command|hash|type|which)$/],
   ['read', /^(?:\[\[?|[gm]?awk|z?cat|cmp|comm|cut|df|diff|du|file|find|[efz]?grep|head|join|jq)$/],
   ['read', /^(?:ls|paste|readlink|rg|sed|stat|\w*sum|tail|test|tree|wc)$/],
   ['write', /^(?:tee|touch|truncate)$/],

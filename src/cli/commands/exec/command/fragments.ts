@@ -1,9 +1,12 @@
-/** Guesses which local paths a command mentions, to create directories and to explain failures. */
+/**
+ * Splits the arguments of a command into fragments, whatever their program. The directories that
+ * follow from them are part of the request, so a request key depends on this exact rule.
+ */
 import path from 'node:path';
-import { PLACEHOLDER } from './placeholders.ts';
+import { PLACEHOLDER } from '../inputs/placeholders.ts';
 
 /** Returns the arguments and their pieces that could be relative paths, without duplicates. */
-export function mentionedPaths(words: readonly string[]): string[] {
+export function fragmentsOf(words: readonly string[]): string[] {
   const pieces = words.flatMap((word) => [
     word,
     word.slice(word.indexOf('=') + 1),
@@ -14,7 +17,7 @@ export function mentionedPaths(words: readonly string[]): string[] {
 
 /** Returns the directories that precede a placeholder, such as `out` for `out/{.}.mp4`. */
 export function itemDirectories(words: readonly string[]): string[] {
-  return mentionedPaths(words).flatMap((text) => {
+  return fragmentsOf(words).flatMap((text) => {
     const start = text.search(PLACEHOLDER);
     const end = start === -1 ? -1 : text.lastIndexOf('/', start);
     return end === -1 ? [] : [text.slice(0, end)];

@@ -1,0 +1,64 @@
+/** Adapts the run of `skein exec` to the nodes of its cluster, and submits it. */
+import { supports } from '../../../core/cell/spec/level.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { isSkeinError } from '../../../errors.ts';
+import { postRun } from '../../../client/submission/post-run.ts';
+import { withReaderNode } from '../../client/submission/reader-node.ts';
+import { isLive } from '../../io.ts';
+import { say } from './batches/resume.ts';
+import { withInvocations } from './invocation.ts';
+import { withRequiredPrograms } from './programs.ts';
+import { choosePlatform, onPlatformOf, sentPrograms } from './sent-programs.ts';
+import type { Job, Session } from './session.ts';
+import { shareResultsOf } from './share-results.ts';
+import { sendsFiles, withUmask } from './umask.ts';
+
+const UNGUARDED =
+  'warning: an item that runs again may find its own half-written result on the share, until Skein is upgraded on all nodes';
+
+export interface Submission {
+  readonly spec: RunSpec;
+  /** The same request as it would be with other nodes online, or with an earlier version. */
+  readonly variant: RunSpec | undefined;
+}
+
+export async function adaptToNodes(
+  { io, client, batch }: Session,
+  job: Job,
+  compiled: RunSpec,
+): Promise<Submission> {
+  const { flags, invocation, plan } = job;
+  const isOnShare = plan.local.items?.some((item) => item.isOnShare) === true;
+  const paths = isOnShare ? shareResultsOf(invocation) : [];
+  const needsNodes = sendsFiles(job) || paths.length > 0;
+  const nodes = needsNodes ? (await client.call('GET /api/v1/nodes')).nodes : [];
+
+  let spec = withUmask(job, compiled, nodes);
+  if (paths.length > 0) {
+    spec = withInvocations(spec, { shareResults: { batch: batch.journal!.id, paths } });
+    if (nodes.some(({ level }) => level !== undefined && !supports(level, 'shareResults')))
+      say(io, UNGUARDED);
+  }
+  const programs = sentPrograms(io.cwd, job);
+  const { isRequired, messages } = choosePlatform(programs, job, spec, nodes);
+  for (const text of messages) say(io, text);
+  if (flags.local === true) return { spec, variant: undefined };
+
+  const limited = onPlatformOf(programs, spec);
+  const [chosen, variant] = isRequired && limited ? [limited, spec] : [spec, limited];
+  const marked = isLive(io, io.stderr) ? { ...chosen, watched: true } : chosen;
+  const placed = await withRequiredPrograms(io, client, job, marked);
+  return { spec: await withReaderNode(client, placed, flags), variant };
+}
+
+/** A key that is in use never starts a run, so trying the variant can only find the earlier one. */
+export function postSubmission(
+  { client, signal }: Session,
+  { spec, variant }: Submission,
+  requestKey: string,
+): ReturnType<typeof postRun> {
+  return postRun(client, spec, requestKey, false, signal).catch((error: unknown) => {
+    if (variant === undefined || !isSkeinError(error, 'REQUEST_KEY_USED')) throw error;
+    return postRun(client, variant, requestKey, false, signal);
+  });
+}
