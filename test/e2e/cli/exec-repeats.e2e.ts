@@ -23,7 +23,7 @@ function userOf(cluster: Cluster, node: TestNode, files: Record<string, string> 
 for (const how of ['is killed', 'stops with --now'] as const)
   scenario(
     `ffmpeg -n converts a whole film after its node ${how}`,
-    { skip: noFfmpeg, env },
+    { skip: noFfmpeg, env, profile: 'wifi' },
     async (cluster) => {
       const [nas, notes] = [cluster.newDirectory(), cluster.newDirectory()];
       const film = `-v error -f lavfi -i testsrc2=size=64x48:rate=5 -frames:v ${FRAMES} -c:v mpeg4`;
@@ -54,108 +54,118 @@ for (const how of ['is killed', 'stops with --now'] as const)
     },
   );
 
-scenario('`skein exec` is repeated on a node with a share', { env }, async (cluster, step) => {
-  const nas = cluster.newDirectory();
-  write(nas, { keep: '' });
-  const desk = await cluster.launch('desk', { args: ['--share', `nas=${nas}`] });
-  await cluster.ready();
-  const modeOf = (...parts: string[]): number => statSync(join(...parts)).mode & 0o777;
-  /** It skips existing results, and ends in the middle of each until the file `repaired` exists. */
-  const encode = (directory: string, end: string): string =>
-    `test -e {.}.out || { printf half > {.}.out; test -e ${nas}/${directory}/repaired || { ${end}; }; printf whole > {.}.out; }`;
+scenario(
+  '`skein exec` is repeated on a node with a share',
+  { env, profile: 'wifi' },
+  async (cluster, step) => {
+    const nas = cluster.newDirectory();
+    write(nas, { keep: '' });
+    const desk = await cluster.launch('desk', { args: ['--share', `nas=${nas}`] });
+    await cluster.ready();
+    const modeOf = (...parts: string[]): number => statSync(join(...parts)).mode & 0o777;
+    /** It skips existing results, and ends in the middle of each until the file `repaired` exists. */
+    const encode = (directory: string, end: string): string =>
+      `test -e {.}.out || { printf half > {.}.out; test -e ${nas}/${directory}/repaired || { ${end}; }; printf whole > {.}.out; }`;
 
-  const repetitions = [
-    ['failed', 'exit 1', 'skein exec --resume'],
-    ['interrupted', 'kill -INT $CLIENT; sleep 600', 'skein exec --resume'],
-    [
-      'rerun',
-      'exit 1',
-      `skein runs rerun "$(skein runs list --json | grep -om1 '"runId": *"[^"]*' | head -n 1 | cut -d'"' -f4)" --failed`,
-    ],
-  ] as const;
-  for (const [name, end, again] of repetitions)
-    await step(`an item does not find its half-written result: ${name}`, async () => {
+    const repetitions = [
+      ['failed', 'exit 1', 'skein exec --resume'],
+      ['interrupted', 'kill -INT $CLIENT; sleep 600', 'skein exec --resume'],
+      ['rerun', 'exit 1', 'skein runs rerun exec --failed'],
+    ] as const;
+    for (const [name, end, again] of repetitions)
+      await step(`an item does not find its half-written result: ${name}`, async () => {
+        const user = userOf(cluster, desk);
+        write(nas, { [`${name}/a.in`]: '', [`${name}/b.in`]: '', [`${name}/b.out`]: 'older' });
+        await user.run(
+          `exec skein exec -e CLIENT=$$ --shell '${encode(name, end)}' ::: 'share:nas/${name}/*.in' < /dev/null`,
+        );
+        write(nas, { [`${name}/repaired`]: '' });
+        const { code, stdout, stderr } = await user.run(again);
+        assert.match(stdout + stderr, /renamed to a\.out\.incomplete/);
+        const files = ['a.out', 'a.out.incomplete', 'b.out'];
+        const contents = files.map((file) => readFileSync(join(nas, name, file), 'utf8'));
+        assert.deepEqual([code, ...contents], [0, 'whole', 'half', 'older'], stderr);
+        assert.deepEqual(
+          readdirSync(nas).filter((file) => file.startsWith('.')),
+          [],
+        );
+      });
+
+    await step('a new batch warns of a half-written result, and leaves it', async () => {
       const user = userOf(cluster, desk);
-      write(nas, { [`${name}/a.in`]: '', [`${name}/b.in`]: '', [`${name}/b.out`]: 'older' });
-      await user.run(
-        `exec skein exec -e CLIENT=$$ --shell '${encode(name, end)}' ::: 'share:nas/${name}/*.in' < /dev/null`,
+      write(nas, { 'new/a.in': '' });
+      const command = `echo share:nas/new/a.in | skein exec --shell '${encode('new', 'exit 1')}'`;
+      const { stderr } = await user.run(`${command}; ${command}`);
+      assert.match(
+        stderr,
+        /found share:nas\/new\/a\.out, which an unfinished command may have left/,
       );
-      write(nas, { [`${name}/repaired`]: '' });
-      const { code, stdout, stderr } = await user.run(again);
-      assert.match(stdout + stderr, /renamed to a\.out\.incomplete/);
-      const files = ['a.out', 'a.out.incomplete', 'b.out'];
-      const contents = files.map((file) => readFileSync(join(nas, name, file), 'utf8'));
-      assert.deepEqual([code, ...contents], [0, 'whole', 'half', 'older'], stderr);
-      assert.deepEqual(
-        readdirSync(nas).filter((file) => file.startsWith('.')),
-        [],
-      );
+      assert.deepEqual(readdirSync(join(nas, 'new')).sort(), ['a.in', 'a.out']);
     });
 
-  await step('a new batch warns of a half-written result, and leaves it', async () => {
-    const user = userOf(cluster, desk);
-    write(nas, { 'new/a.in': '' });
-    const command = `echo share:nas/new/a.in | skein exec --shell '${encode('new', 'exit 1')}'`;
-    const { stderr } = await user.run(`${command}; ${command}`);
-    assert.match(stderr, /found share:nas\/new\/a\.out, which an unfinished command may have left/);
-    assert.deepEqual(readdirSync(join(nas, 'new')).sort(), ['a.in', 'a.out']);
-  });
-
-  await step('a private file stays private, and a file on a share has the usual mode', async () => {
-    const user = userOf(cluster, desk, { plain: 'b\na\n', same: 'a\n', shared: 'b\na\n' });
-    const replace = 'sort {} > tmp && mv tmp {}';
-    const { code, stderr } = await user.run(`umask 077; chmod 600 *
+    await step(
+      'a private file stays private, and a file on a share has the usual mode',
+      async () => {
+        const user = userOf(cluster, desk, { plain: 'b\na\n', same: 'a\n', shared: 'b\na\n' });
+        const replace = 'sort {} > tmp && mv tmp {}';
+        const { code, stderr } = await user.run(`umask 077; chmod 600 *
       echo plain | skein exec --shell '${replace}' &&
       printf '%s\\n' same shared | skein exec --shell 'cat {} > ${nas}/{}; ${replace}' &&
       echo share:nas/keep | skein exec --shell 'cat {} > {}.copy'`);
-    assert.equal(code, 0, stderr);
-    for (const name of ['plain', 'same', 'shared'])
-      assert.equal(modeOf(user.cwd, name), 0o600, name);
-    for (const name of ['shared', 'keep.copy'])
-      assert.equal(modeOf(nas, name), modeOf(nas, 'keep'), name);
-  });
+        assert.equal(code, 0, stderr);
+        for (const name of ['plain', 'same', 'shared'])
+          assert.equal(modeOf(user.cwd, name), 0o600, name);
+        for (const name of ['shared', 'keep.copy'])
+          assert.equal(modeOf(nas, name), modeOf(nas, 'keep'), name);
+      },
+    );
 
-  await step('the umask changes neither a request key nor the batch to resume', async () => {
-    const user = userOf(cluster, desk, { a: '' });
-    const exec = (options: string): string =>
-      `echo a | skein exec ${options} -- printenv SKEIN_RUN_ID {}`;
-    const { stdout, stderr } =
-      await user.run(`umask 077; ${exec('--request-key umask')}; umask 002; ${exec('--request-key umask')}
+    await step('the umask changes neither a request key nor the batch to resume', async () => {
+      const user = userOf(cluster, desk, { a: '' });
+      const exec = (options: string): string =>
+        `echo a | skein exec ${options} -- printenv SKEIN_RUN_ID {}`;
+      const { stdout, stderr } =
+        await user.run(`umask 077; ${exec('--request-key umask')}; umask 002; ${exec('--request-key umask')}
       umask 077; echo a | skein exec cat {}; umask 022; echo a | skein exec --resume cat {}`);
-    const [first, second] = stdout.split('\n');
-    assert.ok(first !== '' && first === second, stdout + stderr);
-    assert.match(stderr, /1 of 1 item finished earlier/);
-  });
+      const [first, second] = stdout.split('\n');
+      assert.ok(first !== '' && first === second, stdout + stderr);
+      assert.match(stderr, /1 of 1 item finished earlier/);
+    });
 
-  await step("a command finds the user's directory again, but not its own", async () => {
-    const user = userOf(cluster, desk, { 'site/page': 'old', 'out/kept': '' });
-    const script = 'cp -r site copy; cp site/page out; ln -s site latest';
-    for (const page of ['first', 'second']) {
-      const { code, stderr } = await user.run(
-        `printf ${page} > site/page; skein exec --in site --shell '${script}' < /dev/null`,
-      );
+    await step("a command finds the user's directory again, but not its own", async () => {
+      const user = userOf(cluster, desk, { 'site/page': 'old', 'out/kept': '' });
+      const script = 'cp -r site copy; cp site/page out; ln -s site latest';
+      for (const page of ['first', 'second']) {
+        const { code, stderr } = await user.run(
+          `printf ${page} > site/page; skein exec --in site --shell '${script}' < /dev/null`,
+        );
+        assert.deepEqual(
+          [code, user.read('copy/page'), user.read('out/page')],
+          [0, page, page],
+          stderr,
+        );
+        assert.doesNotMatch(stderr, /not sent/);
+      }
+      assert.deepEqual([user.find('copy/site'), user.find('site/*')], [[], ['site/page']]);
+    });
+
+    await step('--resume delivers the results once their directory is repaired', async () => {
+      // Permissions do not stop root, but a file in place of the directory stops everyone.
+      const user = userOf(cluster, desk, { a: 'A', b: 'B', results: '' });
+      const script = `echo {} >> ${nas}/calls; d=res; mkdir \${d}ults; cp {} \${d}ults; echo same > \${d}ults/log`;
+      const first = await user.run(`ls a b | skein exec --shell '${script}'`);
+      assert.equal(first.code, 125, first.stderr);
+      assert.match(first.stderr, /once that is repaired: skein exec --resume/);
+      assert.equal((await user.run('skein exec --resume')).code, 125);
+      rmSync(join(user.cwd, 'results'));
+      const { code, stderr } = await user.run('skein exec --resume');
+      const contents = ['a', 'b', 'log'].map((name) => user.read(`results/${name}`));
       assert.deepEqual(
-        [code, user.read('copy/page'), user.read('out/page')],
-        [0, page, page],
+        [code, contents, user.find('skein-*')],
+        [0, ['A', 'B', 'same\n'], []],
         stderr,
       );
-      assert.doesNotMatch(stderr, /not sent/);
-    }
-    assert.deepEqual([user.find('copy/site'), user.find('site/*')], [[], ['site/page']]);
-  });
-
-  await step('--resume delivers the results once their directory is repaired', async () => {
-    // Permissions do not stop root, but a file in place of the directory stops everyone.
-    const user = userOf(cluster, desk, { a: 'A', b: 'B', results: '' });
-    const script = `echo {} >> ${nas}/calls; d=res; mkdir \${d}ults; cp {} \${d}ults; echo same > \${d}ults/log`;
-    const first = await user.run(`ls a b | skein exec --shell '${script}'`);
-    assert.equal(first.code, 125, first.stderr);
-    assert.match(first.stderr, /once that is repaired: skein exec --resume/);
-    assert.equal((await user.run('skein exec --resume')).code, 125);
-    rmSync(join(user.cwd, 'results'));
-    const { code, stderr } = await user.run('skein exec --resume');
-    const contents = ['a', 'b', 'log'].map((name) => user.read(`results/${name}`));
-    assert.deepEqual([code, contents, user.find('skein-*')], [0, ['A', 'B', 'same\n'], []], stderr);
-    assert.equal(readFileSync(join(nas, 'calls'), 'utf8').length, 'a\nb\n'.length);
-  });
-});
+      assert.equal(readFileSync(join(nas, 'calls'), 'utf8').length, 'a\nb\n'.length);
+    });
+  },
+);
