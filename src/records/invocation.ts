@@ -2,12 +2,9 @@
  * Declares the command of `skein exec` as data. A node that knows the record ignores the module's
  * `run` command, which does the same in shell code for older nodes.
  */
-import { COMMAND_LENGTH_MAX, NAME_LENGTH_MAX } from './limits.ts';
+import { COMMAND_LENGTH_MAX, NAME_LENGTH_MAX, SHARE_RESULTS_MAX } from './limits.ts';
 import { flag, list, struct, text, values, whole, type Infer } from './shape.ts';
 import { added, drop } from './spec-field.ts';
-
-/** A node looks at this many paths of a command before an item on a share starts. */
-export const SHARE_RESULTS_MAX = 64;
 
 const anyText = text(COMMAND_LENGTH_MAX);
 const texts = values(anyText, COMMAND_LENGTH_MAX);

@@ -160,3 +160,6 @@ export const SHARE_ROOT_LENGTH_MAX = 255;
 export const TABLE_WARNINGS_MAX = 10;
 /** The characters of each of those warnings. */
 export const TABLE_WARNING_LENGTH_MAX = 1000;
+
+/** A node looks at this many paths of a command before an item of `skein exec` on a share starts. */
+export const SHARE_RESULTS_MAX = 64;

@@ -68,9 +68,10 @@ scenario(
       `test -e {.}.out || { printf half > {.}.out; test -e ${nas}/${directory}/repaired || { ${end}; }; printf whole > {.}.out; }`;
 
     const repetitions = [
+      // The name `exec` stands for a run only while there is no other.
+      ['rerun', 'exit 1', 'skein runs rerun exec --failed'],
       ['failed', 'exit 1', 'skein exec --resume'],
       ['interrupted', 'kill -INT $CLIENT; sleep 600', 'skein exec --resume'],
-      ['rerun', 'exit 1', 'skein runs rerun exec --failed'],
     ] as const;
     for (const [name, end, again] of repetitions)
       await step(`an item does not find its half-written result: ${name}`, async () => {

@@ -24,7 +24,7 @@ import { checkUnedited } from './batches/share-items.ts';
 import { changedTimesNote } from './delivery/changed-times.ts';
 import { removedInputsNote } from './delivery/removed-inputs.ts';
 import { ownDirectories, recordOwnDirectories } from './delivery/own-directories.ts';
-import { withheldBits } from './umask.ts';
+import { withheldBits } from './delivery/withheld-bits.ts';
 import { BatchProgress } from './progress.ts';
 import { summaryText } from './progress-text.ts';
 import type { RunUpload } from '../../client/submission/run-upload.ts';

@@ -1,8 +1,8 @@
 /** Lists the paths at which an item on a share may leave a half-written result. */
 import { posix } from 'node:path';
+import { SHARE_RESULTS_MAX } from '../../../core/cell/spec/limits.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { placeholderVariables } from '../../../core/lib/paths/exec-item.ts';
-import { SHARE_RESULTS_MAX } from '../../../records/invocation.ts';
 import { readCommand } from './command/read-command.ts';
 import { hasPlaceholder } from './inputs/placeholders.ts';
 import type { Invocation } from './invocation.ts';

@@ -6,17 +6,10 @@ import { supports } from '../../../core/cell/spec/level.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { NodeJson } from '../../../http/views/cluster.ts';
-import { readCommand } from './command/read-command.ts';
+import { userUmask } from './delivery/withheld-bits.ts';
 import { filesOfItem } from './inputs/local-files.ts';
 import { withInvocations } from './invocation.ts';
 import type { Job } from './session.ts';
-
-/** Returns undefined on Windows, which has none. The owner's bits are left out. */
-function userUmask(): number | undefined {
-  // The other form sets the mask, which would affect the files that are being created meanwhile.
-  // oxlint-disable-next-line typescript/no-deprecated
-  return process.platform === 'win32' ? undefined : process.umask() & 0o077;
-}
 
 /** Whether the command gets any file that it could replace. */
 export function sendsFiles({ plan: { local } }: Job): boolean {
@@ -48,16 +41,4 @@ function namesShare({ invocation, plan }: Job, nodes: readonly NodeJson[]): bool
     shareInputs !== undefined ||
     texts.some((text) => isSharePath(text) || roots.some((root) => text.includes(root)))
   );
-}
-
-/**
- * Returns the permission bits that a rewritten file must not gain, because the run had the node's
- * umask. There are none if the command calls `chmod`, whose effect cannot be told from that umask's.
- */
-export function withheldBits({ modules }: RunSpec): number {
-  const invocation = modules[0]?.invocation;
-  if (invocation === undefined || invocation.umask !== undefined) return 0;
-  const words = invocation.words.map(({ pieces }) => pieces.join(''));
-  const { calls } = readCommand({ words, isShell: invocation.isShell });
-  return calls.some(({ program }) => program === 'chmod') ? 0 : (userUmask() ?? 0);
 }

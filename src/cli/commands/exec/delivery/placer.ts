@@ -25,7 +25,6 @@ import { line, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
 import type { Batch, Placement, Writer } from '../batches/batch.ts';
 import { nameOf, type SentFile } from './layout.ts';
-import { removeSetAside, type SetAsideResult } from './set-aside.ts';
 import { applyAccess, type FileAccess } from './file-access.ts';
 
 /** A copy on another file system may have a slightly different time. */
@@ -106,17 +105,18 @@ export class Placer {
     await this.putAside(result.staged, writer);
   }
 
-  /** Delivers a result that was set aside, if its problem is gone. Otherwise it stays where it is. */
-  async placeAgain(result: SetAsideResult): Promise<void> {
+  /** Delivers a result that was set aside, and returns whether its problem is gone. */
+  async placeAgain(result: Result): Promise<boolean> {
     try {
-      if ((await this.#problemOf(result)) !== undefined) return;
+      if ((await this.#problemOf(result)) !== undefined) return false;
       await this.#putInPlace(result);
+      return true;
     } catch (error) {
       this.hasFailedWrites = true;
       const problem = errorMessage(error);
-      return this.#init.batch.add({ type: 'takenBack', path: result.target, problem });
+      this.#init.batch.add({ type: 'takenBack', path: result.target, problem });
+      return false;
     }
-    removeSetAside(this.#init.home, result);
   }
 
   /** Applies a command's `chmod` to the file that it was sent. Returns the problem, if any. */

@@ -26,7 +26,7 @@ import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
 import { hasChangedTime, hasKeptTime } from './changed-times.ts';
-import { setAsideResults } from './set-aside.ts';
+import { removeSetAside, setAsideResults } from './set-aside.ts';
 import { spoolStdout } from './stdout.ts';
 import { recordStamp, type StampReport } from '../batches/share-items.ts';
 
@@ -102,7 +102,7 @@ export class Delivery {
   /** Delivers the results of these finished items that an earlier process had to set aside. */
   async placeAgain(wanted: ReadonlySet<number>): Promise<void> {
     for (const result of await setAsideResults(this.#init, wanted))
-      await this.#placer.placeAgain(result);
+      if (await this.#placer.placeAgain(result)) removeSetAside(this.#init.home, result);
   }
 
   /** Forgets the results that could not be downloaded, because their items will run again. */

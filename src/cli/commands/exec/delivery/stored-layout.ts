@@ -9,7 +9,7 @@ import type { DownloadFile } from '../../../../io/results/result-tree.ts';
 import type { Tree, Trees } from '../../../../client/download/trees.ts';
 import { linksAmong, mirroredPath, type Layout, type RunTask, type SentFile } from './layout.ts';
 import { STDOUT } from '../invocation.ts';
-import { withheldBits } from '../umask.ts';
+import { withheldBits } from './withheld-bits.ts';
 import { execRowOf } from '../../../../core/cell/spec/lists/exec-rows.ts';
 import { submittedRows } from '../../../../core/cell/spec/lists/rows.ts';
 
