@@ -280,7 +280,7 @@ export const LINES: Readonly<Record<string, Line>> = {
   },
   'data: text behind a wrapper': { command: 'stdbuf -oL echo ~/case/dest {}' },
   'data: text beside a result at the same path': {
-    command: `'echo ~/case/dest/{} > ~/case/dest/{}'`,
+    command: `'echo /tmp/results/{} > /tmp/results/{}'`,
     ...absolute,
   },
 
