@@ -148,6 +148,8 @@ export const tables = {
       ...joinedNodeFields,
       /** What the node offered when its session ended, without its tools. Absent if unknown. */
       capabilities: added(6, nodeCapabilities),
+      /** The last known version of each tool, also from earlier sessions. Only cache keys use it. */
+      tools: added(9, nodeCapabilities.fields.tools),
     }),
     keysMax: DRAINED_NODES_MAX + OFFLINE_NODES_MAX,
   },

@@ -26,6 +26,7 @@ import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 import { currentEpoch } from '../state/cache/epochs.ts';
 import { earlierResource } from './released-resources.ts';
 import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
+import type { Platform } from './platforms.ts';
 
 /** The parts of a key that only the executing node knows. */
 export interface NodeFacts {
@@ -96,7 +97,7 @@ interface Keys {
 function keysOf(
   state: CellState,
   module: ModuleRecord,
-  { capabilities }: SessionRecord,
+  { capabilities }: Platform,
   facts: NodeFacts,
 ): Keys | undefined {
   const spec = specOf(module);
@@ -214,7 +215,7 @@ export function keyOf(
 export function hitsOf(
   state: CellState,
   module: ModuleRecord,
-  session: SessionRecord,
+  session: Platform,
   facts: NodeFacts = {},
 ): CacheHit[] {
   if (state.cache.size === 0) return [];

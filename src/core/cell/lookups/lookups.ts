@@ -9,7 +9,7 @@ import { Slice, STEPS_PER_SLICE } from '../../lib/slice.ts';
 import { prepareWork } from '../cache/run-parts.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { REUSE_REQUESTED } from '../images/pins.ts';
-import { basisOf, isCached, platformText } from '../rules/reuse/cache.ts';
+import { basisOf, isCached } from '../rules/reuse/cache.ts';
 import { isResumed } from '../rules/reuse/resume.ts';
 import { canTake, resultForImages } from '../rules/reuse/reuse.ts';
 import { REPLACED_KEYS_MAX, type Lookup } from '../spec/commands.ts';
@@ -17,7 +17,6 @@ import { supports } from '../spec/level.ts';
 import type { ClaimItem, Command, ResultItem } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { sessionFits } from '../state/scheduling/node-capacity.ts';
 import {
   isFinal,
   moduleAt,
@@ -26,6 +25,7 @@ import {
   type SessionRecord,
 } from '../state/state.ts';
 import { hitsOf, keyOf, storedPackages, type NodeFacts } from './keys.ts';
+import { offlinePlatformsFor, platformsFor, type Platform } from './platforms.ts';
 import { ALL_CONTEXT_BITS } from '../cache/context-bits.ts';
 import type { Fence } from '../../lib/ids.ts';
 import { REUSABLE_PACKAGES_MAX } from '../spec/limits.ts';
@@ -77,15 +77,22 @@ function isPrepared(state: CellState, module: ModuleRecord, slice: Slice): boole
   return !isCached(specOf(module)) || prepareWork(state, module, slice);
 }
 
-/** Returns the key of the best cached result that a module could take on a session's node. */
+/**
+ * Returns the key of the best cached result that a module could take on a session's node. A result
+ * of an offline member's platform counts too, because that member could have taken it.
+ */
 function cachedKey(
   state: CellState,
   module: ModuleRecord,
   session: SessionRecord,
   facts: NodeFacts = {},
 ): string | undefined {
-  return hitsOf(state, module, session, facts).find(({ source }) => canTake(state, module, source))
-    ?.key;
+  for (const platform of [session, ...offlinePlatformsFor(state, module.requirement)]) {
+    const hits = hitsOf(state, module, platform, facts);
+    const hit = hits.find(({ source }) => canTake(state, module, source));
+    if (hit !== undefined) return hit.key;
+  }
+  return undefined;
 }
 
 function lookUp(
@@ -130,7 +137,7 @@ function lookUpResult(
   const key = keyToStore(state, module, fence, current);
   if (key === '') return undefined;
   // The keys of released versions have no epoch, so a replacement deletes those of all platforms.
-  const sessions = new Set(mustExecute(module) ? platformsFor(state, module).values() : []);
+  const sessions = new Set(mustExecute(module) ? platformsFor(state, module) : []);
   const replaces = [...(session === undefined ? sessions : sessions.add(session))]
     .flatMap((each) => hitsOf(state, module, each, facts))
     .flatMap((hit) => (hit.key === key ? [] : hit.key))
@@ -200,49 +207,42 @@ export function resumable(state: CellState, modules: readonly ModuleRecord[]): C
 }
 
 /**
- * Returns the modules that need not run, because they have a cache hit on the platform of some open
- * session.
+ * Returns the modules that need not run, because they have a cache hit on the platform of some
+ * member.
  */
 export function reusable(state: CellState, modules: Iterable<ModuleRecord>): ClaimItem[] {
   const found: ClaimItem[] = [];
-  if (state.cache.size === 0) return found;
-  const platforms = new Map<string, Map<string, SessionRecord>>();
+  const anySession = state.sessions.keys().next().value;
+  if (state.cache.size === 0 || anySession === undefined) return found;
+  const platforms = new Map<string, Platform[]>();
   const slice = new Slice(PREPARE_STEPS);
   for (const module of modules) {
     const own = specOf(module);
     if (!isCached(own) || module.phase !== 'ready' || mustExecute(module)) continue;
     if (!isPrepared(state, module, slice)) continue;
     const { key } = module.requirement;
-    const sessions = getOrCreate(platforms, key, () => platformsFor(state, module));
-    for (const session of sessions.values()) {
-      if (hitsOf(state, module, session).length === 0) continue;
-      found.push({ run: module.run.number, module: module.index, session: session.id });
-      break;
-    }
+    const platform = getOrCreate(platforms, key, () => platformsFor(state, module)).find(
+      (one) => hitsOf(state, module, one).length > 0,
+    );
+    if (platform === undefined) continue;
+    // The lookup for any session also tries the platforms of the offline members.
+    found.push({
+      run: module.run.number,
+      module: module.index,
+      session: platform.id ?? anySession,
+    });
   }
   return found;
 }
 
-/** Returns the cached results of a ready module on the platforms of all open sessions. */
+/** Returns the cached results of a ready module on the platforms of all members. */
 export function cachedResults(
   state: CellState,
   module: ModuleRecord,
   facts: NodeFacts = {},
 ): ModuleRecord[] {
   if (!isCached(specOf(module)) || mustExecute(module)) return [];
-  const sessions = [...platformsFor(state, module).values()];
-  return sessions.flatMap((session) =>
-    hitsOf(state, module, session, facts).map(({ source }) => source),
+  return platformsFor(state, module).flatMap((platform) =>
+    hitsOf(state, module, platform, facts).map(({ source }) => source),
   );
-}
-
-/** Returns one session that fits the module for each combination of OS, CPU type and tool versions. */
-function platformsFor(state: CellState, { requirement }: ModuleRecord): Map<string, SessionRecord> {
-  const sessions = new Map<string, SessionRecord>();
-  for (const session of state.sessions.values()) {
-    if (!sessionFits(session, requirement)) continue;
-    const platform = platformText(state, session.capabilities, requirement);
-    if (!sessions.has(platform)) sessions.set(platform, session);
-  }
-  return sessions;
 }

@@ -81,7 +81,11 @@ export function recordArrival(state: CellState, session: SessionRecord): void {
   if (first === undefined)
     for (const { nodeId, name, stopped } of offlineNodes(state))
       if (stopped && name === session.name) deleteRows(table, nodeId);
-  const value = encodeValue('nodes', basicsOf(state, session, false));
+  const tools = joinedNode(state, session.nodeId)?.tools;
+  const value = encodeValue('nodes', {
+    ...basicsOf(state, session, false),
+    ...(tools && { tools }),
+  });
   create(state, session.nodeId, value, first?.at ?? state.now);
 }
 
@@ -134,11 +138,18 @@ function basicsOf(state: CellState, session: SessionRecord, stopped: boolean): V
 /** Encodes the record of a node that goes offline. Until then, its session has its capabilities. */
 function departed(state: CellState, session: SessionRecord, stopped: boolean): string {
   const basics = basicsOf(state, session, stopped);
-  if (supports(state.level, 'everyNode')) {
-    const value = encodeValue('nodes', { ...basics, capabilities: lasting(session.capabilities) });
-    if (value.length <= OFFLINE_NODE_LENGTH_MAX) return value;
-  }
-  return encodeValue('nodes', basics);
+  if (!supports(state.level, 'everyNode')) return encodeValue('nodes', basics);
+  const record = { ...basics, capabilities: lasting(session.capabilities) };
+  const value = encodeValue('nodes', record);
+  if (value.length > OFFLINE_NODE_LENGTH_MAX) return encodeValue('nodes', basics);
+  if (!supports(state.level, 'offlinePlatforms')) return value;
+  // A node looks for most tools only on demand, so its last session may not list all of them.
+  const current = session.capabilities.tools;
+  const all = { ...joinedNode(state, session.nodeId)?.tools, ...current };
+  const withTools = [all, current].map((tools) => encodeValue('nodes', { ...record, tools }));
+  const isValid = (one: string): boolean =>
+    one.length <= 2 * OFFLINE_NODE_LENGTH_MAX && decodeValue('nodes', one) !== undefined;
+  return withTools.find(isValid) ?? value;
 }
 
 /** Keeps what requirements refer to, except for tools, which a node looks for only on demand. */

@@ -150,6 +150,10 @@
  *    - A merge imports a run whose ID belongs to another run under a new ID.
  *    - An `invocation` has `umask` and `shareResults`. The warnings `resultRenamed` and
  *      `resultDoubtful` in a result's remark.
+ *    - The table `nodes` keeps the last known `tools` of each node.
+ *    - Runs have `delivers` and `streams`, outcomes have a `delivery`, uploads have `windows`, and
+ *      assignments have a `round`. The commands `stream` and `delivered`, and the query `delivery`.
+ *      Keepalives have `shortage`, and their replies have `streams`.
  */
 export const LEVEL = 9;
 
@@ -388,6 +392,10 @@ export const featureLevels = {
   execUmask: 9,
   /** A repeated item of `skein exec` does not find its half-written results on a share. */
   shareResults: 9,
+  /** The table `nodes` keeps tools, so that the cached results of offline nodes are found. */
+  offlinePlatforms: 9,
+  /** A run that does not fit on the nodes keeps each item's files only until it is delivered. */
+  streams: 9,
 };
 
 export type Feature = keyof typeof featureLevels;
