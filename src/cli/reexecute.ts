@@ -72,7 +72,8 @@ function privatePrefix(): string {
 function installCommand(): string {
   const { platform, arch } = process;
   const family = platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node';
-  const name = `${family}-${platform === 'win32' ? 'win' : platform}-${arch}`;
+  const processor = arch === 'arm' ? 'armv7l' : arch;
+  const name = `${family}-${platform === 'win32' ? 'win' : platform}-${processor}`;
   const prefix = privatePrefix();
   const quoted = platform === 'win32' ? `"${prefix}"` : `'${prefix.replaceAll("'", "'\\''")}'`;
   return `npm install --prefix ${/^[\w./-]+$/.test(prefix) ? prefix : quoted} node@npm:${name}@24`;
