@@ -22,6 +22,7 @@ const UNSIMULATED_RUN_FIELDS = [
   'resumes',
   'repeats',
   'readerNode',
+  'delivers',
 ] as const satisfies readonly (keyof RunSpec)[];
 
 /** The fields of a module that need a real command, or something that only a real node has. */

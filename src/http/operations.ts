@@ -19,6 +19,7 @@ import { blobImportOperations } from './routes/blob-imports.ts';
 import { blobOperations } from './routes/blobs.ts';
 import { cacheOperations } from './routes/caches.ts';
 import { clusterOperations } from './routes/cluster.ts';
+import { deliveryOperations } from './routes/deliveries.ts';
 import { diskUsageOperations } from './routes/disk-usage.ts';
 import { fileOperations } from './routes/files.ts';
 import { healthOperations } from './routes/health.ts';
@@ -54,6 +55,7 @@ export const operations = [
   ...blobOperations,
   ...blobImportOperations,
   ...uploadOperations,
+  ...deliveryOperations,
   ...answerOperations,
   ...cacheOperations,
   ...receiverOperations,

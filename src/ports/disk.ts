@@ -97,3 +97,23 @@ function lacksInodes({ inodes }: DiskSpace, margin: number): boolean {
   if (inodes === undefined) return false;
   return inodes.free < margin * Math.min(DISK_SHORT_INODES, inodes.total * DISK_LOW_FRACTION);
 }
+
+/** Says that an execution has failed while the disk of its working directory was full. */
+export function fullWorkDiskText(directory: string, room: DiskSpace): string {
+  return `the disk of ${directory} is full (${shortageText(room)})`;
+}
+
+/** Says that the blob store has refused this much, such as "4 GiB". */
+export function refusedSpaceText(size: string): string {
+  return `not enough space for ${size}`;
+}
+
+/**
+ * Tells from the message of NODE_EXHAUSTED whether a node lacked disk space, and where. The errors
+ * of executions cross two processes with only a code and a message.
+ */
+export function spaceShortageOf(message: string): 'work' | 'store' | undefined {
+  if (message.includes(refusedSpaceText(''))) return 'store';
+  const isFull = /^the disk of (?!the temporary directory ).* is full \(\d/.test(message);
+  return isFull || /\((?:ENOSPC|EDQUOT)\)/.test(message) ? 'work' : undefined;
+}

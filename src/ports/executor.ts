@@ -152,6 +152,9 @@ export interface Execution {
 /** The input of a publisher. Its files are named by their position in `Publication.files`. */
 export const PUBLISHED_VARIABLE = 'SKEIN_PUBLISHED';
 
+/** Replaces that variable in a round. Its files may be hard links to the blobs, without their modes. */
+export const ROUND_VARIABLE = 'SKEIN_ROUND';
+
 /** What a publisher writes. The paths of directories and files are below `root`. */
 export interface Publication {
   readonly destination: SharePath;
@@ -170,7 +173,24 @@ export interface Publication {
   readonly results?: readonly SavedResult[];
   /** @default 'warn' */
   readonly leftovers?: LeftoverAction;
+  /** Set if the run streams, so that this may be only a part of its files. */
+  readonly round?: PublicationRound;
 }
+
+export interface PublicationRound {
+  /** Only the last round deals with leftovers. */
+  readonly isLast: boolean;
+  /** The content and the permissions of each of `files`. */
+  readonly written: readonly { readonly cid: string; readonly mode: number }[];
+  /** The files that were compared and found intact, each with its `publishedStamp` at that time. */
+  readonly compared: readonly (readonly [path: string, stamp: string])[];
+}
+
+/** The output value with which a round reports that it has stopped, because the share is full. */
+export const SHARE_FULL_OUTPUT = 'share-full';
+
+/** The value in which an execution that was refused space for its inputs reports their size. */
+export const INPUT_BYTES_OUTPUT = '#input-bytes';
 
 /** The output value in which a publisher gives its `LeftoverReport` to the worker, as JSON. */
 export const LEFTOVERS_OUTPUT = 'leftovers';

@@ -23,6 +23,11 @@ export interface StampRequest {
   readonly paths?: readonly string[];
   /** Asks instead which of these blobs the share has, at their paths below its root. */
   readonly equalTo?: readonly BlobFile[];
+  /**
+   * A destination whose ledger is trusted for the files that have kept their size and time, so that
+   * those are not read. The `version` of each equal file is then its `publishedStamp`.
+   */
+  readonly trusts?: string;
 }
 
 /** A `problem` is a whole clause, such as "share:lab/a.txt does not exist". */

@@ -12,6 +12,7 @@ import {
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef } from '../core/cell/spec/types.ts';
+import { roundTasks, type Round, type RoundPart } from '../core/cell/streams/round-report.ts';
 import { assert } from '../core/lib/assert.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
 import { TrailingFields } from '../records/trailing-fields.ts';
@@ -91,6 +92,8 @@ export interface AssignItem {
   readonly booleanColumns?: readonly string[];
   /** Set if an item of `skein exec` on a share cannot have run before, from level 8 on. */
   readonly isFirstExecution?: true;
+  /** For a publisher in a run that streams, what it does with each of its `inputs`, from level 9 on. */
+  readonly round?: Round;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -139,7 +142,24 @@ function withTrailingFields(fields: unknown[], claim: AssignItem): unknown[] {
     .row(inputItems !== undefined, inputItems ?? [])
     .row(booleanColumns !== undefined, booleanColumns ?? [])
     .row(isFirstExecution, isFirstExecution)
+    .row(claim.round !== undefined, claim.round ? roundFields(claim.round) : null)
     .cut();
+}
+
+function roundFields({ isLast, parts }: Round): unknown {
+  const partFields = ({ module, task }: RoundPart): number[] => [module, roundTasks.indexOf(task)];
+  return [isLast, parts.map((ofInput) => ofInput.flatMap(partFields))];
+}
+
+function readRound(r: Reader): Round {
+  const isLast = r.boolean();
+  const parts = r.list((ofInput) => {
+    const read: RoundPart[] = [];
+    while (ofInput.remaining > 0)
+      read.push({ module: ofInput.int(), task: ofInput.oneOf(roundTasks) });
+    return read;
+  });
+  return { isLast, parts };
 }
 
 function secretFields({ name, count, sealed }: SealedSecret): unknown {
@@ -191,7 +211,8 @@ export function readAssign(r: Reader): AssignItem {
   const inputItems = r.remaining === 0 ? undefined : r.list(readNames);
   const booleanColumns = r.remaining === 0 ? undefined : readNames(r.sub());
   const isFirstExecution = r.remaining > 0 && r.boolean();
-  const hasLaterField = booleanColumns !== undefined;
+  const round = r.remaining === 0 ? null : r.maybe(readRound);
+  const hasLaterField = booleanColumns !== undefined && round === null;
   // A time of 0 only fills the place before a later field.
   const isPublisher = submittedAt !== undefined && (submittedAt !== 0 || !hasLaterField);
   const ended = {
@@ -207,6 +228,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(isPublisher && inputItems !== undefined && { inputItems }),
     ...(booleanColumns !== undefined && booleanColumns.length > 0 && { booleanColumns }),
     ...(isFirstExecution && { isFirstExecution }),
+    ...(round && { round }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

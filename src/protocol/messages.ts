@@ -131,6 +131,21 @@ const fenceMs = added(7, count);
 /** What a node has measured of its link, besides its download rate. 0 means not measured yet. */
 const linkReport = struct({ sendBytesPerSecond: count, roundTripMs: number(0, Infinity) });
 
+/** What a node reports while it lacks the disk space for its work. */
+const shortage = struct({
+  quotaBytes: count,
+  /** The IDs of the unfinished runs whose files fill its disk. */
+  crowdedBy: values(name, LIST_LENGTH_MAX),
+});
+
+/** What the leader tells a node about the runs that stream. */
+const streamNews = struct({
+  /** Changes whenever files have become spent. */
+  revision: count,
+  /** Whether a round that the node could run is ready. Even a full node offers a slot for it. */
+  hasWaitingRound: flag,
+});
+
 /** The wire form of `CellTerms` in `core/cell/state/lineage/term-history.ts`. */
 const cellTerms = struct({
   cell,
@@ -204,6 +219,7 @@ export const workMessage = union({
     link: added(8, linkReport),
     /** The claims in `running`, by fence, that have freed their slots while their results wait. */
     exited: added(8, fences),
+    shortage: added(9, shortage),
   }),
   keepaliveReply: struct({
     cell,
@@ -278,6 +294,8 @@ export const workMessage = union({
     fenceMs,
     /** Renews `isFirstExecution` for the claims of runs that were submitted after this index. */
     disturbedAt: added(8, count),
+    /** Absent unless a run streams, or has done so a moment ago. */
+    streams: added(9, streamNews),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for
@@ -619,11 +637,12 @@ export type LeaderHint = Infer<typeof leaderHint>;
 export type { ClientRequest };
 /**
  * The requests that are deduplicated by a write ID. The excluded ones have a request key (`submit`,
- * `rerun`) or a sequence number (`upload`), or belong to a merge (`adopt`).
+ * `rerun`) or a sequence number (`upload`), belong to a merge (`adopt`), or only set marks
+ * (`delivered`).
  */
 export type WriteRequest = Exclude<
   ClientRequest,
-  { type: 'submit' | 'rerun' | 'adopt' | 'fire' | 'upload' | 'revisions' | 'build' }
+  { type: 'submit' | 'rerun' | 'adopt' | 'fire' | 'upload' | 'delivered' | 'revisions' | 'build' }
 >;
 export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;
@@ -631,6 +650,8 @@ export type StopReason = Extract<WorkMessage, { type: 'stop' }>['reason'];
 export type CellSighting = Infer<typeof cellSighting>;
 export type HostResources = Infer<typeof hostResources>;
 export type LinkReport = Infer<typeof linkReport>;
+export type Shortage = Infer<typeof shortage>;
+export type StreamNews = Infer<typeof streamNews>;
 export type MergeReport = Infer<typeof mergeReport>;
 export type ReportedCondition = Infer<typeof reportedCondition>;
 

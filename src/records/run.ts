@@ -276,6 +276,8 @@ export const runRest = struct({
   oneCopy: added(8, flag, refuse('`--one-copy`')),
   /** Whether `skein exec` shows the run's failures on a terminal. */
   watched: added(8, flag, drop('it does not affect how the run executes')),
+  /** Whether the submitter saves each item's results as it ends, and confirms that if the run streams. */
+  delivers: added(9, flag, drop('the run then keeps all of its files')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -1,6 +1,6 @@
 /** The progress of a client that uploads the files of a run while the run is in progress. */
 import { NAME_LENGTH_MAX } from './limits.ts';
-import { added, list, struct, text, values, whole, type Infer } from './shape.ts';
+import { added, flag, list, struct, text, values, whole, type Infer } from './shape.ts';
 
 /** The number of file lists that one run can upload while it runs. */
 export const UPLOAD_LISTS_MAX = 16;
@@ -25,6 +25,17 @@ const uploadedList = struct({
   early: added(8, values(whole(0, 2 ** 31), UPLOAD_OUTLIERS_MAX)),
 });
 
+/** The items of one `foreach` module whose files the client sends while its run streams. */
+const uploadWindow = struct({
+  /** The position of the module in the run. */
+  module: count,
+  /** The nodes keep the files of the items before this position, until those are delivered. */
+  end: count,
+  /** The items before this position have their files, unless they are in `failed`. */
+  arrived: count,
+  failed: values(whole(0, 2 ** 31), UPLOAD_FAILURES_MAX),
+});
+
 export const uploadFields = {
   /** The client numbers its reports from 0, so that a late one cannot replace a newer one. */
   sequence: count,
@@ -33,9 +44,14 @@ export const uploadFields = {
   lists: list(uploadedList, UPLOAD_LISTS_MAX),
   /** Why the client has stopped, or '' while it continues. */
   problem: text(UPLOAD_PROBLEM_LENGTH_MAX),
+  /** Set if the run streams. The files of `lists` then come and go, and these say which are there. */
+  windows: added(9, list(uploadWindow, UPLOAD_LISTS_MAX)),
+  /** Set while the client cannot save some results before further items have ended. */
+  awaitsItems: added(9, flag),
 };
 
 export const uploadValue = struct(uploadFields);
 
 export type UploadedList = Infer<typeof uploadedList>;
+export type UploadWindow = Infer<typeof uploadWindow>;
 export type Upload = Infer<typeof uploadValue>;

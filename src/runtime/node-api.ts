@@ -4,6 +4,7 @@ import { ClusterClient } from './client/cluster-client.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 import { ReceiversApi } from '../features/notifications/runtime/receivers-api.ts';
 import { clusterApi } from './resources/cluster.ts';
+import { deliveriesApi } from './resources/deliveries.ts';
 import { diskUsageApi } from './resources/disk-usage.ts';
 import { historyApi } from '../features/history/runtime/history-api.ts';
 import { nodesApi } from './resources/nodes.ts';
@@ -24,6 +25,7 @@ function resources(runtime: NodeRuntime) {
   const triggers = new RuntimeTriggerApi(runtime);
   return {
     ...submissionsApi(client, runtime),
+    ...deliveriesApi(client, runtime),
     ...runWritesApi(client),
     ...runReadsApi(client, runtime),
     ...historyApi(client),

@@ -22,6 +22,7 @@ import { Blobs } from './blobs/blobs.ts';
 import { copyOrder } from './blobs/copy-order.ts';
 import { copyTargets } from './blobs/copy-targets.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
+import { SpaceShortage } from './blobs/space-shortage.ts';
 import type { AnswerOf, Read, RowAnswerOf } from './client/queries.ts';
 import { InputGate } from './worker/input-gate.ts';
 import { noteRemoved } from './blobs/needs.ts';
@@ -143,6 +144,7 @@ export class NodeRuntime {
   readonly #leaver: Leaver;
   readonly #suspend: SuspendWatch;
   readonly #room: DiskSpaceWatch;
+  readonly #shortage: SpaceShortage;
   readonly #finder: CellFinder;
   readonly cutOff: CutOff;
   readonly forks: ForkWatch;
@@ -204,6 +206,12 @@ export class NodeRuntime {
     this.caches = new Caches(this.context, this.blobs, init.cacheQuotaBytes ?? CACHE_QUOTA_BYTES);
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
+    this.#shortage = new SpaceShortage({
+      context: this.context,
+      housekeeper: this.housekeeper,
+      changed: () => this.worker.offer(),
+      freed: () => this.worker.spaceFreed(),
+    });
     this.diskReports = new DiskReports(this.context, this.housekeeper);
     this.#pins = new PinClient(this.context, () => this.#sessionTarget());
     this.#elastic = new Elastic(this);
@@ -212,6 +220,7 @@ export class NodeRuntime {
     this.#room = new DiskSpaceWatch(this.context, {
       logWaits: () => this.host.waitsForSpace,
       changed: () => this.worker.offer(),
+      isShort: () => this.#shortage.diskIsLow(),
       free: () => this.housekeeper.tidy(),
       endLargest: () => this.worker.endLargest(),
     });
@@ -419,6 +428,7 @@ export class NodeRuntime {
       answered: (answer) => {
         finder.contacts(this.leaderReport.update(answer, this.context.now()).contacts);
         this.#idle.answered(answer.idle === true);
+        this.#shortage.answered(answer.streams);
         this.onWatchRevision?.(answer.watchRevision ?? '');
         if (answer.sleep !== undefined && !finder.stopping)
           this.#elastic.idle.answered(answer.sleep);
@@ -428,6 +438,9 @@ export class NodeRuntime {
       soleVoterMs: () => soleVoterMs(this.context, this.replica),
       checkSuspended: () => this.#suspend.check(),
       hasRoom: () => !this.#room.short && this.#elastic.isOpen,
+      takesRounds: () => this.#shortage.takesRounds && this.#elastic.isOpen,
+      lackedSpace: (failure) => this.#shortage.executionFailed(failure),
+      shortage: () => this.#shortage.report(),
       elastic: () => this.#elastic.report(),
       refused: (code, leader) => finder.refused(code, leader),
     });

@@ -517,6 +517,8 @@ export const commands: Command[] = [
   { type: 'backfillStep', now: 3, id: 'b' },
   { type: 'backfillStep', now: 3, id: 'b', compiled: { version: 'v', spec: '[]' } },
   { type: 'uploadFailed', now: 3, run: 5, sequence: 2, modules: [2], message: 'changed' },
+  { type: 'stream', now: 3, run: 5 },
+  { type: 'delivered', now: 3, run: 5, items: [{ module: 2, hasSucceeded: true }] },
   { type: 'nodesUnavailable', now: 3, run: 5, modules: [2] },
   { type: 'commandPart', now: 3, key: 'k', part: 0, parts: 2, bytes: Uint8Array.of(1, 2) },
   { type: 'workerReturn', now: 3, claim: { run: 5, module: 2, fence: 8192 } },
@@ -724,6 +726,7 @@ export const workMessages: WorkMessage[] = [
     lostBlobs: 12,
     queued: [9],
     exited: [7],
+    shortage: { quotaBytes: 1000, crowdedBy: [runId] },
     link: { sendBytesPerSecond: 6_000_000, roundTripMs: 2.5 },
   },
   {
@@ -784,6 +787,7 @@ export const workMessages: WorkMessage[] = [
     triggerProblems: [{ trigger: 'scans', code: 'overdue', message: 'late', since: 9 }],
     fenceMs: 30_000,
     disturbedAt: 12,
+    streams: { revision: 40, hasWaitingRound: true },
   },
   { type: 'runSpec', cell, run: 5, runId, offset: 0, total: 3, bytes: new Uint8Array([1, 2, 3]) },
   {

@@ -21,6 +21,7 @@ import { line } from '../io.ts';
 import { backUpExisting, type Replaced } from './backup-file.ts';
 import { distinctNames } from '../../client/download/distinct-names.ts';
 import { saveAll } from '../../client/download/download.ts';
+import { reportDelivered, withoutDelivered } from './delivered.ts';
 import { directoryIdentity, DownloadLeftovers } from './leftovers.ts';
 import { downloadResults } from './results.ts';
 import { ensureDirectory, type FileSaver } from '../../client/download/save-file.ts';
@@ -119,7 +120,8 @@ async function downloadAll(
   run: string,
   replaced: ReadonlyMap<string, Replaced>,
 ): Promise<ExitCode> {
-  const { found, modules } = await findModules(client, run, flags);
+  const { found, modules: selected } = await findModules(client, run, flags);
+  const modules = withoutDelivered(selected);
   const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
   if (found.name === 'exec') {
     const { downloadExecRun, isExecSpec } =
@@ -162,7 +164,8 @@ async function downloadAll(
     leftovers.add(directoryIdentity(found.name, tree.module, tree.root), entries, tree.folders);
   }
   await leftovers.finish(flags.leftovers, saver.signal);
-  if (wanted.length === 0)
+  const hasDelivered = reportDelivered(io, found, selected);
+  if (wanted.length === 0 && !hasDelivered)
     line(
       io.stdout,
       `No artifacts: ${flags.module ?? 'the run'} has produced none${found.finishedAt === null ? ' so far' : ''}; run.json is in ${folder}`,
@@ -177,7 +180,8 @@ async function downloadAll(
       io.stderr,
       'They are in MODULE/OUTPUT/. For the layout of `skein run --out`, add --final.',
     );
-  return reportUnavailable(io, found.moduleList, `They are missing from ${RUN_FILE}.`)
+  return reportUnavailable(io, found.moduleList, `They are missing from ${RUN_FILE}.`) ||
+    hasDelivered
     ? exitCodes.runFailed
     : exitCodes.ok;
 }

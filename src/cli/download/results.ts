@@ -23,6 +23,7 @@ import { line, type CliIo } from '../io.ts';
 import { pathExists, backUpExisting, type Replaced } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
 import { distinctNames } from '../../client/download/distinct-names.ts';
+import { reportDelivered, withoutDelivered } from './delivered.ts';
 import { recordDownloads } from './download-record.ts';
 import { DownloadLeftovers, finalIdentities } from './leftovers.ts';
 import { Prefetch } from './prefetch.ts';
@@ -151,7 +152,7 @@ export async function downloadResults(
   const { staging } = prefetch;
   const saving = savingFiles(io, async (saver) => {
     await prefetch.settled();
-    const finals = finalArtifacts(spec, view.moduleList);
+    const finals = finalArtifacts(spec, withoutDelivered(view.moduleList));
     await prefetch.trees.load(finals.map(({ ref }) => ref));
     const artifacts = [];
     for (const artifact of finals) {
@@ -225,9 +226,12 @@ export async function downloadResults(
     }
     for (const text of collisionWarning(saved.flatMap((module) => named.get(module)!)))
       line(io.stderr, text);
+    const chosen = view.moduleList.filter(({ name }) => only?.has(name) !== false);
+    const hasDelivered = reportDelivered(io, view, chosen);
+    if (hasDelivered) code = exitCodes.runFailed;
     line(
       io.stderr,
-      files === 0
+      files === 0 && !hasDelivered
         ? 'Nothing to download: the run produced no final artifacts'
         : `Downloaded ${formatCount(files, 'file')} (${shortSize(bytes)}) to ${folder}`,
     );

@@ -70,9 +70,12 @@ export class Staging {
   }
 
   /** Like `add`, but counts the copies that are already here. */
-  addMissing(files: readonly Content[]): Promise<void> {
+  addMissing(files: readonly Content[], isQuiet = false): Promise<void> {
     const alike = [...Map.groupBy(files, keyOf)];
-    return this.add(alike.flatMap(([key, all]) => all.slice(this.#ready.get(key)?.length ?? 0)));
+    return this.add(
+      alike.flatMap(([key, all]) => all.slice(this.#ready.get(key)?.length ?? 0)),
+      isQuiet,
+    );
   }
 
   /** Returns the path of a copy of the file, which then belongs to the caller. */

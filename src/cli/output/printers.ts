@@ -40,6 +40,8 @@ export interface FollowPrinter {
   progress?(report: RunProgressJson): void;
   /** Called when the run is paused or resumed. */
   paused(on: boolean, reason: string): void;
+  /** Called with a message that should stay on the screen. */
+  notice(text: string): void;
   /** Stops all updates and leaves only plain text on the terminal. */
   end(): void;
 }
@@ -72,6 +74,7 @@ const silentPrinter: FollowPrinter = {
   waits() {},
   outage() {},
   paused() {},
+  notice() {},
   end() {},
 };
 
@@ -118,6 +121,7 @@ function linePrinter(io: CliIo): FollowPrinter {
       if (isNews) line(io.stderr, notice === '' ? 'The cluster is reachable again.' : notice);
     },
     paused: (on, reason) => line(io.stdout, pausedWords(on, reason)),
+    notice: (text) => line(io.stderr, text),
     end: () => clearInterval(heartbeat),
   };
 }
@@ -175,6 +179,10 @@ function livePrinter(io: CliIo): FollowPrinter {
     },
     paused(on, reason) {
       block.persist(pausedWords(on, reason));
+      soon();
+    },
+    notice(text) {
+      block.persist(text);
       soon();
     },
     end() {

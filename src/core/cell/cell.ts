@@ -47,6 +47,7 @@ import { workerRules } from '../../features/http-workers/core/rules.ts';
 import { notificationRules } from '../../features/notifications/core/rules.ts';
 import { repositoryRules } from '../../features/repositories/core/rules.ts';
 import { triggerRules } from '../../features/triggers/core/rules.ts';
+import { streamRules } from './streams/rules.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -145,6 +146,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...pauseRules,
   ...rowRules,
   ...uploadRules,
+  ...streamRules,
   ...deadlineRules,
   ...divergedCellRules,
   ...triggerRules,

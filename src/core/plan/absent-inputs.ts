@@ -2,12 +2,15 @@
  * Detects input files that no online node has. If a module with such inputs were claimed, its node
  * would fail to fetch them and requeue the module.
  */
-import { specOf } from '../cell/state/accessors.ts';
-import { isNeverRebuilt, presentHolders } from '../cell/state/files/copies.ts';
+import { openNeeds, specOf } from '../cell/state/accessors.ts';
+import { hasStoredFiles, isNeverRebuilt, presentHolders } from '../cell/state/files/copies.ts';
 import { filesOf } from '../cell/spec/files/files.ts';
 import { listedFile } from '../cell/state/foreach.ts';
 import { readyAt } from '../cell/state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
+import { isDelivered } from '../cell/streams/marks.ts';
+import { worksInRounds } from '../cell/streams/receivers.ts';
+import { hasReachableWork } from '../cell/streams/round-plan.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';
 import { producersFor } from '../cell/state/lists/same-row.ts';
 
@@ -33,6 +36,9 @@ export function* absentSources(state: CellState, module: ModuleRecord): Generato
  */
 export function waitsForInputs(state: CellState, module: ModuleRecord, now: number): boolean {
   if (module.item === -1 && specOf(module).files === undefined) return false;
+  // A round publishes what is there.
+  if (worksInRounds(module) && (openNeeds(module) > 0 || hasReachableWork(state, module)))
+    return false;
   const isPatient = now - readyAt(module) < LOST_INPUTS_WAIT_MS;
   for (const source of absentSources(state, module))
     if (isPatient || !isNeverRebuilt(source)) return true;
@@ -42,7 +48,8 @@ export function waitsForInputs(state: CellState, module: ModuleRecord, now: numb
 export function isAbsent(state: CellState, source: ModuleRecord): boolean {
   return (
     source.phase === 'succeeded' &&
-    source.outcome?.files !== undefined &&
+    hasStoredFiles(source.outcome) &&
+    !isDelivered(source) &&
     presentHolders(state, source).length === 0
   );
 }

@@ -220,6 +220,7 @@ export class Planner {
           break;
         case 'runPaused':
         case 'runTurn':
+        case 'streamed':
           this.ready.touch(state, event.run);
           break;
         case 'sessionOpened':

@@ -11,6 +11,8 @@ import {
   type RunRecord,
   type SessionRecord,
 } from '../cell/state/state.ts';
+import { hasReceiver } from '../cell/streams/receivers.ts';
+import { isWindowFull } from '../cell/streams/window.ts';
 import { assert } from '../lib/assert.ts';
 import { Heap } from '../lib/collections/heap.ts';
 import type { RunNumber, SessionId } from '../lib/ids.ts';
@@ -73,6 +75,8 @@ export class ReadyModules {
   private readonly uploads = new AwaitedUploads();
   /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
   private readonly touched = new Set<PlannedRun>();
+  /** Runs whose items wait for their receiver. Nodes that come or go can end that without an event. */
+  private readonly awaitingDelivery = new Set<PlannedRun>();
   private readonly unapplied: Unapplied;
   private readonly pendingResults: PendingResults;
   private agedAt = -Infinity;
@@ -89,6 +93,7 @@ export class ReadyModules {
     this.queues.clear();
     this.users.clear();
     this.touched.clear();
+    this.awaitingDelivery.clear();
     this.uploads.clear();
     this.retries = newRetries();
     this.agedAt = -Infinity;
@@ -132,6 +137,7 @@ export class ReadyModules {
     this.users.leave(run.user);
     this.runs.delete(number);
     this.touched.delete(run);
+    this.awaitingDelivery.delete(run);
     this.uploads.drop(number);
     this.unapplied.leave(run.change);
     for (const queue of run.queues.values()) this.queues.takeOut(queue, now);
@@ -251,6 +257,8 @@ export class ReadyModules {
    */
   buckets(state: CellState, now: number): Iterable<Bucket> {
     for (const module of this.uploads.release(state)) this.refile(module, now);
+    for (const run of this.awaitingDelivery) this.touched.add(run);
+    this.awaitingDelivery.clear();
     for (const run of this.touched) this.review(state, run, now);
     this.touched.clear();
     for (const { groups } of this.users.takeTouched())
@@ -326,7 +334,8 @@ export class ReadyModules {
     queue.since = now;
     if (module === queue.modules.peek()) this.shorten(queue, now);
     else this.queues.place(queue, now);
-    if (this.mayNotClaim(state, run)) this.review(state, run, now);
+    if (this.mayNotClaim(state, run) || this.awaitsReceiver(state, run))
+      this.review(state, run, now);
   }
 
   /**
@@ -412,6 +421,10 @@ export class ReadyModules {
     else if (queue.modules.peek() === module) this.queues.place(queue, now);
   }
 
+  private awaitsReceiver(state: CellState, { record, change }: PlannedRun): boolean {
+    return isWindowFull(state, record, change.claims);
+  }
+
   private mayNotClaim(state: CellState, { record, change }: PlannedRun): boolean {
     return runProblem(state, record, change.claims) !== '';
   }
@@ -427,7 +440,14 @@ export class ReadyModules {
       for (const queue of run.queues.values()) this.queues.takeOut(queue, now);
       return;
     }
+    const isWindowClosed = this.awaitsReceiver(state, run);
+    if (isWindowClosed) this.awaitingDelivery.add(run);
     for (const queue of run.queues.values()) {
+      if (isWindowClosed && hasReceiver(queue.modules.peek()!)) {
+        this.queues.takeOut(queue, now);
+        queue.since = Math.max(queue.since, now);
+        continue;
+      }
       // Time during which the run could not claim modules does not raise its queues' priority.
       if (run.parked) queue.since = Math.max(queue.since, now);
       this.queues.place(queue, now);

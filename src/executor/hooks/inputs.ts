@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import { ITEM_TREE_VARIABLE } from '../../core/cell/spec/lists/exec-rows.ts';
+import { ROUND_VARIABLE } from '../../ports/executor.ts';
 import { ITEM_PATH_VARIABLE, type PlacedInput } from '../shared/messages.ts';
 import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
@@ -15,6 +16,9 @@ import { addShareRoots, linkToShare } from '../workdir/share-links.ts';
  */
 const PICKLE_VARIABLE = /^SKEIN_CALL_[0-9A-F]{32}$/;
 const LINKED_PICKLE_BYTES_MIN = 4 * 1024 * 1024;
+
+/** A round frees the space of a full node, so it must not need any for working copies. */
+const LINKED_RESULT_BYTES_MIN = 64 * 1024;
 
 export const inputsHook: HookFactory = (head) => {
   addShareRoots(head.shareRoots);
@@ -71,6 +75,9 @@ export async function placeInputs(
   if (platform === 'win32') inputs.forEach(checkForWindows);
   await checkInputNames(folder, inputs);
   const pickles = new Placer(true, LINKED_PICKLE_BYTES_MIN);
+  const results = new Placer(!isIsolated(), LINKED_RESULT_BYTES_MIN);
+  const placerOf = (variable: string): Placer =>
+    variable === ROUND_VARIABLE ? results : PICKLE_VARIABLE.test(variable) ? pickles : placer;
   for (const { variable, single, files, realPath } of inputs) {
     over.throwIfAborted();
     if (realPath !== undefined) {
@@ -82,11 +89,15 @@ export async function placeInputs(
     variables[variable] = !single ? root : first === undefined ? '' : placeOf(root, first.path);
     const linked = files.filter(({ isOnShare }) => isOnShare);
     const copied = linked.length === 0 ? files : files.filter(({ isOnShare }) => !isOnShare);
-    await (PICKLE_VARIABLE.test(variable) ? pickles : placer).place(root, copied, over);
+    await placerOf(variable).place(root, copied, over);
     if (linked.length > 0) await linkToShare(root, linked, over);
   }
   const warning = sharingWarning(placer.shared.map((file) => path.relative(folder, file)));
-  return { variables, changed: () => placer.changed() || pickles.changed(), warning };
+  return {
+    variables,
+    changed: () => placer.changed() || pickles.changed() || results.changed(),
+    warning,
+  };
 }
 
 function linksNote(variable: string): string {

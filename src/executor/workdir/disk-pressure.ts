@@ -5,7 +5,7 @@
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { isDiskLow, shortageText } from '../../ports/disk.ts';
+import { fullWorkDiskText, isDiskLow } from '../../ports/disk.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 
 export class DiskPressure {
@@ -27,7 +27,8 @@ export class DiskPressure {
         const room = diskSpaceFromStatfs(statfsSync(folder));
         if (!isDiskLow(room)) continue;
         this.#shortAt = performance.now();
-        this.#said = `the disk of ${folder} is full (${shortageText(room)})`;
+        const isWork = folder === this.#folders[0];
+        this.#said = fullWorkDiskText(isWork ? folder : `the temporary directory ${folder}`, room);
         return;
       } catch {
         // The directory was deleted. `SupervisorDirectory` detects and reports that separately.

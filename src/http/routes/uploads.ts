@@ -27,13 +27,36 @@ const reportSchema = z
             .meta({ description: 'The positions of files that will not be uploaded' }),
         }),
       )
-      .min(1)
       .max(UPLOAD_LISTS_MAX),
     problem: z
       .string()
       .max(UPLOAD_PROBLEM_LENGTH_MAX)
       .exactOptional()
       .meta({ description: 'Why no more files will be uploaded' }),
+    windows: z
+      .array(
+        z.strictObject({
+          module: position.meta({ description: 'The position of a `foreach` module' }),
+          end: position.meta({
+            description:
+              'The nodes keep the files of the items before this one, until those are confirmed',
+          }),
+          arrived: position.meta({ description: 'The items before this one have their files' }),
+          failed: z.array(position).max(UPLOAD_FAILURES_MAX),
+        }),
+      )
+      .max(UPLOAD_LISTS_MAX)
+      .exactOptional()
+      .meta({
+        description: 'Makes the run stream. `sent` and `failed` of the lists are then ignored',
+      }),
+    awaitsItems: z.boolean().exactOptional().meta({
+      description: 'Set while some results cannot be saved before further items have ended',
+    }),
+  })
+  .refine(({ lists, windows }) => lists.length > 0 || windows !== undefined, {
+    path: ['lists'],
+    message: 'must not be empty without `windows`',
   })
   .meta({ id: 'UploadReport' });
 
@@ -60,7 +83,7 @@ export const uploadOperations = [
       const lists = body.lists.map((list) => ({ ...list, cid: checkedCid(list.cid).cid }));
       const problem = (body.problem ?? '').toWellFormed();
       const requestKey = body.requestKey.replaceAll('"', '');
-      const report = { requestKey, sequence: body.sequence, lists, problem };
+      const report = { ...body, requestKey, lists, problem };
       return { arrived: (await api.reportUpload?.(report)) ?? null };
     },
   }),

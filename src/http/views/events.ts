@@ -3,7 +3,7 @@ import { stepResults } from '../../core/lib/log-index.ts';
 import * as z from 'zod';
 import type { RunEvent } from '../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';
-import { filesRef, modulePhase, runPhase, waitsFor } from './runs.ts';
+import { filesRef, modulePhase, runPhase, streams, waitsFor } from './runs.ts';
 import { clusterChanges } from '../../runtime/api/events.ts';
 import { presenter } from '../../api/view.ts';
 
@@ -69,6 +69,7 @@ export const runProgressSchema = z
       .number()
       .nullable()
       .meta({ description: 'Estimated time until the run finishes; null if unknown' }),
+    streams,
     modules: z.array(
       z.strictObject({
         module: z.string(),

@@ -38,6 +38,11 @@ export const modulePhase = z.enum([
   'cancelled',
 ]);
 
+export const streams = z.boolean().exactOptional().meta({
+  description:
+    "True if the run does not fit on the nodes, which keep an item's files only until it is delivered",
+});
+
 export const runSummaryShape = {
   runId: z.string(),
   shortId: z.string(),
@@ -47,6 +52,7 @@ export const runSummaryShape = {
     .boolean()
     .exactOptional()
     .meta({ description: 'True if `skein exec` submitted the run from a terminal' }),
+  streams,
   phase: runPhase,
   status,
   submittedAt: time,
@@ -254,6 +260,10 @@ const moduleView = z.strictObject({
   tail: z.string(),
   valuesUnavailable,
   valuesJson,
+  delivered: z.array(z.string()).readonly().exactOptional().meta({
+    description:
+      'The outputs in `files` that were saved or published, and that the nodes no longer keep',
+  }),
   tailOmitted: z.literal(true).exactOptional().meta({
     description:
       "Set if `tail` is empty because it is unreachable, or too much for one response. Read the module's log instead",

@@ -8,6 +8,9 @@ import { putTree, treeRef } from '../../pipeline/files/params/submit-files.ts';
 import { encodeDetailsInSlices } from '../../protocol/blobs/details-codec.ts';
 import { encodeTree } from '../../protocol/blobs/tree-codec.ts';
 
+/** Begins the names of the parameters that list the files of all such items. */
+export const ITEM_TREES_PREFIX = sourceParam('/items/');
+
 interface ItemTrees {
   readonly refs: readonly FilesRef[];
   /** The parameters that make the cluster retain the lists and their files. */
@@ -36,6 +39,6 @@ export async function putItemTrees(trees: readonly FileTree[], place: Uploads): 
   }));
   const params: Record<string, Json> = {};
   for (const [part, files] of Map.groupBy(kept, (_, at) => Math.floor(at / FILES_COUNT_MAX)))
-    params[sourceParam(`/items/${part}`)] = { ...(await putTree({ files, folders: [] }, place)) };
+    params[`${ITEM_TREES_PREFIX}${part}`] = { ...(await putTree({ files, folders: [] }, place)) };
   return { refs, params };
 }

@@ -152,7 +152,7 @@ export class Uploads implements BlobPlace {
   }
 }
 
-function sized(files: readonly string[]): SizedFile[] {
+export function sized(files: readonly string[]): SizedFile[] {
   return files.map((file) => ({ file, size: statSync(file).size }));
 }
 

@@ -38,6 +38,8 @@ export interface RunSummary {
   readonly command?: string;
   /** True if `skein exec` submitted the run from a terminal. */
   readonly watched?: boolean;
+  /** True if the run does not fit on the nodes, which keep an item's files only until it is delivered. */
+  readonly streams?: boolean;
   readonly phase: RunPhase;
   readonly status: Status;
   /** When the run was submitted, in Unix milliseconds. */
@@ -263,6 +265,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly valuesUnavailable?: true;
   /** Set if `tail` is empty because it is unreachable, or too much for one view. Read the log. */
   readonly tailOmitted?: true;
+  /** The outputs in `files` that were saved or published, and that the nodes no longer keep. */
+  readonly delivered?: readonly string[];
   /** A reference to the full log; null if `tail` contains all of it. */
   readonly log: LogRef | null;
   /**
@@ -538,6 +542,8 @@ export interface RunProgress {
    * unknown.
    */
   readonly etaMs: number | null;
+  /** See `RunSummary.streams`. */
+  readonly streams?: boolean;
   /** The modules that are currently running. */
   readonly modules: readonly {
     readonly module: string;

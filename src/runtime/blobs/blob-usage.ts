@@ -18,8 +18,14 @@ import { withoutRun } from './owners.ts';
 import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 import type { BlobUsage } from './eviction.ts';
+import { needsOfFiles } from './spent.ts';
 
 type NeedsQuery = 'blobNeeds' | 'blobOwners';
+
+export interface UnrecordedBlob extends BlobRef {
+  /** Set for a copy that this node has completed for another. */
+  readonly isCompleteCopy?: true;
+}
 
 export interface BlobUsageInit {
   readonly context: NodeContext;
@@ -34,7 +40,7 @@ export interface BlobUsageInit {
    * Returns blobs that are needed but not yet recorded in the log: local artifacts, and copies
    * requested by other nodes.
    */
-  readonly unrecorded: () => Iterable<BlobRef>;
+  readonly unrecorded: () => Iterable<UnrecordedBlob>;
   /** Returns the blobs that are dependency caches, which only speed up later runs. */
   readonly caches: () => ReadonlySet<Cid>;
 }
@@ -63,8 +69,11 @@ export function* blobUsages(
   };
   // Treat blobs that the log does not record yet as needed. Some may have been recorded during the
   // query, so merge them with the leader's response.
-  for (const { cid, tree } of unrecorded)
+  for (const { cid, tree, isCompleteCopy } of unrecorded) {
+    // The log has recorded a delivered result. A later copy shows in the time of the last use.
+    if (isCompleteCopy && needs.get(cid)?.spent !== undefined) continue;
     needs.set(cid, mergeNeeds(needs.get(cid), { live: true, finishedAt: 0, tree }));
+  }
   for (const cid of lost) {
     const need = needs.get(cid);
     if (need?.tree === true && need.live) return listGone(blobs, cid, 'it was corrupt');
@@ -126,8 +135,10 @@ function* askNeeds(
         'no blobs were removed, because this node joined another cell while checking which ones are in use',
       );
     const ahead = aheadOf(told, context.ports.clock.wall());
-    for (const [cid, need] of told.needs)
-      needs.set(cid, need.live ? need : onLocalClock(need, ahead));
+    for (const [cid, need] of told.needs) {
+      const spent = need.spent && { spent: { ...need.spent, at: need.spent.at + ahead } };
+      needs.set(cid, { ...(need.live ? need : onLocalClock(need, ahead)), ...spent });
+    }
     last = told;
   }
   return last ?? NOBODY_ASKED;
@@ -181,9 +192,10 @@ function* readTrees(
       return listGone(blobs, tree.cid, files.message);
     }
     const need = needs.get(tree.cid);
-    for (const { cid } of files) {
+    const needAt = need && needsOfFiles(need);
+    for (const [position, { cid }] of files.entries()) {
       if (!here.has(cid)) continue;
-      if (need !== undefined) needs.set(cid, mergeNeeds(needs.get(cid), { ...need, tree: false }));
+      if (needAt !== undefined) needs.set(cid, mergeNeeds(needs.get(cid), needAt(position)));
       if (tree.pinned) pinned.add(cid);
       if (need?.removed)
         filesUsedAt.set(tree.cid, Math.max(filesUsedAt.get(tree.cid) ?? 0, here.get(cid)!));

@@ -9,6 +9,7 @@ import { isSkeinError } from '../../errors.ts';
 import { isTransientError } from '../../ports/blobs.ts';
 import type { BlobMessage, KeptState } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
+import type { UnrecordedBlob } from './blob-usage.ts';
 import { GroupedReplies } from './grouped-replies.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 import type { Urgency } from './transfer/urgency.ts';
@@ -137,13 +138,13 @@ export class CopyReceiver {
    * Yields blobs that are needed but not yet recorded in the log: copies in progress and recently
    * completed ones.
    */
-  *unrecorded(): Generator<BlobRef> {
+  *unrecorded(): Generator<UnrecordedBlob> {
     for (const {
       asked: { cid, tree },
     } of this.#keeping.values())
       yield { cid, tree };
     this.#forgetOld();
-    for (const { ref } of this.#recent.values()) yield ref;
+    for (const { ref } of this.#recent.values()) yield { ...ref, isCompleteCopy: true };
   }
 
   #forgetOld(): void {

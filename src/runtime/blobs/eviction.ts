@@ -41,6 +41,8 @@ export interface EvictionGoal extends RetentionTimes {
   readonly bytes: number;
   /** Extra bytes to free if possible, so that the next blob fits without another eviction. */
   readonly slack: number;
+  /** Whether blobs are evicted even if they add up to less than `bytes`. */
+  readonly isPartial?: boolean;
 }
 
 export interface Eviction {
@@ -65,8 +67,15 @@ function keptSince({ blob, need, founded, aheadMs }: BlobUsage): number {
   return Math.max(blob.usedAt + aheadMs, need?.finishedAt ?? 0, founded);
 }
 
+/** Whether a streaming run has delivered a file, and nothing has used it since. */
+export function isSpentFile({ blob, need }: BlobUsage): boolean {
+  return need?.spent !== undefined && !need.tree && blob.usedAt <= need.spent.at;
+}
+
 /** Returns the wall time at which the blob expires, in milliseconds. */
 export function expiresAt(standing: BlobUsage, { retentionMs, recentMs }: RetentionTimes): number {
+  if (standing.need?.spent?.isRetained === false && !standing.need.tree)
+    return isSpentFile(standing) ? 0 : standing.blob.usedAt + recentMs;
   if (standing.need?.removed === true)
     return Math.max(standing.blob.usedAt, standing.filesUsedAt ?? 0) + recentMs;
   return Math.max(keptSince(standing) + retentionMs, standing.blob.usedAt + recentMs);
@@ -92,7 +101,7 @@ function byWorth(a: BlobUsage, b: BlobUsage): number {
  */
 export function selectEvictions(
   standings: readonly BlobUsage[],
-  { now, bytes, slack, ...times }: EvictionGoal,
+  { now, bytes, slack, isPartial = false, ...times }: EvictionGoal,
 ): Eviction[] {
   const loose = standings.filter((standing) => !isPinned(standing));
   const expired = loose.filter((standing) => expiresAt(standing, times) <= now);
@@ -105,13 +114,14 @@ export function selectEvictions(
     if (freed >= bytes + (standing.need?.lasting ? 0 : slack)) break;
     if (
       gone.has(standing) ||
+      (isPartial && standing.need?.lasting === true) ||
       standing.blob.size === 0 ||
-      standing.blob.usedAt + times.recentMs > now ||
+      (standing.blob.usedAt + times.recentMs > now && !isSpentFile(standing)) ||
       isLeftover(standing, now)
     )
       continue;
     freed += standing.blob.size;
     others.push({ blob: standing.blob, why: 'quota' });
   }
-  return freed >= bytes ? [...chosen, ...others] : chosen;
+  return freed >= bytes || isPartial ? [...chosen, ...others] : chosen;
 }

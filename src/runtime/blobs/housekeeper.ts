@@ -7,15 +7,16 @@ import { mutant } from '../../core/lib/mutants.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
-import type { DiskSpace } from '../../ports/disk.ts';
+import { refusedSpaceText, type DiskSpace } from '../../ports/disk.ts';
 import { attempt, errorFirst, run, wait, type Flow } from '../flow.ts';
 import {
+  CAPACITY_REMEMBERED_MS,
+  DISK_FULL_BACKOFF_MS,
   DISK_RESERVE_BYTES_MAX,
   DISK_RESERVE_SHARE,
-  EXPIRY_RECHECK_MS,
-  DISK_FULL_BACKOFF_MS,
-  PART_KEPT_MS,
   DISK_SPACE_TTL_MS,
+  EXPIRY_RECHECK_MS,
+  PART_KEPT_MS,
   SLACK_BYTES_MAX,
   SWEEP_EVERY_MS,
 } from './limits.ts';
@@ -24,12 +25,14 @@ import { blobUsages, type BlobUsageInit } from './blob-usage.ts';
 import {
   expiresAt,
   isPinned,
+  isSpentFile,
   selectEvictions,
   type BlobUsage,
-  type RetentionTimes,
   type Eviction,
+  type RetentionTimes,
 } from './eviction.ts';
 import { formatCount } from '../../core/text/count.ts';
+import { RecentMaximum } from './recent-maximum.ts';
 
 export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
@@ -42,6 +45,15 @@ export interface Sweep {
   readonly dryRun: boolean;
   /** The number of bytes to free, by evicting unexpired blobs if necessary. */
   readonly bytes: number;
+  /** Whether to evict what can be, even if that is less than `bytes`. */
+  readonly isPartial?: boolean;
+}
+
+/** How much more a node could store. */
+export interface BlobCapacity {
+  /** The free space within the quota, and what could be evicted. */
+  readonly bytes: number;
+  readonly quotaBytes: number;
 }
 
 export interface SweepReport {
@@ -67,6 +79,7 @@ interface Room {
   readonly quotaBytes: number;
   /** Free disk space, minus the reserve that blobs never use. */
   readonly freeBytes: number;
+  readonly diskFreeBytes: number;
 }
 
 export class Housekeeper {
@@ -75,6 +88,7 @@ export class Housekeeper {
   /** Sweeps waiting for the current one to finish. */
   readonly #queue: (() => void)[] = [];
   #sweeping = false;
+  readonly #recentCapacity = new RecentMaximum(CAPACITY_REMEMBERED_MS);
   /** The earliest wall time at which a blob can expire, in milliseconds. */
   #expiryAt = 0;
   /**
@@ -168,6 +182,40 @@ export class Housekeeper {
     return error;
   }
 
+  /** @param wanted If this many bytes are free, the blobs that could be evicted are not counted. */
+  *capacity(wanted: number): Flow<BlobCapacity> {
+    yield* this.#lookAtRoom();
+    const { quotaBytes } = this.#room!;
+    if (this.#missing(wanted, 0) <= 0) return { bytes: -this.#missing(0, 0), quotaBytes };
+    const report = yield* this.#alone(() =>
+      this.#sweep({ dryRun: true, bytes: Infinity, isPartial: true }),
+    );
+    const evictable = report instanceof Error ? 0 : report.bytes;
+    return { bytes: Math.max(0, evictable - this.#missing(0, 0)), quotaBytes };
+  }
+
+  /**
+   * Evicts old blobs after an execution has filled the disk. Its files are gone by now, so the free
+   * space is what it had written. As much again is freed, which doubles with each failure.
+   * @returns Whether that has made a difference.
+   */
+  *evictForExecution(): Flow<boolean> {
+    yield* this.#lookAtRoom();
+    const bytes = Math.max(this.#room!.diskFreeBytes, this.#slack);
+    const report = yield* this.#alone(() => this.#sweep({ dryRun: false, bytes, isPartial: true }));
+    return !(report instanceof Error) && report.bytes >= Math.min(bytes, this.#slack);
+  }
+
+  /** The quota in bytes, or Infinity until the disk has been measured. */
+  get quotaBytes(): number {
+    return this.#room?.quotaBytes ?? Infinity;
+  }
+
+  /** The most space that blobs could have used lately, whatever has filled the disk since. */
+  get recentCapacity(): number {
+    return this.#recentCapacity.value;
+  }
+
   /**
    * Returns how many bytes are available for restoring second copies (repairs). The extra space
    * that an eviction frees (`#slack`) is excluded, so repairs neither trigger an eviction nor
@@ -205,7 +253,7 @@ export class Housekeeper {
         : cause.message;
     return new SkeinError(
       'BLOB_DISK_FULL',
-      `not enough space for ${sizeText(bytes)}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}`,
+      `${refusedSpaceText(sizeText(bytes))}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}`,
       {},
       { cause },
     );
@@ -240,7 +288,10 @@ export class Housekeeper {
       at: context.now(),
       quotaBytes: 'bytes' in quota ? quota.bytes : disk.total * quota.share,
       freeBytes: disk.free - Math.min(DISK_RESERVE_BYTES_MAX, disk.total * DISK_RESERVE_SHARE),
+      diskFreeBytes: disk.free,
     };
+    const { at, quotaBytes, freeBytes } = this.#room;
+    this.#recentCapacity.add(at, Math.min(quotaBytes, this.#init.blobs.bytes + freeBytes));
   }
 
   // ── Sweeps ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -284,14 +335,14 @@ export class Housekeeper {
     return result;
   }
 
-  *#sweep({ dryRun, bytes }: Sweep): Flow<SweepReport | Error> {
+  *#sweep({ dryRun, bytes, isPartial = false }: Sweep): Flow<SweepReport | Error> {
     const { context, blobs } = this.#init;
     const { pinned } = blobs;
     const parts = yield* this.#dropParts(dryRun);
     context.init.probe?.sweeping?.(context.self);
     const standings = yield* blobUsages(this.#init);
     if (standings instanceof Error) return standings;
-    const chosen = this.#choose(standings, bytes, parts.bytes);
+    const chosen = this.#choose(standings, bytes, parts.bytes, isPartial);
     const report = (removed: readonly Eviction[]): SweepReport => {
       const freed = removed.reduce((sum, { blob }) => sum + blob.size, parts.bytes);
       return { removed, bytes: freed, parts: parts.count, enough: freed >= bytes };
@@ -299,9 +350,12 @@ export class Housekeeper {
     if (dryRun) return report(chosen);
     this.#expiryAt = this.#nextExpiry(standings);
     const done = report(yield* this.#remove(chosen, pinned));
+    if (done.bytes > 0) this.#refused = undefined;
+    // A streaming run would otherwise fill the log with a line for every item.
+    const spent = new Set(standings.filter(isSpentFile).map(({ blob }) => blob));
     if (done.removed.length > 0 || done.parts > 0)
       context.note(
-        'info',
+        done.parts === 0 && done.removed.every(({ blob }) => spent.has(blob)) ? 'debug' : 'info',
         'blobs-removed',
         `removed ${done.removed.length} unused blobs and ${done.parts} partial downloads, freeing ${sizeText(done.bytes)}`,
       );
@@ -310,7 +364,9 @@ export class Housekeeper {
   }
 
   #warnOfLogs(removed: readonly Eviction[], standings: readonly BlobUsage[]): void {
-    const lasting = new Set(standings.filter(({ need }) => need?.lasting).map(({ blob }) => blob));
+    const lasting = new Set(
+      standings.filter(({ need }) => need?.lasting && !need.tree).map(({ blob }) => blob),
+    );
     const count = removed.filter(({ blob }) => lasting.has(blob)).length;
     if (count > 0)
       this.#init.context.note(
@@ -324,7 +380,12 @@ export class Housekeeper {
    * Selects the blobs to remove.
    * @param freed The part of `bytes` that has already been freed.
    */
-  #choose(standings: readonly BlobUsage[], bytes: number, freed: number): readonly Eviction[] {
+  #choose(
+    standings: readonly BlobUsage[],
+    bytes: number,
+    freed: number,
+    isPartial: boolean,
+  ): readonly Eviction[] {
     const { context } = this.#init;
     const judged = mutant(context.init, 'needs-ignored')
       ? standings.map((standing) => ({ ...standing, need: undefined }))
@@ -333,7 +394,8 @@ export class Housekeeper {
       now: context.ports.clock.wall(),
       ...this.times,
       bytes: Math.max(0, bytes - freed),
-      slack: bytes > 0 ? this.#slack : 0,
+      slack: bytes > 0 && !isPartial ? this.#slack : 0,
+      isPartial,
     });
   }
 

@@ -433,3 +433,15 @@ export const REPAIR_RETRY_MAX_MS = 60_000;
  * nodes are considered in addition to the recorded holders.
  */
 export const OTHER_NODES_LISTED_MAX = 100;
+/** For one to two such periods, a node remembers how much space it has had for blobs. */
+export const CAPACITY_REMEMBERED_MS = 30 * 60_000;
+/** Unfinished runs count as filling a node if their files take up this share of that space. */
+export const CROWDING_SHARE = 0.25;
+/** The number of such runs that a node names to the leader. */
+export const CROWDING_RUNS_MAX = 8;
+/** How long a node waits for the working directory of a failed execution to be deleted. */
+export const SHORTAGE_SETTLE_MS = 500;
+/** The time between two searches for the runs that fill a disk which stays nearly full. */
+export const SHORTAGE_RECHECK_MS = 10_000;
+/** The pause after a sweep for spent files, as a multiple of its duration. */
+export const SPENT_SWEEP_REST_FACTOR = 10;

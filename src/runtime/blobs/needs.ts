@@ -7,6 +7,7 @@ import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/files/b
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
+import { streamedRoots } from '../../core/cell/streams/spent.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
@@ -23,6 +24,7 @@ import { isSegment, wasSegment } from '../../features/history/core/segments.ts';
 import { isKept } from '../../core/cell/retention/kept.ts';
 import { retainsLogs } from '../../core/cell/retention/series.ts';
 import { retainsCachedFiles } from '../../core/cell/retention/cached-results.ts';
+import { addSpent, mergeSpent, readSpent, type Spent } from './spent.ts';
 
 export interface Need {
   /** Whether an unfinished or kept run or a trigger refers to the blob, or it is a result pack. */
@@ -39,6 +41,8 @@ export interface Need {
   readonly lasting?: true;
   /** Set if no run of this cell refers to the blob, but one of a diverged cell may. It is never sent. */
   readonly assumed?: true;
+  /** Set if a streaming run has delivered the file. For a list, it describes the listed files. */
+  readonly spent?: Spent;
   /** Set only in the answer to a `blobOwners` query. */
   readonly owner?: Owner;
 }
@@ -78,7 +82,8 @@ export interface NeedsClock {
  * Answers a `blobNeeds` query. For each queried blob that a run refers to, the response has a
  * `[position, live, finishedAt, tree]` tuple, followed by `removed` and `lasting` if either is set.
  * `finishedAt` is corrected for forward jumps of the log's clock, which would otherwise make files
- * expire before their run does. `removedAt` has the time of each deletion, by position.
+ * expire before their run does. `removedAt` has the time of each deletion, and `spent` the
+ * delivered files, by position.
  * @param withOwners Answers a `blobOwners` query, whose tuples have both flags and then the owner.
  */
 export function answerNeeds(
@@ -101,6 +106,7 @@ export function answerNeeds(
   const divergedAt = lastDivergence(state);
   const needs: Json[] = [];
   const removedAt: Record<number, number> = {};
+  const spent: Record<number, Spent> = {};
   for (const [position, cid] of argument.entries()) {
     const need = index.needOf(cid as Cid);
     if (need === undefined) continue;
@@ -115,6 +121,7 @@ export function answerNeeds(
         : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
     const removed = need.removed === true && !isRetained;
     if (removed && need.removedAt !== undefined) removedAt[position] = need.removedAt;
+    if (need.spent !== undefined) spent[position] = need.spent;
     const flags = lasting ? [false, true] : removed ? [true] : [];
     const rest = withOwners ? [removed, lasting, index.ownerOf(cid as Cid, divergedAt)] : flags;
     needs.push([position, live, endedAt, tree, ...rest]);
@@ -122,7 +129,12 @@ export function answerNeeds(
   const { now, leaptMs } = clock;
   const answer = { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
   if (!supports(state.level, 'sweepTimes')) return answer;
-  return { ...answer, removedAt, ...(divergedAt > -Infinity && { divergedAt }) };
+  return {
+    ...answer,
+    removedAt,
+    ...(divergedAt > -Infinity && { divergedAt }),
+    ...(Object.keys(spent).length > 0 && { spent }),
+  };
 }
 
 /** A run that may be unfinished elsewhere is reported to end this far in the future. */
@@ -184,6 +196,8 @@ interface IndexedRun {
   readonly logs: ReadonlySet<Cid>;
   /** The artifacts of the run's cached results. */
   readonly cached: ReadonlySet<Cid>;
+  /** The delivered files, and the lists whose files are delivered or can be sent again. */
+  readonly spent: ReadonlyMap<Cid, Spent>;
 }
 
 /**
@@ -247,12 +261,21 @@ class NeedsIndex {
     let need = this.#removalOf(cid);
     for (const number of this.#byCid.get(cid) ?? []) {
       const run = this.#state.runs.get(number)!;
-      const { refs, packs, logs } = this.#runs.get(number)!;
+      const { refs, packs, logs, cached, spent: all } = this.#runs.get(number)!;
+      const tree = refs.get(cid)!;
+      const spent = all.get(cid);
+      const isLive =
+        !this.#state.finished.has(number) || packs.includes(cid) || isKept(this.#state, run);
+      // The list of a cached result is all that says what the share should have.
+      const isLasting =
+        (logs.has(cid) && retainsLogs(this.#state, run)) ||
+        (spent !== undefined && tree && cached.has(cid));
       need = mergeNeeds(need, {
-        live: !this.#state.finished.has(number) || packs.includes(cid) || isKept(this.#state, run),
+        live: isLive && (tree || spent === undefined),
         finishedAt: run.finishedAt,
-        tree: refs.get(cid)!,
-        ...(logs.has(cid) && retainsLogs(this.#state, run) && { lasting: true }),
+        tree,
+        ...(isLasting && { lasting: true }),
+        ...(spent && { spent }),
       });
     }
     if (isSegment(this.#state, cid))
@@ -299,13 +322,15 @@ class NeedsIndex {
 
   #add(run: RunRecord): void {
     const refs = new Map<Cid, boolean>();
-    for (const { cid, tree } of blobRefs(run)) {
+    const streamed = streamedRoots(this.#state, run);
+    for (const { cid, tree } of [...blobRefs(run), ...streamed.needed])
       refs.set(cid, tree || refs.get(cid) === true);
-      getOrCreate(this.#byCid, cid, () => new Set()).add(run.number);
-    }
+    const spent = addSpent(refs, streamed);
+    for (const cid of refs.keys()) getOrCreate(this.#byCid, cid, () => new Set()).add(run.number);
     this.#runs.set(run.number, {
       revision: run.revision,
       refs,
+      spent,
       packs: [...packsOfRun(run).keys()],
       cached: new Set(Array.from(cachedBlobRefs(run), ({ cid }) => cid)),
       logs: new Set(run.modules.flatMap((module) => Array.from(logRefs(module), ({ cid }) => cid))),
@@ -323,6 +348,7 @@ class NeedsIndex {
 }
 
 export function mergeNeeds(a: Need | undefined, b: Need): Need {
+  const spent = a && mergeSpent(a, b);
   const owner = longerOwner(a?.owner, b.owner);
   const removedAt = Math.max(a?.removedAt ?? Infinity, b.removedAt ?? Infinity);
   return a === undefined
@@ -335,6 +361,7 @@ export function mergeNeeds(a: Need | undefined, b: Need): Need {
         ...(removedAt < Infinity && { removedAt }),
         ...((a.lasting ?? b.lasting) && { lasting: true }),
         ...(owner && { owner }),
+        ...(spent && { spent }),
       };
 }
 
@@ -344,9 +371,8 @@ export function mergeNeeds(a: Need | undefined, b: Need): Need {
  */
 export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
   const wrong = new SkeinError('FRAME_INVALID', 'the response to a blobNeeds query is malformed');
-  const { cell, founded, now, leaptMs, needs, removedAt, divergedAt } = (answer ?? {}) as Readonly<
-    Record<string, Json | undefined>
-  >;
+  const { cell, founded, now, leaptMs, needs, removedAt, divergedAt, spent } = (answer ??
+    {}) as Readonly<Record<string, Json | undefined>>;
   if (
     typeof cell !== 'string' ||
     cell === '' ||
@@ -355,6 +381,7 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
   )
     throw wrong;
   const removalTimes = (removedAt ?? {}) as Readonly<Record<number, Json | undefined>>;
+  const spentFiles = (spent ?? {}) as Readonly<Record<number, Json | undefined>>;
   const read = needs.map((item): [Cid, Need] => {
     const [position, live, finishedAt, tree, removed, lasting, named] = Array.isArray(item)
       ? (item as readonly Json[])
@@ -371,7 +398,9 @@ export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
     const owner = readOwner(named);
     const time = removalTimes[position as number];
     const removal = typeof time === 'number' && { removedAt: time };
-    return [cid, { live, finishedAt, tree, ...flags, ...removal, ...(owner && { owner }) }];
+    const delivered = readSpent(spentFiles[position as number]);
+    const rest = { ...removal, ...(owner && { owner }), ...(delivered && { spent: delivered }) };
+    return [cid, { live, finishedAt, tree, ...flags, ...rest }];
   });
   return {
     cell,

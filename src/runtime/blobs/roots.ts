@@ -3,6 +3,7 @@
  * in the lists among them, are what is retained (`needs.ts`), repaired (`leader/repair`) and backed
  * up. The first two follow the runs and the triggers separately, to avoid a scan of the whole state.
  */
+import { withoutUnsent } from '../../core/cell/state/requests/uploads.ts';
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import type { Version } from '../../core/cell/tables/table.ts';
 import { triggerValueOf } from '../../core/cell/occasions/rows.ts';
@@ -36,7 +37,10 @@ const ofVersion = new WeakMap<Version, readonly BlobRoot[]>();
 export function allRoots(state: CellState): Map<Cid, boolean> {
   // A backup reads the segments first, because a compaction may soon replace them.
   const roots = new Map(segmentsOf(state).map(({ cid }) => [cid, false]));
-  for (const refs of [triggerBlobs(state).values(), ...Array.from(state.runs.values(), blobRefs)])
+  const ofRuns = Array.from(state.runs.values(), (run) =>
+    run.streams ? withoutUnsent(state, run, [...blobRefs(run)]) : blobRefs(run),
+  );
+  for (const refs of [triggerBlobs(state).values(), ...ofRuns])
     for (const { cid, tree } of refs) roots.set(cid, tree || roots.get(cid) === true);
   return roots;
 }

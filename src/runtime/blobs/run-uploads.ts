@@ -6,7 +6,7 @@ import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { outliersOf } from '../../core/plan/batches/outliers.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
-import type { UploadedList } from '../../records/upload.ts';
+import type { UploadedList, UploadWindow } from '../../records/upload.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, errorFirst, run, type Flow } from '../flow.ts';
@@ -31,6 +31,9 @@ export interface UploadReport {
     readonly failed: readonly number[];
   }[];
   readonly problem: string;
+  /** Set if the run streams. The client then knows best which files are here, so none is checked. */
+  readonly windows?: readonly UploadWindow[];
+  readonly awaitsItems?: boolean;
 }
 
 interface Cursor {
@@ -77,6 +80,8 @@ export class RunUploads {
     sequence,
     lists: claimed,
     problem,
+    windows,
+    awaitsItems,
   }: UploadReport): Flow<number[] | Error> {
     const tracked = this.#track(key);
     const lists: UploadedList[] = [];
@@ -84,6 +89,10 @@ export class RunUploads {
       const cursor = tracked.cursors.get(cid) ?? (yield* this.#open(cid));
       if (cursor instanceof Error) return cursor;
       tracked.cursors.set(cid, cursor);
+      if (windows !== undefined) {
+        lists.push({ cid, count: cursor.files.length, arrived: 0, failed: [] });
+        continue;
+      }
       yield* this.#advance(cursor, sent, new Set(failed));
       const early = yield* this.#earlyFiles(cursor);
       lists.push({
@@ -95,8 +104,10 @@ export class RunUploads {
       });
     }
     const node = this.#context.self;
+    const streamed = windows && { windows, ...(awaitsItems === true && { awaitsItems }) };
+    const report = { key, sequence, node, lists, problem, ...streamed };
     const refusal = yield* attempt((done) =>
-      this.#send({ type: 'upload', key, sequence, node, lists, problem }, (error) => done(error)),
+      this.#send({ type: 'upload', ...report }, (error) => done(error)),
     );
     if (refusal instanceof Error) return refusal;
     tracked.recorded = new Set(claimed.map(({ cid }) => cid));

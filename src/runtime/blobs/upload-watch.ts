@@ -7,6 +7,7 @@ import type { CellEvent } from '../../core/cell/spec/types.ts';
 import { yieldProblem } from '../../core/cell/state/lineage/remote-executions.ts';
 import { countOf, isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import { arrivalOf, isWhole, uploadOf } from '../../core/cell/state/requests/uploads.ts';
+import { isWindowFull } from '../../core/cell/streams/window.ts';
 import type { RunNumber } from '../../core/lib/ids.ts';
 import type { Upload } from '../../records/upload.ts';
 import { UPLOAD_SILENCE_MS } from './upload-limits.ts';
@@ -53,7 +54,8 @@ export class UploadWatch implements Duty {
 
   applied(events: readonly CellEvent[]): void {
     for (const event of events)
-      if (event.type === 'runSubmitted' || event.type === 'runAdopted') this.#add(event.run);
+      if (event.type === 'runSubmitted' || event.type === 'runAdopted' || event.type === 'streamed')
+        this.#add(event.run);
   }
 
   /**
@@ -64,9 +66,11 @@ export class UploadWatch implements Duty {
     const { state } = this.#init.replica;
     const run = state.runs.get(number);
     const upload = run && !isRunFinal(run.phase) ? uploadOf(state, run.requestKey) : undefined;
-    if (upload === undefined || upload.lists.length === 0 || this.#runs.has(number)) return;
+    const isWatched =
+      (upload?.lists.length ?? 0) > 0 || (run?.streams === true && run.spec.delivers === true);
+    if (!isWatched || isRunFinal(run!.phase) || this.#runs.has(number)) return;
     const heardAt = this.#init.context.now();
-    this.#runs.set(number, { sequence: upload.sequence, heardAt, searchAt: 0 });
+    this.#runs.set(number, { sequence: upload?.sequence ?? -1, heardAt, searchAt: 0 });
   }
 
   /** Takes note of new reports. */
@@ -75,11 +79,11 @@ export class UploadWatch implements Duty {
     for (const [number, watched] of this.#runs) {
       const run = replica.state.runs.get(number);
       const upload = run && uploadOf(replica.state, run.requestKey);
-      if (upload === undefined || isRunFinal(run!.phase)) this.#runs.delete(number);
+      if (run === undefined || isRunFinal(run.phase)) this.#runs.delete(number);
       if (upload === undefined || upload.sequence === watched.sequence) continue;
       Object.assign(watched, { sequence: upload.sequence, heardAt: context.now() });
       progressed();
-      if (upload.lists.every(isWhole)) finished(number, upload);
+      if (upload.windows === undefined && upload.lists.every(isWhole)) finished(number, upload);
     }
   }
 
@@ -105,13 +109,22 @@ export class UploadWatch implements Duty {
   #failUnsent(run: RunRecord, isSilent: boolean): void {
     const { replica } = this.#init;
     const { state } = replica;
-    const { sequence, lists, problem } = uploadOf(state, run.requestKey)!;
-    if (lists.every(isWhole)) return;
+    const {
+      sequence = 0,
+      lists = [],
+      windows = [],
+      problem = '',
+    } = uploadOf(state, run.requestKey) ?? {};
+    if (!run.streams && windows.length === 0 && lists.every(isWhole)) return;
     const stopped = problem === '' && isSilent ? SILENT : problem;
-    if (stopped === '' && lists.every(({ failed }) => failed.length === 0)) return;
+    if (stopped === '' && [...lists, ...windows].every(({ failed }) => failed.length === 0)) return;
     if (countOf(run, 'ready') === 0) return;
     const ready = run.modules.filter(({ phase }) => phase === 'ready');
-    const { failed = [], pending = [] } = Object.groupBy(ready, (one) => arrivalOf(state, one));
+    const {
+      failed = [],
+      pending = [],
+      arrived = [],
+    } = Object.groupBy(ready, (one) => arrivalOf(state, one));
     const fail = (unsent: typeof ready, message: string): void => {
       const modules = unsent.slice(0, ITEMS_PER_ENTRY_MAX).map(({ index }) => index);
       if (modules.length === 0) return;
@@ -119,6 +132,9 @@ export class UploadWatch implements Duty {
       replica.propose({ type: 'uploadFailed', now, run: run.number, sequence, modules, message });
     };
     fail(failed, CHANGED);
-    if (stopped !== '') fail(pending, `an input file was never uploaded: ${stopped}`);
+    if (stopped === '') return;
+    fail(pending, `an input file was never uploaded: ${stopped}`);
+    if (run.spec.delivers === true && isWindowFull(state, run))
+      fail(arrived, `the nodes have no space for its results: ${stopped}`);
   }
 }

@@ -12,5 +12,6 @@ export function isClientWrite(request: ClientRequest): boolean {
   if (request.type === 'put') return request.reseals === undefined;
   // Only the first report stands for a submission. A later one must not split the cluster.
   if (request.type === 'upload') return request.sequence === 0;
+  if (request.type === 'delivered') return false;
   return !requestRow(request).isInternal;
 }

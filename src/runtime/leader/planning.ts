@@ -3,10 +3,10 @@
  * module. This class decides when to plan, proposes the claims, reports their outcome to the
  * planner and sends granted claims to their nodes.
  */
-import { openNeeds } from '../../core/cell/state/accessors.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellEvent, ClaimItem, Command, ResultItem } from '../../core/cell/spec/types.ts';
 import { fenceAt } from '../../core/cell/state/lineage/lineage.ts';
+import { mayBeAssigned } from '../../core/cell/streams/receivers.ts';
 import type { Fence, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { STEPS_PER_SLICE } from '../../core/lib/slice.ts';
@@ -252,7 +252,7 @@ export class Planning {
         this.#state.sessions.get(claim.session)?.claims.get(fence) !== module
       )
         continue;
-      if (openNeeds(module) === 0) this.#init.assigner.assign(this.#state, session, module, fence);
+      if (mayBeAssigned(module)) this.#init.assigner.assign(this.#state, session, module, fence);
     }
   }
 

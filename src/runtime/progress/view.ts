@@ -30,6 +30,7 @@ export function runProgress(
       isRunFinal(run.phase) || run.modules.length > ETA_MODULES_MAX
         ? null
         : whole(runEtaMs(state, run, now, fractionOf)),
+    ...(run.streams && { streams: true }),
     modules: running.map((module) => {
       const { fraction = null, message = '', isPreparing } = progressOf(module.fence) ?? {};
       return {

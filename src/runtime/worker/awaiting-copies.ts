@@ -10,6 +10,7 @@ import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
 import type { Outcome, ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import { totalSize } from '../../core/lib/total-size.ts';
 import { formatList } from '../../core/text/list.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
@@ -19,7 +20,7 @@ import {
   COPY_WAIT_MS,
   EMPTY_COPY_TRUSTED_MS,
 } from '../blobs/limits.ts';
-import { totalSize, withoutSlow, type RateTo } from '../blobs/links/slow-nodes.ts';
+import { withoutSlow, type RateTo } from '../blobs/links/slow-nodes.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 const LOST = {

@@ -15,6 +15,8 @@ export type BackoffReason = keyof typeof FIRST_MS;
 
 export class Backoff {
   #until = -Infinity;
+  /** The end of the last back-off that a lack of disk space has caused. */
+  #spaceUntil = -Infinity;
   #lengthMs = 0;
   #slots = 0;
   /** Whether only modules with containers have caused the current back-off. */
@@ -44,6 +46,16 @@ export class Backoff {
   /** Ends the back-off if only modules with containers have caused it. */
   endForContainers(): void {
     if (this.#isForContainers) this.#until = -Infinity;
+  }
+
+  /** Notes that a lack of disk space has caused the current back-off. */
+  blameSpace(): void {
+    this.#spaceUntil = this.#until;
+  }
+
+  /** Ends the back-off if a lack of disk space has caused it. */
+  endForSpace(): void {
+    if (this.#spaceUntil === this.#until) this.#until = -Infinity;
   }
 
   /** Returns how many of `slots` the node currently offers. */

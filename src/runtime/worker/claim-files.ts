@@ -41,6 +41,7 @@ export interface ClaimFiles {
   /** When a publisher's run was accepted. An older leader does not send it. */
   readonly submittedAt?: number | undefined;
   readonly inputItems?: AssignItem['inputItems'];
+  readonly round?: AssignItem['round'];
 }
 
 /**

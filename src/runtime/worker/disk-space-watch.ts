@@ -21,6 +21,8 @@ export interface DiskSpaceWatchHooks {
   logWaits(): boolean;
   /** Called when disk space becomes too low, or sufficient again. */
   changed(): void;
+  /** Called at every check that finds too little space. */
+  isShort?(): void;
   free(): void;
   endLargest(): void;
 }
@@ -58,6 +60,7 @@ export class DiskSpaceWatch {
     const short = logWaits || isDiskLow(room, this.#short ? 2 : 1);
     if (short) this.#say(room, logWaits);
     else this.#context.troubles.clear('disk-full');
+    if (short) this.#hooks.isShort?.();
     if (short !== this.#short) {
       this.#short = short;
       this.#hooks.changed();

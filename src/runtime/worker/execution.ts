@@ -209,6 +209,7 @@ export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
       run,
       submittedAt: claim.submittedAt,
       inputItems: claim.inputItems,
+      round: claim.round,
     }),
   };
 }

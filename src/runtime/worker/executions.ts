@@ -16,8 +16,11 @@ import type {
   RunSpec,
 } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';
+import { spaceShortageOf } from '../../ports/disk.ts';
+import { INPUT_BYTES_OUTPUT } from '../../ports/executor.ts';
 import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
 import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import type { SpaceFailure } from '../blobs/space-shortage.ts';
 import type { NodeContext } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
@@ -69,6 +72,8 @@ interface Running {
   /** Names the module and its run, if it has file outputs. */
   readonly origin: string;
   readonly readerNode: string | undefined;
+  /** For a publisher, the ID of its run. */
+  readonly publisherOf: RunId | undefined;
 }
 
 /**
@@ -94,6 +99,9 @@ export interface ExecutionsHooks {
   specOf(run: RunNumber): { readonly runId: RunId; readonly spec: RunSpec } | undefined;
   /** Whether the disk has enough free space, and the node's options let it take work now. */
   hasRoom(): boolean;
+  /** Whether the node offers a slot to the round of a publisher, even if it lacks disk space. */
+  takesRounds?(): boolean;
+  lackedSpace?(failure: SpaceFailure): void;
 }
 
 export interface ExecutionsInit {
@@ -196,6 +204,20 @@ export class Executions {
 
   /** Returns the number of slots that this node currently offers. */
   slotsOffered(now: number): number {
+    const slots = this.#ordinarySlots(now);
+    if (this.stopping || this.#init.hooks.takesRounds?.() !== true) return slots;
+    return Math.max(
+      slots,
+      Math.min(Math.floor(this.#cpuUsed) + 1, this.#init.context.capabilities.slots),
+    );
+  }
+
+  /** Lets the node take work again, because it has freed disk space. */
+  spaceFreed(): void {
+    this.#rest.endForSpace();
+  }
+
+  #ordinarySlots(now: number): number {
     const closed = this.stopping || !this.#init.hooks.hasRoom();
     if (closed) return 0;
     const { slots } = this.#init.context.capabilities;
@@ -482,7 +504,13 @@ export class Executions {
     if (!this.#fits({ item, spec }) && [...this.#running.values()].some((one) => one.item.isAhead))
       return this.#decline([claimOf(item)], false);
     const exclusive = isExclusive(module);
-    if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);
+    // A slot that the node offers only for a round is not for other work.
+    const isClosed =
+      this.#init.hooks.takesRounds?.() === true &&
+      this.#cpuUsed >= this.#ordinarySlots(this.#init.context.now()) &&
+      cpu > 0;
+    if (item.round === undefined && (isClosed || !this.#init.hooks.hasRoom()))
+      return this.#decline([claimOf(item)], false);
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
     if (exclusive && !this.#init.lease.mayAccept()) return this.#decline([claimOf(item)], false);
     const allowed = module.secrets?.filter((name) => secretDenial(spec, name) === undefined);
@@ -507,6 +535,7 @@ export class Executions {
       copies,
       origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
       readerNode: isIntermediate ? undefined : spec.readerNode,
+      publisherOf: module.publishes && runId,
     };
     this.#cpuUsed += cpu;
     this.#running.set(item.fence, running);
@@ -614,13 +643,16 @@ export class Executions {
       outcome = { ...outcome, error: { ...outcome.error, code: 'NODE_STOPPING' } };
     }
     const code = outcome.error?.code;
-    if (code === 'NODE_EXHAUSTED' && !isShareLost && !lacksProgram)
-      this.#takeRest('exhausted', outcome.error?.message ?? '', running.needsEngine);
+    if (code === 'NODE_EXHAUSTED' && !isShareLost && !lacksProgram) {
+      const restMs = this.#takeRest('exhausted', outcome.error!.message, running.needsEngine);
+      outcome = this.#withSpaceNoted(running, outcome, restMs);
+    }
     if (
       (code === 'NODE_STOPPING' || code === 'MODULE_FENCED' || code === 'NODE_EXHAUSTED') &&
       !isShareLost &&
       outcome.tail === '' &&
-      outcome.log === undefined
+      outcome.log === undefined &&
+      !(INPUT_BYTES_OUTPUT in outcome.values)
     ) {
       // The leader must know that a queued item has started, because it may have edited its file.
       if (item.isFirstExecution) this.queue.report([]);
@@ -647,13 +679,34 @@ export class Executions {
     if (outcome.error?.code !== 'SUPERVISOR_LOST') piece.result = resultOf(item, outcome);
   }
 
-  /** Offers fewer slots for a while, and reports the reason as a node condition. */
-  #takeRest(reason: BackoffReason, why: string, needsEngine = false): void {
+  /** If an exhausted node lacked disk space, has it free some, and words the module's note. */
+  #withSpaceNoted({ publisherOf }: Running, outcome: Outcome, restMs: number): Outcome {
+    const { code, message } = outcome.error!;
+    const shortage = spaceShortageOf(message);
+    if (shortage === undefined) return outcome;
+    this.#rest.blameSpace();
+    const forMs = restMs + TROUBLE_SHOWN_MS_MIN;
+    const bytes = outcome.values[INPUT_BYTES_OUTPUT];
+    const unfetched =
+      publisherOf !== undefined && typeof bytes === 'number'
+        ? { runId: publisherOf, bytes }
+        : undefined;
+    this.#init.hooks.lackedSpace?.({ hasFilledDisk: shortage === 'work', unfetched, forMs });
+    this.#init.changed();
+    return { ...outcome, error: { code, message: sentence('noSpace', { why: message }) } };
+  }
+
+  /**
+   * Offers fewer slots for a while, and reports the reason as a node condition.
+   * @returns How long that lasts, in milliseconds.
+   */
+  #takeRest(reason: BackoffReason, why: string, needsEngine = false): number {
     const restMs = this.#rest.begin(reason, this.#init.context.now(), this.#cpuUsed, needsEngine);
     if (needsEngine) this.#init.doubtEngine();
     this.toolsChanged();
     this.#init.context.troubles.report(reason, why, Math.max(restMs, TROUBLE_SHOWN_MS_MIN));
     this.#init.changed();
+    return restMs;
   }
 
   /**

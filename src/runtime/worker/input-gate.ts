@@ -279,7 +279,7 @@ export class InputGate {
     this.#endUnstarted(pending, { error: { code, message } });
   }
 
-  #endUnstarted(pending: Pending, { error, images, tail = '' }: StepFailure): void {
+  #endUnstarted(pending: Pending, { error, images, tail = '', values = {} }: StepFailure): void {
     if (!this.#isPending(pending)) return;
     this.#endPreparation(pending);
     releaseAll(pending);
@@ -287,7 +287,7 @@ export class InputGate {
     const { execution, given } = pending.claim;
     const outcome: Outcome = {
       ok: false,
-      values: {},
+      values,
       error,
       exitCode: null,
       tail,

@@ -11,15 +11,19 @@ import type { LeftoverReport, Publication } from '../../ports/executor.ts';
 const PATH_LENGTH_MAX = 40;
 const SUMMARY_LENGTH_MAX = 90;
 
-/** @param incomplete The name of the module, if some of its items did not succeed. */
+/**
+ * @param incomplete The name of the module, if some of its items did not succeed.
+ * @param writtenEarlier How many of the intact files earlier rounds have written.
+ */
 export function publicationNote(
   { destination, files, intact }: Pick<Publication, 'destination' | 'files' | 'intact'>,
   report: LeftoverReport | undefined,
   incomplete: string | undefined,
+  writtenEarlier = 0,
 ): string {
   const removed = report?.removed ? `, ${grouped(report.removed)} removed` : '';
   const summaryFor = (place: string): string =>
-    `${groupedCount(files.length, 'file')} written to ${place}, ${grouped(intact)} up to date${removed}`;
+    `${groupedCount(files.length + writtenEarlier, 'file')} written to ${place}, ${grouped(intact - writtenEarlier)} up to date${removed}`;
   const place = sharePathText(destination);
   if (report !== undefined && report.remaining > 0) {
     const summary = summaryFor(shortened(place, SUMMARY_LENGTH_MAX - summaryFor('').length));

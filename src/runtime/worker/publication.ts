@@ -18,11 +18,23 @@ import type {
 } from '../../core/cell/spec/types.ts';
 import { belowPattern, folderBelowPattern } from '../../core/lib/paths/output-pattern.ts';
 import { resultIdentities, type SavedResult } from '../../core/cell/spec/shares/result-identity.ts';
-import { PUBLISHED_VARIABLE, type Execution } from '../../ports/executor.ts';
+import {
+  PUBLISHED_VARIABLE,
+  ROUND_VARIABLE,
+  type Execution,
+  type Publication,
+} from '../../ports/executor.ts';
 import type { Stamps } from '../../ports/shares.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { ClaimFiles } from './claim-files.ts';
+import {
+  judgeRound,
+  publicationRound,
+  settledPaths,
+  type LaidOutPart,
+  type PlannedRound,
+} from './publication-round.ts';
 import { filesOrError, shareLost } from './share-guard.ts';
 
 const FILES_PER_TURN = 2000;
@@ -32,6 +44,14 @@ interface Layout {
   readonly files: ReadonlyMap<string, BlobFile>;
   readonly directories: ReadonlySet<string>;
   readonly results: readonly SavedResult[];
+  /** The same results, each with its task in this round. */
+  readonly parts: readonly LaidOutPart[];
+}
+
+/** An execution with its `publication`, and what its round reports if it succeeds. */
+export interface PlannedPublication {
+  readonly execution: Execution;
+  readonly round?: PlannedRound;
 }
 
 /** The first output that has a path. */
@@ -54,52 +74,67 @@ export function* withPublication(
   given: ClaimFiles,
   lists: readonly FileTree[],
   begun: (abandon: () => void) => void,
-): Flow<Execution | ModuleError> {
+): Flow<PlannedPublication | ModuleError> {
   const { name, path, leftovers } = execution.spec.publishes!;
   const layout = yield* layOut(context, execution, given, lists);
   if (typeof layout === 'string') return { code: 'MODULE_OUTPUT', message: layout };
   const { shares } = context.ports;
   const root = shares?.root(name);
   if (root === undefined) return shareLost(name);
-  const all = [...layout.files.values()];
-  const request = { share: { name, path: '' }, equalTo: all };
+  const { round } = given;
+  const settled = settledPaths(layout.parts);
+  const compared = [...layout.files.values()].filter((file) => !settled.has(file.path));
+  const request = { share: { name, path: '' }, equalTo: compared, ...(round && { trusts: path }) };
   const found = filesOrError(
     yield* wait<readonly Stamps[] | Error>((done) => begun(shares!.stamp([request], done))),
   );
   if ('code' in found) return found;
-  const intact = new Set(found[0]!.map((file) => file.path));
-  const missing = all.filter((file) => !intact.has(file.path));
-  const files = missing.map((file, at) => ({ ...file, path: String(at) }));
-  return {
-    ...execution,
-    env: {},
-    inputs: [{ variable: PUBLISHED_VARIABLE, single: false, files }],
-    publication: {
-      destination: { name, path },
-      root,
-      directories: [...layout.directories],
-      files: missing.map((file) => file.path),
-      intact: intact.size,
-      intactFiles: [...intact],
-      results: layout.results,
-      ...(leftovers !== undefined && { leftovers }),
-      ...(given.submittedAt !== undefined && {
-        run: { id: execution.runId, number: execution.run, submittedAt: given.submittedAt },
-      }),
-    },
+  const intact = new Set([...settled, ...found[0]!.map((file) => file.path)]);
+  const planned = round && judgeRound(round, layout.parts, intact);
+  const missing = compared.filter(
+    (file) => !intact.has(file.path) && !planned?.lacking.has(file.path),
+  );
+  const publication: Publication = {
+    destination: { name, path },
+    root,
+    directories: [...layout.directories],
+    files: missing.map((file) => file.path),
+    intact: intact.size,
+    intactFiles: [...intact],
+    results: planned?.results ?? layout.results,
+    ...(leftovers !== undefined && { leftovers }),
+    ...(given.submittedAt !== undefined && {
+      run: { id: execution.runId, number: execution.run, submittedAt: given.submittedAt },
+    }),
+    ...(planned && { round: publicationRound(planned, missing, found[0]!) }),
   };
+  const input = planned
+    ? { variable: ROUND_VARIABLE, files: missing.map(linkable) }
+    : {
+        variable: PUBLISHED_VARIABLE,
+        files: missing.map((file, at) => ({ ...file, path: String(at) })),
+      };
+  return {
+    execution: { ...execution, env: {}, inputs: [{ ...input, single: false }], publication },
+    ...(planned && { round: planned }),
+  };
+}
+
+/** A file without a mode of its own can be a hard link to its blob. */
+function linkable({ cid, size }: BlobFile, position: number): BlobFile {
+  return { path: String(position), cid, size, executable: false };
 }
 
 /** Gives the files the paths that `--out` would, but returns an error where that renames one. */
 function* layOut(
   context: NodeContext,
   { spec }: Execution,
-  { inputs: refs, run, inputItems }: ClaimFiles,
+  { inputs: refs, run, inputItems, round }: ClaimFiles,
   lists: readonly FileTree[],
 ): Flow<Layout | string> {
   const { name, path: destination, others } = spec.publishes!;
   const layout = { files: new Map<string, BlobFile>(), directories: new Set<string>() };
-  const results: SavedResult[] = [];
+  const parts: LaidOutPart[] = [];
   const conflictAt = readConflicts(run!);
   const taken = new Map<string, Owner>();
   let [next, count] = [0, 0];
@@ -141,9 +176,15 @@ function* layOut(
     if (other !== undefined) continue;
     const identityOf = resultIdentities(run!.name, producer, { name: input.output, pattern });
     for (const [tree, files] of filesByTree.entries())
-      results.push({ ...identityOf(items[tree] ?? ''), files });
+      parts.push({
+        result: { ...identityOf(items[tree] ?? ''), files },
+        paths: files.map(([below]) => joinPath(destination, below)),
+        output: input.output,
+        cid: refs[at]![tree]!.cid,
+        part: round?.parts[at]?.[tree],
+      });
   }
-  return { ...layout, results };
+  return { ...layout, parts, results: parts.map(({ result }) => result) };
 }
 
 function* entriesOf(

@@ -8,7 +8,7 @@ import type { CellId, MemberId, NodeId, SessionId } from '../../core/lib/ids.ts'
 import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
-import type { LeaderHint, LinkReport, WorkMessage } from '../../protocol/messages.ts';
+import type { LeaderHint, LinkReport, Shortage, WorkMessage } from '../../protocol/messages.ts';
 import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/sessions/clock-poll.ts';
 import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
@@ -54,6 +54,7 @@ export interface WorkerHooks
   /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
   lostBlobs(): number;
   elastic?(): ElasticReport | undefined;
+  shortage?(): Shortage | undefined;
   /** Called with another node's hint about the current leader. */
   hinted(hint: LeaderHint): void;
   /** Called with the leader's reply to a keepalive. */
@@ -306,6 +307,12 @@ export class Worker {
     if (this.#session.state === 'open') this.#keepalive();
   }
 
+  /** Ends a back-off that a lack of disk space has caused. */
+  spaceFreed(): void {
+    this.#executions.spaceFreed();
+    this.offer();
+  }
+
   /** Requeues the execution that uses the most disk space, to make space for the Raft log. */
   endLargest(): void {
     this.#executions.endLargest();
@@ -435,6 +442,7 @@ export class Worker {
     const lostBlobs = this.#hooks.lostBlobs();
     const elastic = this.#hooks.elastic?.();
     const link = this.#hooks.link?.();
+    const shortage = this.#hooks.shortage?.();
     this.#executions.askForSpecs();
     this.#context.sendWork(this.#leader, {
       type: 'keepalive',
@@ -454,6 +462,7 @@ export class Worker {
       ...(queued.length > 0 && { queued }),
       ...(link && { link }),
       ...(exited.length > 0 && { exited }),
+      ...(shortage && { shortage }),
     });
   }
 

@@ -1,6 +1,7 @@
 /** Follows a run until it finishes, for `skein run` and `skein runs watch`. */
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../core/lib/assert.ts';
+import { streamingNotice } from '../../../core/text/streaming.ts';
 import { SkeinError, usageError } from '../../../errors.ts';
 import type { RunEventJson } from '../../../http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
@@ -146,6 +147,7 @@ class Follower {
   #paused = false;
   #canSkip: Promise<boolean> | undefined;
   #isCancelled = false;
+  #hasNotedStreaming = false;
 
   constructor(client: Client, io: CliIo, view: RunJson, options: FollowOptions) {
     this.#client = client;
@@ -190,6 +192,7 @@ class Follower {
       this.#printer.begin(this.#view, this.#tracker, loops);
       for await (const news of this.#news()) this.#show(news);
       await this.#readLogs();
+      this.#noteStreaming(this.#final ?? {});
       this.#printer.end();
       clearTimeout(timeout);
       const code = await this.#finish();
@@ -243,6 +246,7 @@ class Follower {
       case 'outage':
         return this.#printer.outage(news.notice, news.isNews);
       case 'progress':
+        this.#noteStreaming(news.report);
         return this.#printer.progress?.(news.report);
       case 'ended':
         this.#final = news.final;
@@ -269,6 +273,12 @@ class Follower {
     if (transition === undefined) return;
     if (this.#why.text !== '' && this.#tracker.counts.running > 0) this.#tellWhy(nothing);
     this.#printer.changed(transition, event);
+  }
+
+  #noteStreaming({ streams }: Pick<RunJson, 'streams'>): void {
+    if (streams !== true || this.#hasNotedStreaming) return;
+    this.#hasNotedStreaming = true;
+    this.#printer.notice(`note: ${streamingNotice(this.#view)}`);
   }
 
   #takeRunEvent(event: RunEventJson): void {

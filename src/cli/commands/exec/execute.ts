@@ -59,6 +59,7 @@ import { reviewShareItems } from './batches/share-items.ts';
 import { closingNotes } from './lookahead/closing-notes.ts';
 import { formatCommandLine, type CommandLine } from './lookahead/command-line.ts';
 import { lookAhead, type Lookahead } from './lookahead/lookahead.ts';
+import { confirmRest } from './streaming/confirm.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
@@ -237,6 +238,7 @@ function resume(
       await collectEarlier(io, client, batch, session.delivery, wanted);
       await session.delivery.placeAgain(wanted);
       await checkStdout(io, client, batch, wanted);
+      for (const runId of batch.runs.keys()) await confirmRest(session, runId);
       const { held, messages } = await uploading(io, client, (place) =>
         reviewShareItems(place, batch, wanted),
       );
@@ -311,10 +313,12 @@ async function run(session: Session, job: Job): Promise<number> {
   const { flags } = job;
   await hintAtShares(io, client, job.plan.local);
   const upload = new RunUpload(io, client, flags.requestKey === undefined);
-  const { spec, sent } = await compile(io, client, job, upload);
+  const stream = await session.openStream(job, upload);
+  const { spec: compiled, sent } = await compile(io, client, job, upload);
+  const spec = stream === undefined ? compiled : { ...compiled, delivers: true };
   if (flags.local === true) await prepareLocalRun(io, client, spec);
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
-  await upload.begin(spec, requestKey);
+  await (stream?.begin({ spec, sent }, requestKey) ?? upload.begin(spec, requestKey));
   const submit = async (): Promise<string> => {
     const submission = await adaptToNodes(session, job, spec);
     const { runId } = await upload

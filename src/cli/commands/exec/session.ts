@@ -19,6 +19,7 @@ import { Delivery } from './delivery/results.ts';
 import { say, resumeCommand, warnOfEditedInputs } from './batches/resume.ts';
 import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './delivery/stdout.ts';
+import { BatchStream } from './streaming/batch-stream.ts';
 import { cancelRun, watchRun } from './watch.ts';
 import { checkUnedited } from './batches/share-items.ts';
 import { changedTimesNote } from './delivery/changed-times.ts';
@@ -61,6 +62,7 @@ export class Session {
   /** Only a batch on a terminal has a progress line and a summary. */
   #progress: BatchProgress | undefined;
   #summary: string | undefined;
+  #stream: BatchStream | undefined;
   #isFollowing = false;
   #needsOtherCommand = false;
   #held: ReadonlySet<number> = new Set();
@@ -81,6 +83,7 @@ export class Session {
     const onProgress = (): void => {
       // Standard output may be a file that `--in` is about to send.
       if (this.#shortId !== undefined) this.#stdout.advance();
+      this.#stream?.advance();
     };
     this.delivery = new Delivery({ io, client, batch, home: io.cwd, onProgress });
     this.#stdout = new OrderedStdout(io, client, batch, numbers, this.delivery.staging.signal);
@@ -152,6 +155,14 @@ export class Session {
       line(io.stderr, `skein: to run the rest: ${resumeCommand(io)}`);
   }
 
+  /** Call this before any file is uploaded. Returns undefined if the job's run cannot stream. */
+  async openStream({ plan }: Job, upload: RunUpload): Promise<BatchStream | undefined> {
+    if (plan.local.items === undefined) return undefined;
+    const { io, client, batch, delivery } = this;
+    const init = { io, client, batch, delivery, stdout: this.#stdout, plan, upload };
+    return (this.#stream = await BatchStream.open(init));
+  }
+
   /**
    * Submits the run, follows it, delivers its results and returns the exit code.
    * @param submit Returns the ID of the run.
@@ -173,8 +184,15 @@ export class Session {
       ...layoutOfPlan(io.cwd, runId, job.invocation, job.plan, sent),
       withheldBits: withheldBits(this.submitted!),
     };
-    batch.add({ type: 'run', layout, foundMs: job.foundMs, packages: job.plan.packages });
+    batch.add({
+      type: 'run',
+      layout,
+      foundMs: job.foundMs,
+      packages: job.plan.packages,
+      requestKey: this.#stream?.requestKey,
+    });
     this.delivery.begin(layout);
+    this.#stream?.follow(runId);
     this.#stdout.advance();
     if (job.plan.local.items !== undefined && isLive(io, io.stderr))
       this.#progress = new BatchProgress({
@@ -193,7 +211,7 @@ export class Session {
         signal: this.signal,
         progress: this.#progress,
         onEnded: (module) => this.delivery.offer(module),
-      });
+      }).finally(() => this.#stream?.stop());
       return await (final === undefined
         ? this.#cancel(job, runId)
         : this.#conclude(job, runId, final));
@@ -238,6 +256,7 @@ export class Session {
     );
     await this.finish();
     if (flags.local === true) await this.#stdout.keepWaiting();
+    await this.#stream?.finish(view);
     return exitCodes.interrupted;
   }
 
@@ -261,6 +280,7 @@ export class Session {
     const command = typedCommand(invocation, flags, final.runId);
     await this.delivery.sweep({ action: flags.leftovers, command });
     const isComplete = await this.finish();
+    await this.#stream?.finish(final);
     const notes = [
       removedInputsNote(final.moduleList),
       changedTimesNote(this.delivery.changedTimes),

@@ -16,7 +16,12 @@ export const keep = defineCommand({
   async run({ io, write, flags, print }, run) {
     const body = { reason: flags.reason };
     const found = await write('POST /api/v1/runs/{run}:keep', { run, body });
-    if (found.missingFiles > 0)
+    if (found.streams === true)
+      line(
+        io.stderr,
+        'warning: this run did not fit on the nodes, so they keep only its record and logs, and no files of delivered items.',
+      );
+    else if (found.missingFiles > 0)
       line(
         io.stderr,
         `warning: no online node has ${formatCount(found.missingFiles, 'file')} of this run. Files that have already expired cannot be kept.`,

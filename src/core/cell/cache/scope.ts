@@ -80,6 +80,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'readerNode',
   'oneCopy',
   'watched',
+  'delivers',
   'given',
   'noCache',
   'repeats',

@@ -87,6 +87,7 @@ export function mergeRun(
   state.merging = mutant(state.hooks, 'interim-ending-notified') ? null : run;
   const startedAt = run.startedAt || other.startedAt;
   Object.assign(editRun(state, run), { hasFailed, spared, startedAt });
+  if (other.streams) editRun(state, run).streams = true;
   if (run.phase === 'queued' && startedAt !== 0) editRun(state, run).phase = 'running';
   if (homes.length > 1) setOrigins(state, own.number, homes);
   raiseFences(state, isReplaced ? run : other);

@@ -6,8 +6,9 @@ import { unreachable } from '../../lib/assert.ts';
 import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex, type NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { openNeeds, specOf } from '../state/accessors.ts';
+import { specOf } from '../state/accessors.ts';
 import { admissionProblem } from '../state/scheduling/admission.ts';
+import { mayBeAssigned } from '../streams/receivers.ts';
 import { declineClaim, failAttempt, loseClaim, requeueClaim } from './executions/attempts.ts';
 import { claimEnded } from './executions/claim-ended.ts';
 import { moduleEvent } from './finish.ts';
@@ -47,7 +48,7 @@ export function claimProblem(
   if (module === undefined) return 'unknown module';
   if (session === undefined) return 'unknown session';
   if (module.phase !== 'ready') return `the module is ${module.phase}`;
-  if (openNeeds(module) !== 0 && !mutant(state.hooks, 'claim-before-needs'))
+  if (!mayBeAssigned(module) && !mutant(state.hooks, 'claim-before-needs'))
     return 'its dependencies have not finished';
   if (module.notBefore > state.now) return 'its retry delay has not passed';
   const admission = admissionProblem(state, module);

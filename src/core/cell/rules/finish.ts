@@ -35,6 +35,7 @@ import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.
 import { leaveGroup, waitsForTurn } from '../state/scheduling/groups.ts';
 import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';
 import { oweFinalStatus } from '../../../features/notifications/core/statuses.ts';
+import { worksInRounds } from '../streams/receivers.ts';
 import { claimEnded } from './executions/claim-ended.ts';
 import { decideCleanUp } from './endings/clean-up.ts';
 import { decideRunResult } from './endings/run-result.ts';
@@ -203,6 +204,9 @@ function releaseChildren(state: CellState, parent: ModuleRecord, events: CellEve
       const child = modules[childList[c]!]!;
       const writable = editModule(state, child);
       writable.waitingOn--;
+      // A round that has not begun gives way to the publisher's ordinary start.
+      if (child.phase === 'ready' && child.waitingOn === 0 && worksInRounds(child))
+        setPhase(state, child, 'waiting', '');
       if (isOvertaken(child)) {
         stopAndSkip(state, child, events);
         ended.push(child.index);

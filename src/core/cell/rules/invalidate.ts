@@ -58,10 +58,15 @@ export function invalidateProblem(state: CellState, module: ModuleRecord): strin
   return presentHolders(state, module).length > 0 ? 'a live node still has its outputs' : '';
 }
 
-function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
+/** @param loss The sentence that says what was lost. */
+export function invalidateOne(
+  state: CellState,
+  module: ModuleRecord,
+  events: CellEvent[],
+  loss = lostText(state, module),
+): void {
   const { run } = module;
   const spec = specOf(module);
-  const loss = lostText(state, module);
   if (isAwaitedLeftOver(state, module))
     return failRun(state, run, sentence('lostLeftOver', { loss, module: spec.name }), events);
   if (spec.effectful)

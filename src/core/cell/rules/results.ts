@@ -8,6 +8,9 @@ import { mutant } from '../../lib/mutants.ts';
 import { foreignImage, isMixed, recordUse, REUSE_REQUESTED } from '../images/pins.ts';
 import { supports } from '../spec/level.ts';
 import { isForWorkers, liveFences, sessionOf, specOf } from '../state/accessors.ts';
+import { worksInRounds } from '../streams/receivers.ts';
+import { readRoundReport, ROUND_OUTPUT, type RoundReport } from '../streams/round-report.ts';
+import { endRound } from '../streams/round-result.ts';
 import {
   declineClaim,
   failAttempt,
@@ -83,6 +86,11 @@ function result(
   }
   if (isFinal(module.phase)) return endedBefore(state, module, item, events);
   if (item.generation !== module.generation || item.fence <= module.staleFence) return 'stale';
+  // After a takeover, a round may report to a cell that does not know yet that the run streams.
+  const isRound =
+    worksInRounds(module) ||
+    (specOf(module).publishes !== undefined && ROUND_OUTPUT in item.outcome.values);
+  if (item.outcome.ok && isRound) return roundResult(state, module, item, jitter, events);
   if (
     (item.fence !== 0 && item.fence === module.fence) ||
     isOneOfTwo(module, item.fence) ||
@@ -91,6 +99,32 @@ function result(
     return underLastFence(state, module, item, jitter, events);
   return underEarlierFence(state, module, item, events);
 }
+
+/** Handles the success of a publisher in a run that streams. Only its last round ends the module. */
+function roundResult(
+  state: CellState,
+  module: ModuleRecord,
+  item: KeyedResult,
+  jitter: number,
+  events: CellEvent[],
+): ResultVerdict {
+  if (item.fence === 0 || item.fence !== module.fence) return 'stale';
+  if (item.fence === module.countedFence) return 'duplicate';
+  // A claim from before the run began to stream has no report, and has published everything.
+  const report = readRoundReport(item.outcome.values) ?? WHOLE_PUBLICATION;
+  dropClaim(state, module, item.fence, true);
+  undoLoss(state, module);
+  if (!endRound(state, module, report, events)) return 'accepted';
+  const outcome = { ...item.outcome, values: {} };
+  return underLastFence(state, module, { ...item, outcome }, jitter, events);
+}
+
+const WHOLE_PUBLICATION: RoundReport = {
+  isLast: true,
+  published: [],
+  missing: [],
+  isShareFull: false,
+};
 
 /**
  * Handles a result for a module that has already ended. The result is ignored, but the log and the

@@ -1,4 +1,5 @@
-/** Encodes and decodes the run fields that levels 5 and 6 added, mostly for merges and upgrades. */
+/** Encodes and decodes the run fields that level 5 and later ones added, mostly for merges and upgrades. */
+import { TrailingFields } from '../../../records/trailing-fields.ts';
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
@@ -24,8 +25,11 @@ export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
   const { legacyKeyPrefix, turn, pauses, deferred, startedBy, tokenId, images } = run;
   const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
   const isMerged = run.hasFailed || run.spared.length > 0 || run.earlierRuns.length > 0;
-  const capped = run.slotsMax > 0 ? [run.slotsMax] : [];
-  const hasAll = isMerged || capped.length > 0;
+  const trailing = new TrailingFields<EncodedValue>([])
+    .row(run.slotsMax > 0, run.slotsMax)
+    .row(run.streams, run.streams)
+    .cut();
+  const hasAll = isMerged || trailing.length > 0;
   if (isPlain && !hasAll && startedBy === '' && images.length === 0 && run.cancelCode === '')
     return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
@@ -40,7 +44,7 @@ export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
       run.hasFailed,
       run.spared,
       run.earlierRuns,
-      ...capped,
+      ...trailing,
     ];
   if (run.cancelCode !== '')
     return [...fields, startedBy, encodePins(run), tokenId, run.cancelCode];
@@ -76,6 +80,7 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
     run.earlierRuns = textsOf(reader.list());
   }
   if (reader.remaining > 0) run.slotsMax = reader.count();
+  if (reader.remaining > 0) run.streams = reader.flag();
   run.user = userOf(run);
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));

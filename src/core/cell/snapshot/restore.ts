@@ -32,6 +32,7 @@ import {
   ALL_STATUSES_MASK,
 } from '../spec/limits.ts';
 import { indexWorkerClaim, tailsOf, initPhase } from '../state/mutate.ts';
+import { worksInRounds } from '../streams/receivers.ts';
 import { readMergeFields } from './merge-fields.ts';
 import {
   readBeginning,
@@ -805,7 +806,8 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
   // module of an earlier wave, has to run again.
   if (
     (module.phase === 'waiting' || module.phase === 'ready') &&
-    module.phase !== restPhase(module)
+    module.phase !== restPhase(module) &&
+    !(module.phase === 'ready' && worksInRounds(module))
   )
     throw damaged(`${where} is ${module.phase} with ${module.waitingOn} open dependencies`);
   if (isItem) deriveItem(module, where);

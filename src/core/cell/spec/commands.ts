@@ -961,6 +961,20 @@ export const commands = {
     recognisedBy: 'content',
     fields: { now, run, hasFailed: flag, reason },
   },
+  /** Makes a run stream, and begins those rounds of its publishers that are due. */
+  stream: { since: 9, ...newWork, recognisedBy: 'dueWork', fields: { now, run } },
+  /** Records that the client has saved the results of these items, so that their files are spent. */
+  delivered: {
+    since: 9,
+    ...newWork,
+    recognisedBy: 'content',
+    fields: {
+      now,
+      run,
+      items: list(struct({ module: count, hasSucceeded: flag }), ITEMS_PER_ENTRY_MAX),
+    },
+    request: { position: 28 },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

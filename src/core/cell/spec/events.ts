@@ -93,6 +93,8 @@ export type CellEvent =
   | { readonly type: 'queuePaused'; readonly on: boolean; readonly at: number }
   /** A run is no longer waiting for other runs of its concurrency group. */
   | (RunChange & { readonly type: 'runTurn' })
+  /** A run has begun to stream, some of its files were delivered, or its client has reported. */
+  | (RunChange & { readonly type: 'streamed' })
   /** A merge has added or changed a run. The run may be in any phase. */
   | {
       readonly type: 'runAdopted';

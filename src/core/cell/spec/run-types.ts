@@ -188,6 +188,16 @@ export interface Beginning {
   readonly beganMs: number;
 }
 
+/** Says which outputs of an item have reached their receiver, in a run that streams. */
+export interface DeliveryMark {
+  /** When the last of them was delivered, in wall-clock ms. */
+  readonly at: number;
+  /** The outputs whose files are spent, so that the nodes drop them. Their lists stay. */
+  readonly outputs: readonly string[];
+  /** Those of them that an earlier run has published, and this run has not found on the share yet. */
+  readonly unchecked: readonly string[];
+}
+
 /** The result of one execution. */
 export interface Outcome {
   readonly ok: boolean;
@@ -281,6 +291,8 @@ export interface Outcome {
    * order may differ between replicas.
    */
   readonly keepsOrder?: true;
+  /** Only the reducer sets this, from level 9 on (`core/cell/streams`). */
+  readonly delivery?: DeliveryMark;
   /** The digest of the packages that uv installed for a cached function. It exists from level 6 on. */
   readonly packages?: string;
   /** Identifies the versions of the secrets that the execution got, for its cache key. */

@@ -19,6 +19,8 @@ export const notes = {
     stored: 'its node lost a share: {why}',
     shown: 'requeued because its node lost a share: {why}',
   },
+  noSpace: { stored: 'requeued because its node lacks disk space: {why}' },
+  shareFull: { stored: 'the share is full' },
   released: { stored: 'the node handed it back', shown: 'requeued by its node' },
   contactLost: { stored: 'lost contact with its node' },
   fenced: {
@@ -278,6 +280,7 @@ export const reasons = {
 
 /** Descriptions of lost outputs, which notes and reasons quote. */
 export const losses = {
+  notOnShare: { stored: 'the published files of {module} are no longer on the share' },
   outputLost: {
     stored: 'output {outputs} of {module} is lost',
     shown: 'output {outputs} of {module} was lost',
@@ -298,6 +301,10 @@ export const losses = {
 
 /** Messages of errors that the reducer raises. Many also become the note of the module. */
 export const errors = {
+  leftUnpublished: { stored: '{loss}; run the pipeline again to make them' },
+  publisherFailed: {
+    stored: '{module} has failed, and the nodes have no space to keep the results',
+  },
   failed: { stored: '{module} failed' },
   failedWithCode: { stored: '{module} failed: {code}' },
   andMore: { stored: '{first}, and {count} more' },

@@ -187,6 +187,7 @@ const warnings: readonly SentenceCode[] = [
   'keepsRestarting',
   'resultRenamed',
   'resultDoubtful',
+  'leftUnpublished',
 ];
 
 /** Returns the warning that Skein has added to a module's note. */

@@ -92,6 +92,7 @@ export function* newRunInSlices(
     deferred: null,
     hasFailed: false,
     spared: none,
+    streams: false,
     modules,
     expansions: noExpansions,
     unconfirmed: new Set(),

@@ -458,6 +458,8 @@ export interface RunRecord {
    * had started with another list. This overrules their failure on a third side.
    */
   readonly spared: readonly number[];
+  /** Whether the files of each item are dropped once it is delivered (`streams/DESIGN.md`). */
+  readonly streams: boolean;
   /** The modules of the spec, followed by the items of each expansion. */
   readonly modules: readonly ModuleRecord[];
   /** The expansions by the position of their `foreach` module, in the order of their creation. */

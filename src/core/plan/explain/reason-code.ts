@@ -18,6 +18,8 @@ export const reasonCodes = [
   'apart',
   'again',
   'inputs',
+  /** The run streams, and the client or the share has yet to receive earlier results. */
+  'delivery',
   /** The module ran out of memory and now requests more. */
   'memory',
   'no-nodes',

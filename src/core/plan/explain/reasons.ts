@@ -34,8 +34,9 @@ import { formatSpan } from '../../text/duration.ts';
 import { commaList, formatList } from '../../text/list.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 import { sizeText } from '../../text/size.ts';
-import { arrivalOf, unfinishedLists } from '../../cell/state/requests/uploads.ts';
+import { arrivalOf, unfinishedLists, uploadOf } from '../../cell/state/requests/uploads.ts';
 import { absentSources } from '../absent-inputs.ts';
+import { deliveryReason, isShareFull, shareFullText } from './delivery.ts';
 import type { Reason } from './reason-code.ts';
 import { failedService } from './services.ts';
 import { nodeName, moduleLabel, onNode } from './format.ts';
@@ -88,6 +89,7 @@ export function admissionReasons(
     ...groupReason(state, module.run),
     ...pauseReasons(state, module.run, now),
     ...parallelReason(module.run),
+    ...deliveryReason(state, module),
     ...slotLimitReason(state, module),
     ...apartReasons(state, module, now, isRejectedBy),
     ...limitReasons(state, module, now),
@@ -186,6 +188,8 @@ function inputsText(state: CellState, module: ModuleRecord): string {
 }
 
 function uploadText(state: CellState, { run }: ModuleRecord): string {
+  if (uploadOf(state, run.requestKey)?.windows !== undefined)
+    return 'waits for the client to upload its files, which it does as earlier items are delivered';
   const left = unfinishedLists(state, run).reduce(
     (sum, list) => sum + list.count - list.arrived,
     0,
@@ -208,6 +212,7 @@ function barrierReason({ run, template }: ModuleRecord): Reason[] {
 
 function retryReason(module: ModuleRecord, now: number): Reason[] {
   if (module.notBefore <= now) return [];
+  if (isShareFull(module)) return [{ code: 'delivery', text: shareFullText(module) }];
   const { attempts } = specOf(module).retry;
   const after = afterText(module);
   if (module.inputsMissed > 0 && module.failures === 0)

@@ -5,6 +5,7 @@ import type { Limit } from '../../cell/spec/types.ts';
 import { specOf } from '../../cell/state/accessors.ts';
 import { limitsOf } from '../../cell/state/scheduling/permits.ts';
 import type { ModuleRecord } from '../../cell/state/state.ts';
+import { worksInRounds } from '../../cell/streams/receivers.ts';
 import { Heap } from '../../lib/collections/heap.ts';
 import { IndexedHeap } from '../../lib/collections/indexed-heap.ts';
 import { levelOf, OVERDUE, risesAt } from '../aging.ts';
@@ -79,7 +80,8 @@ export class Buckets {
     const best = queue.modules.peek()!;
     const level = levelOf(queue.priority, queue.since, now);
     const share = shareOf(run);
-    const pathMs = run.remainingMs[best.template]!;
+    // A round frees the space that further items need, so it goes before them.
+    const pathMs = worksInRounds(best) ? Number.MAX_SAFE_INTEGER : run.remainingMs[best.template]!;
     const same =
       queue.level === level &&
       queue.share === share &&

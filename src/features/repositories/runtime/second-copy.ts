@@ -1,9 +1,9 @@
 /** Stores the files of a build on a second node before it leaves the queue, in case the leader dies. */
 import { blobsOf, submittedBlobs } from '../../../core/cell/spec/files/files.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
+import { totalSize } from '../../../core/lib/total-size.ts';
 import type { Repositories } from '../../../ports/repositories.ts';
 import { copyToAny, type CopyToAnyRequest } from '../../../runtime/blobs/copy-to-any.ts';
-import { totalSize } from '../../../runtime/blobs/links/slow-nodes.ts';
 import { run } from '../../../runtime/flow.ts';
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 

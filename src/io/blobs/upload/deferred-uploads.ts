@@ -8,7 +8,8 @@ import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import type { BlobFile, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
-import { SkeinError } from '../../../errors.ts';
+import { totalSize } from '../../../core/lib/total-size.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
 import { cidOf } from '../../../protocol/blobs/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
@@ -17,7 +18,8 @@ import { UPLOAD_LISTS_MAX } from '../../../records/upload.ts';
 import { inParallel } from '../../in-parallel.ts';
 import { hashFile } from '../import-file.ts';
 import { OVERLAPPED_BYTES_MIN, OVERLAPPED_FILES_MIN } from '../limits.ts';
-import { Uploads } from '../uploads.ts';
+import { PACK_FILES_MAX } from '../pack.ts';
+import { sized, Uploads } from '../uploads.ts';
 import type { BlobClient } from './blob-client.ts';
 import {
   GROUPS_IN_FLIGHT,
@@ -34,6 +36,8 @@ const HASHING_LANES = 4;
 /** A blob of a list, with the local file that had its content, if that is known. */
 export interface ListedBlob extends NamedBlob {
   readonly file: string | undefined;
+  /** The content of a blob that the client has made itself. */
+  readonly bytes?: Uint8Array;
 }
 
 export interface UnsentList {
@@ -50,6 +54,13 @@ export class DeferredUploads extends Uploads {
   /** All files, including those that the node has taken, because it may fail before the run has them. */
   readonly #local = new Map<Cid, ListedBlob>();
   readonly #lists = new Map<Cid, readonly BlobFile[]>();
+  /** The lists and details of items that have several files. */
+  readonly #made = new Map<Cid, ListedBlob>();
+  /**
+   * When `putFiles` only hashes files of any number and size, because they do not fit on the node.
+   * It changes from `when-full` to `always` if the node refuses one.
+   */
+  defersAll: 'never' | 'when-full' | 'always' = 'never';
 
   constructor(node: BlobClient, cache: string, onHashed: (bytes: number, total: number) => void) {
     super(node, cache);
@@ -58,16 +69,31 @@ export class DeferredUploads extends Uploads {
   }
 
   override async putFiles(paths: readonly string[]): Promise<readonly NamedBlob[]> {
-    const named = await super.putFiles(paths);
+    const named = await this.#putOrHash(paths);
     for (const [at, { cid, size }] of named.entries())
       if (!this.#local.has(cid)) this.#local.set(cid, { cid, size, file: paths[at] });
     return named;
   }
 
-  protected override async putSized(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
-    const total = files.reduce((sum, { size }) => sum + size, 0);
-    const isLarge = total >= OVERLAPPED_BYTES_MIN || files.length >= OVERLAPPED_FILES_MIN;
-    if (!isLarge || files.length === 1) return super.putSized(files);
+  async #putOrHash(paths: readonly string[]): Promise<readonly NamedBlob[]> {
+    if (this.defersAll !== 'always')
+      try {
+        return await super.putFiles(paths);
+      } catch (error) {
+        if (this.defersAll === 'never' || !isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+        this.defersAll = 'always';
+      }
+    return this.#hash(sized(paths));
+  }
+
+  protected override putSized(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
+    const isLarge =
+      totalSize(files) >= OVERLAPPED_BYTES_MIN || files.length >= OVERLAPPED_FILES_MIN;
+    return !isLarge || files.length === 1 ? super.putSized(files) : this.#hash(files);
+  }
+
+  async #hash(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
+    const total = totalSize(files);
     const named: NamedBlob[] = [];
     const buffer = Buffer.allocUnsafe(BLOB_CHUNK_BYTES);
     let hashed = 0;
@@ -89,6 +115,28 @@ export class DeferredUploads extends Uploads {
     const named = await super.putTree(files);
     if (files.some(({ cid }) => this.#unsent.has(cid))) this.#lists.set(named.cid, files);
     return named;
+  }
+
+  override async putAllBytes(blobs: readonly Uint8Array[]): Promise<NamedBlob[]> {
+    const named = await super.putAllBytes(blobs);
+    for (const [at, blob] of named.entries())
+      this.#made.set(blob.cid, { ...blob, file: undefined, bytes: blobs[at]! });
+    return named;
+  }
+
+  /** Returns a blob of `putAllBytes`, with its content. */
+  madeBlob(cid: Cid): ListedBlob {
+    return this.#made.get(cid)!;
+  }
+
+  /** Returns the total size of the unsent files that the node lacks. */
+  async missingBytes(): Promise<number> {
+    const cids = [...this.#unsent];
+    let bytes = 0;
+    for (let first = 0; first < cids.length; first += PACK_FILES_MAX)
+      for (const cid of await this.#node.missing(cids.slice(first, first + PACK_FILES_MAX)))
+        bytes += this.#local.get(cid)!.size;
+    return bytes;
   }
 
   /** Whether any local file was stored or hashed. */
@@ -170,7 +218,11 @@ export async function sendMissing(
     void failures.set(cid, new SkeinError('OPTION_INVALID', why));
   const byCid = new Map(group.map((blob) => [blob.cid, blob]));
   const missing = byCid.size === 0 ? [] : await node.missing([...byCid.keys()]);
-  const files = missing.flatMap((cid) => {
+  const { made = [], others = [] } = Object.groupBy(missing, (cid) =>
+    byCid.get(cid)!.bytes ? 'made' : 'others',
+  );
+  await inParallel(made, async (cid) => void (await node.upload(byCid.get(cid)!.bytes!)));
+  const files = others.flatMap((cid) => {
     const { file, size } = byCid.get(cid)!;
     if (file === undefined) fail(cid, `the node that received ${cid} is no longer reachable`);
     return file === undefined ? [] : [{ cid, file, size }];

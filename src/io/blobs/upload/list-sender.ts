@@ -3,19 +3,16 @@
  * answer says where to continue, so files that were lost with a node are sent again. See
  * src/io/blobs/upload/DESIGN.md.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { outliersOf } from '../../../core/plan/batches/outliers.ts';
 import { errorMessage, SkeinError } from '../../../errors.ts';
 import { UPLOAD_FAILURES_MAX, UPLOAD_PROBLEM_LENGTH_MAX } from '../../../records/upload.ts';
 import type { UploadReport } from '../../../runtime/blobs/run-uploads.ts';
-import { UPLOAD_HEARTBEAT_MS, UPLOAD_SILENCE_MS } from '../../../runtime/blobs/upload-limits.ts';
+import { UPLOAD_HEARTBEAT_MS } from '../../../runtime/blobs/upload-limits.ts';
 import type { BlobClient } from './blob-client.ts';
 import { sendMissing, type ListedBlob, type UnsentList } from './deferred-uploads.ts';
 import { groupEnd, GROUPS_IN_FLIGHT } from './groups.ts';
+import { patiently } from './patience.ts';
 
-const RETRY_MS = 250;
-/** A request is repeated for `UPLOAD_SILENCE_MS`, and at least this often. */
-const ATTEMPTS_MIN = 3;
 /** The number of times in a row that the node may lack the same file after it was uploaded. */
 const RESENDS_MAX = 5;
 
@@ -29,6 +26,8 @@ export interface ListSenderInit {
   readonly isTransient: (error: unknown) => boolean;
   /** Receives the reason why one file is not uploaded. The other files still are. */
   readonly onFailure: (error: Error) => void;
+  /** Whether another sender continues after this error, so that the cluster must not learn of it. */
+  readonly isHandedOver?: (error: unknown) => boolean;
 }
 
 /** Positions count the files of all lists together. */
@@ -73,6 +72,11 @@ export class ListSender {
     return this.#blobs.length - this.#arrived;
   }
 
+  /** The number of the next report. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
   /** Sends the first report. Returns whether the run may be submitted before `send` has finished. */
   async announce(): Promise<boolean> {
     return (await this.#report()) !== undefined;
@@ -84,6 +88,7 @@ export class ListSender {
       await this.#sendAll();
     } catch (error) {
       this.#stop.abort(error);
+      if (this.#init.isHandedOver?.(error) === true) throw error;
       // If this report is lost too, the leader notices the silence.
       await this.#report(errorMessage(error)).catch(() => undefined);
       throw error;
@@ -193,19 +198,7 @@ export class ListSender {
     return open === -1 ? this.#blobs.length : this.#starts[open]! + arrived[open]!;
   }
 
-  /** Repeats a request while nodes restart or elect a leader. */
-  async #patiently<T>(request: () => Promise<T>): Promise<T> {
-    let deadline: number | undefined;
-    for (let attempts = 1; ; attempts++) {
-      this.#stop.signal.throwIfAborted();
-      try {
-        return await request();
-      } catch (error) {
-        deadline ??= performance.now() + UPLOAD_SILENCE_MS;
-        const isOver = attempts >= ATTEMPTS_MIN && performance.now() > deadline;
-        if (isOver || !this.#init.isTransient(error)) throw error;
-      }
-      await sleep(RETRY_MS);
-    }
+  #patiently<T>(request: () => Promise<T>): Promise<T> {
+    return patiently(request, this.#init.isTransient, this.#stop.signal);
   }
 }

@@ -25,9 +25,3 @@ export function withoutSlow(
 export function slowLast(nodes: readonly NodeId[], bytes: number, rateTo?: RateTo): NodeId[] {
   return [...new Set([...withoutSlow(nodes, bytes, rateTo), ...nodes])];
 }
-
-export function totalSize(files: Iterable<{ readonly size: number }>): number {
-  let bytes = 0;
-  for (const { size } of files) bytes += size;
-  return bytes;
-}

@@ -17,6 +17,7 @@ import type { ModuleExplanation, RunListOptions } from '../../api.ts';
 import { moduleLogs } from '../../logs/view.ts';
 import { packsNeeded, readableModule, withAllLogs, withValuesOfRuns } from '../../packs/filled.ts';
 import { runProgress } from '../../progress/view.ts';
+import { deliveryView } from '../views/delivery.ts';
 import { dryRun } from '../views/dry-run.ts';
 import { moduleExecutions, startTimesOf } from '../views/executions.ts';
 import { moduleExplanation, runExplanation } from '../views/explanations.ts';
@@ -111,6 +112,7 @@ export const runQueries = {
     (state) => ({ ...clusterRetention(state), overrides: recentOverrides(state) }),
     { since: 'retention' },
   ),
+  delivery: runQuery(deliveryView),
   hasRequestKey: query(fields({ key: text }), (state, { key }) => state.requests.has(key)),
   runBlobs: runQuery((_, run) => [...new Set(Array.from(blobRefs(run), ({ cid }) => cid))]),
   modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),

@@ -140,6 +140,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     name: run.spec.name,
     ...commandField(run.spec),
     ...(run.spec.watched === true && { watched: true }),
+    ...(run.streams && { streams: true }),
     phase: run.phase,
     status: statusOfRun(run.phase),
     submittedAt: run.submittedAt,
@@ -372,6 +373,7 @@ export function moduleView(
     // Clients take 0 for proof that a waiting module has never run.
     earlierExecutions: module.executions.length + (hasLostQueuedClaim(module) ? 1 : 0),
     files: outcome?.files ?? {},
+    ...(outcome?.delivery && { delivered: outcome.delivery.outputs }),
     holders: module.holders.map((holder) => ({
       node: nodeName(state, holder),
       nodeId: holder,

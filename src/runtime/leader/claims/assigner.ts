@@ -2,6 +2,9 @@
  * Sends committed claims to their nodes. A node first gets the run's specification if it lacks it.
  * The claims from one event loop turn are then batched into one message.
  */
+import { outputsOfPublisher, worksInRounds } from '../../../core/cell/streams/receivers.ts';
+import { planRound } from '../../../core/cell/streams/round-plan.ts';
+import type { RoundPart } from '../../../core/cell/streams/round-report.ts';
 import type { CellId, Fence, NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { checkpointFor } from '../../../core/cell/rules/executions/checkpoints.ts';
 import { isNeverRebuilt, presentHolders } from '../../../core/cell/state/files/copies.ts';
@@ -65,6 +68,8 @@ const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
 const ITEMS_PER_MESSAGE_MAX = 256;
 const MISREADS_BOOLEANS =
   'its node has an older version, which would test TRUE or FALSE in this row as text; upgrade that node, or declare the column as `boolean`';
+const LACKS_ROUNDS =
+  'its node has an older version, which cannot publish a run that streams; upgrade that node';
 
 interface Assignment {
   readonly item: AssignItem;
@@ -132,13 +137,15 @@ export class Assigner {
     session.assigned.set(fence, this.#context.now());
     const origin = this.#init.originOf?.(module);
     const level = Math.min(this.#context.level, this.#levelOf(session.node));
-    const claim = assignItemOf(state, module, fence, origin);
+    const claim = assignItemOf(state, module, fence, origin, session.shortage !== undefined);
     const isFirst =
       supports(level, 'firstExecutions') && this.#init.isFirstExecution?.(module) === true;
     const whole = withItemText(isFirst ? { ...claim, isFirstExecution: true } : claim);
     this.#pacer.count(whole.item?.text?.length ?? 0);
     if (!supports(level, 'booleanColumns') && testsBooleanCell(module, whole))
       return this.#init.refused(whole, MISREADS_BOOLEANS);
+    if (!supports(level, 'streams') && whole.round !== undefined)
+      return this.#init.refused(whole, LACKS_ROUNDS);
     const bytes = claimBytes(whole, level);
     if (typeof bytes === 'string') return this.#init.refused(whole, bytes);
     const mayShare = session.node !== this.#context.self && supports(level, 'longLists');
@@ -289,15 +296,18 @@ export function assignItemOf(
   module: ModuleRecord,
   fence: Fence,
   origin?: NodeId,
+  lacksSpace = false,
 ): AssignItem {
   const { run } = module;
   const spec = specOf(module);
+  // Only a round has unfinished dependencies, and it reads neither their values nor their results.
+  const isEarly = openNeeds(module) > 0 && worksInRounds(module);
   const needs = spec.needs.map((need) => {
-    if (spec.after?.includes(need) === true) return {};
+    if (isEarly || spec.after?.includes(need) === true) return {};
     return module.item === -1 ? valuesFor(run, spec, need) : valuesForItem(module, need);
   });
   const lost = lostSources(state, module);
-  const inputs = inputsOf(module, lost);
+  const inputs = isEarly ? [] : inputsOf(module, lost);
   const idempotencyKey = idempotencyKeyOf(state, module);
   const packages = reusablePackages(state, module, fence);
   const booleanColumns = booleanColumnsOf(state.level, run, spec);
@@ -320,7 +330,7 @@ export function assignItemOf(
       module.item === -1
         ? null
         : { template: module.template, number: module.item, source: itemSource(module) },
-    ...(lost.size > 0 || mayLackNeeds(module) || lacksRowsToPublish(module)
+    ...(!isEarly && (lost.size > 0 || mayLackNeeds(module) || lacksRowsToPublish(module))
       ? { needEnds: needEndsOf(state, module, lost) }
       : {}),
     ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
@@ -330,6 +340,7 @@ export function assignItemOf(
     ...(spec.publishes &&
       supports(state.level, 'leftovers') && { inputItems: inputItemsOf(module, lost) }),
     ...(booleanColumns.length > 0 && { booleanColumns }),
+    ...(worksInRounds(module) && roundFields(state, module, lost, lacksSpace)),
     ...(packages.length > 0 && { reusablePackages: packages }),
     ...((spec.action.type === 'bundle' || spec.action.type === 'python') && {
       submitter: submitterOf(state, run),
@@ -351,6 +362,27 @@ function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesR
       .filter((source) => source.phase === 'succeeded' && !lost.has(source))
       .flatMap(({ outcome }) => own(outcome?.files, input.output) ?? []);
   });
+}
+
+/** Replaces the inputs of a publisher with those of its next round. */
+function roundFields(
+  state: CellState,
+  publisher: ModuleRecord,
+  lost: ReadonlySet<ModuleRecord>,
+  lacksSpace: boolean,
+): Pick<AssignItem, 'inputs' | 'inputItems' | 'round'> {
+  const { isLast, items } = planRound(state, publisher, lost, lacksSpace);
+  const declared = filesOf(specOf(publisher)).inputs;
+  const inputs = isLast ? inputsOf(publisher, lost) : declared.map((): FilesRef[] => []);
+  const inputItems = isLast ? inputItemsOf(publisher, lost) : declared.map((): string[] => []);
+  const parts = declared.map((): RoundPart[] => []);
+  for (const { input, output } of outputsOfPublisher(publisher)) {
+    const planned = items.get(input)!;
+    inputs[input] = planned.map(({ item }) => own(item.outcome!.files, output)!);
+    inputItems[input] = planned.map(({ item }) => itemName(item));
+    parts[input] = planned.map(({ item, task }) => ({ module: item.index, task }));
+  }
+  return { inputs, inputItems, round: { isLast, parts } };
 }
 
 /** Names the item that has made each of a publisher's own inputs, in the order of `inputsOf`. */

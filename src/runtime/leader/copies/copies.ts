@@ -30,6 +30,7 @@ import {
 } from '../../../core/cell/state/state.ts';
 import type { HolderItem, LostItem, ResultItem } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
+import { totalSize } from '../../../core/lib/total-size.ts';
 import type { Routine } from '../../routine.ts';
 import type { CopyOrder } from '../../blobs/copy-order.ts';
 import { CheckpointIntake, type CheckpointOf } from '../results/checkpoint-intake.ts';
@@ -52,7 +53,7 @@ import {
   LOSS_GRACE_MIN_MS,
 } from '../../blobs/limits.ts';
 import { UntrackedCopies } from './untracked-copies.ts';
-import { slowLast, totalSize } from '../../blobs/links/slow-nodes.ts';
+import { slowLast } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { producersFor } from '../../../core/cell/state/lists/same-row.ts';
 

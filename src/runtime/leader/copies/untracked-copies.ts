@@ -31,6 +31,7 @@ import { withoutUnsent } from '../../../core/cell/state/requests/uploads.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { trimOldest } from '../../../core/lib/collections/trim-oldest.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
+import { totalSize } from '../../../core/lib/total-size.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Routine } from '../../routine.ts';
 import type { CopyRequests } from '../../blobs/copy-requests.ts';
@@ -44,7 +45,7 @@ import {
   UNTRACKED_QUEUE_MAX,
   UNTRACKED_ATTEMPTS_MAX,
 } from '../../blobs/limits.ts';
-import { slowLast, totalSize, type RateTo } from '../../blobs/links/slow-nodes.ts';
+import { slowLast, type RateTo } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { isWorkerHolder } from '../../../core/lib/worker-ids.ts';
 import type { SpreadCopies } from '../repair/spread-copies.ts';

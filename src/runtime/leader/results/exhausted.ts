@@ -6,8 +6,24 @@
  * A node that has no space for one image reports IMAGE_UNAVAILABLE instead, and keeps offering its
  * slots. That is requeued in the same way, and has the same limit. So is PACKAGES_UNAVAILABLE.
  */
-import { moduleAt, type CellState } from '../../../core/cell/state/state.ts';
+import { matchOf } from '../../../core/cell/rules/every-node/matching-nodes.ts';
+import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
+import { filesOf } from '../../../core/cell/spec/files/files.ts';
+import type { ModuleError } from '../../../core/cell/spec/run-types.ts';
+import { sentence } from '../../../core/cell/spec/sentences.ts';
+import { childrenOf, moduleName, specOf } from '../../../core/cell/state/accessors.ts';
+import { intermediateFiles } from '../../../core/cell/state/files/copies.ts';
+import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { ResultItem } from '../../../core/cell/spec/types.ts';
+import {
+  canStream,
+  hasReceiver,
+  outputsOfPublisher,
+} from '../../../core/cell/streams/receivers.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { sizeText } from '../../../core/text/size.ts';
+import { INPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
 
 /**
  * After this many executions have ended in NODE_EXHAUSTED, the failure is attributed to the module
@@ -15,12 +31,22 @@ import type { ResultItem } from '../../../core/cell/spec/types.ts';
  */
 export const EXHAUSTED_MAX = 4;
 
+/** Returns the quota of a node's blobs, or undefined if the node has not reported it. */
+type QuotaOf = (node: NodeId) => number | undefined;
+
 /**
  * Returns the result to record, converting repeated node exhaustion into a failure of the module.
  */
-export function attributeExhaustion(state: CellState, item: ResultItem): ResultItem {
+export function attributeExhaustion(
+  state: CellState,
+  item: ResultItem,
+  quotaOf: QuotaOf = () => undefined,
+): ResultItem {
   const { outcome } = item;
   if (outcome.error === null) return item;
+  const oversized = oversizedInputsError(state, item, quotaOf);
+  if (oversized !== undefined)
+    return { ...item, outcome: { ...outcome, values: {}, error: oversized } };
   const isPin = ['IMAGE_UNAVAILABLE', 'PACKAGES_UNAVAILABLE'].includes(outcome.error.code);
   if (!isPin && (outcome.error.code !== 'NODE_EXHAUSTED' || outcome.tail === '')) return item;
   const module = moduleAt(state, item.run, item.module);
@@ -33,10 +59,51 @@ export function attributeExhaustion(state: CellState, item: ResultItem): ResultI
     const error = { ...outcome.error, code: 'NODE_EXHAUSTED' };
     return { ...item, outcome: { ...outcome, error, tail: outcome.tail || `${error.message}\n` } };
   }
-  const message = `${outcome.error.message} (the module was already requeued ${before.length} times for this reason)`;
+  const isSpace = outcome.error.message.startsWith(sentence('noSpace', { why: '' }));
+  const cause = isSpace
+    ? outcome.error.message.slice(sentence('noSpace', { why: '' }).length)
+    : outcome.error.message;
+  const message = `${isSpace ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)`;
   // Use the code that the module would get if its command had failed, or if its outputs could not
   // be stored.
   const ownCode = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';
   const code = isPin ? outcome.error.code : ownCode;
   return { ...item, outcome: { ...outcome, error: { code, message } } };
+}
+
+/** Names what keeps the results of a `foreach` module's items on the nodes, if anything does. */
+function holderText(item: ModuleRecord): string {
+  const { run, template } = item;
+  if (item.item === -1 || filesOf(specOf(item)).outputs.length === 0) return '';
+  const consumer = childrenOf(run, template).find((child) =>
+    intermediateFiles(specOf(child)).some(({ module }) => module === template),
+  );
+  if (consumer === undefined && hasReceiver(item)) return '';
+  const until = consumer === undefined ? 'the run ends' : `${moduleName(consumer)} has read them`;
+  return `the results of all items of ${specOf(item).name} must fit on the nodes until ${until}: `;
+}
+
+/** Returns the error for inputs that no member could ever store. An offline member may have the space. */
+function oversizedInputsError(
+  state: CellState,
+  { run, module: index, outcome }: ResultItem,
+  quotaOf: QuotaOf,
+): ModuleError | undefined {
+  const bytes = outcome.values[INPUT_BYTES_OUTPUT];
+  const module = moduleAt(state, run, index);
+  if (typeof bytes !== 'number' || outcome.error?.code !== 'NODE_EXHAUSTED' || module === undefined)
+    return undefined;
+  // A publisher that has more than fits is about to get its results in rounds.
+  if (!module.run.streams && outputsOfPublisher(module).length > 0 && canStream(state, module.run))
+    return undefined;
+  const { requirement } = module;
+  if (offlineNodes(state).some(({ nodeId }) => matchOf(state, nodeId, requirement) !== 'no'))
+    return undefined;
+  const able = [...state.sessions.values()].filter((session) => sessionFits(session, requirement));
+  const largest = Math.max(0, ...able.map(({ nodeId }) => quotaOf(nodeId) ?? Infinity));
+  if (bytes <= largest) return undefined;
+  return {
+    code: 'MODULE_INPUT',
+    message: `its inputs have ${sizeText(bytes)}, but the largest --blob-quota of the nodes that could run it is ${sizeText(largest)}; raise that, or add a node with a larger disk`,
+  };
 }

@@ -13,7 +13,7 @@ import type {
 } from '../../../core/lib/ids.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../../core/cell/spec/types.ts';
-import type { WorkMessage } from '../../../protocol/messages.ts';
+import type { Shortage, WorkMessage } from '../../../protocol/messages.ts';
 import type { GpuHolder } from '../../../records/gpus.ts';
 import type { Transfer } from '../../paced-sender.ts';
 import type { ElasticReport } from '../../../records/automation/elastic.ts';
@@ -80,6 +80,10 @@ export interface SoftSession {
   /** The number of the newest keepalive, or 0 before the first. `elastic` is from that one. */
   sequence: number;
   elastic?: ElasticReport | undefined;
+  /** Set while the node lacks disk space. */
+  shortage?: Shortage | undefined;
+  /** The node's quota for blobs, once it has reported a shortage. */
+  quotaBytes?: number;
 }
 
 /**
@@ -199,10 +203,12 @@ export class LeaderSessions {
       sequence,
       elastic,
       link,
+      shortage,
     }: Extract<WorkMessage, { type: 'keepalive' }>,
     now: number,
   ): void {
-    if (sequence > session.sequence) Object.assign(session, { sequence, elastic });
+    if (sequence > session.sequence) Object.assign(session, { sequence, elastic, shortage });
+    if (shortage !== undefined) session.quotaBytes = shortage.quotaBytes;
     const isFetching = new Set(fetching);
     const fetchedAt = new Map<Fence, number>();
     // Skip the scan in the common case that the node is fetching nothing.

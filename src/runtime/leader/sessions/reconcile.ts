@@ -1,4 +1,5 @@
 /** Compares the executions that a worker reports with its claims in the log. */
+import { mayBeAssigned } from '../../../core/cell/streams/receivers.ts';
 import type { Fence, NodeId } from '../../../core/lib/ids.ts';
 import { childrenOf, openNeeds, specOf } from '../../../core/cell/state/accessors.ts';
 import { isLeftToOthers } from '../../../core/cell/state/lineage/remote-executions.ts';
@@ -71,7 +72,7 @@ export function reconcile(
   const late: RunningClaim[] = [];
   for (const [fence, module] of record.claims) {
     if (reported.has(fence) || (session.assigned.get(fence) ?? -Infinity) > before) continue;
-    if (openNeeds(module) === 0 && !isLeftToOthers(state, module)) assign.push({ module, fence });
+    if (mayBeAssigned(module) && !isLeftToOthers(state, module)) assign.push({ module, fence });
     else late.push({ run: module.run.number, module: module.index, fence });
   }
   return { assign, late, stop };

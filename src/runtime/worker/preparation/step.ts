@@ -51,6 +51,7 @@ export interface Prepared {
 
 /** The execution ends without starting. Later steps do not run, and no wrapper is called. */
 export interface StepFailure {
+  readonly values?: Outcome['values'];
   readonly error: ModuleError;
   /** The text for the module's log. */
   readonly tail?: string;

@@ -167,6 +167,8 @@ function compare(
     case 'forgetSummary':
     case 'upload':
     case 'uploadFailed':
+    case 'stream':
+    case 'delivered':
     case 'expire':
     case 'backfill':
     case 'backfillCancel':

@@ -91,6 +91,8 @@ export type Entry =
       readonly layout: Layout;
       readonly foundMs: number;
       readonly packages?: Packaging['packages'];
+      /** Set if the run may stream. It confirms the run's items. */
+      readonly requestKey?: string | undefined;
     }
   | { readonly type: 'pins'; readonly runId: string; readonly pins: readonly PinnedPackages[] }
   /** Precedes the move of a result to `path`, or without `placement` to the other directory. */

@@ -9,6 +9,8 @@ import { errorMessage, tryOr, usageError } from '../../../../errors.ts';
 import { cacheRoot } from '../../../../io/paths.ts';
 import { line, type CliIo } from '../../../io.ts';
 import { EXEC_BATCHES_KEPT_MAX } from '../../../limits.ts';
+import { syncDescriptor, syncPath } from '../delivery/durable-paths.ts';
+import { upwardsFrom } from '../inputs/sent-tree.ts';
 
 /** The size of all complete journals that are kept, and likewise of the others with their spools. */
 const KEPT_BYTES_MAX = 2 ** 30;
@@ -17,6 +19,8 @@ const KEPT_MS_MAX = 30 * 24 * 60 * 60 * 1000;
 /** The extension changes with the format, so that no version reads another's journal. */
 const EXTENSION = '.v1';
 const SPOOL = '.stdout';
+/** A directory for the large outputs of a streaming run, each until it is its turn. */
+const OUTPUTS = '.outputs';
 const NEWLINE = 0x0a;
 
 export interface StoredBatch {
@@ -30,6 +34,7 @@ export class Journal {
   readonly #file: string;
   /** It is undefined once the journal is closed or has failed. */
   #files: { readonly entries: number; readonly spool: number } | undefined;
+  #directorySync: Promise<unknown> | undefined;
   spoolBytes = 0;
 
   /** A journal that cannot be written draws a warning, and is then ignored. */
@@ -84,11 +89,25 @@ export class Journal {
     return bytes;
   }
 
+  /** Returns the path of a large output. The file exists only if it is complete and synced. */
+  outputPath(cid: string): string {
+    return path.join(this.#file + OUTPUTS, cid);
+  }
+
+  /** Makes the entries and the spool durable. */
+  async sync(): Promise<void> {
+    if (this.#files === undefined) throw new Error(`${this.#file} cannot be written`);
+    await Promise.all(Object.values(this.#files).map(syncDescriptor));
+    this.#directorySync ??= Promise.all(upwardsFrom(path.dirname(this.#file)).map(syncPath));
+    await this.#directorySync;
+  }
+
   /** @param isComplete Whether nothing is left to run or to write. */
   close(isComplete: boolean): void {
     for (const descriptor of Object.values(this.#files ?? {})) fs.closeSync(descriptor);
     this.#files = undefined;
-    if (isComplete) tryOr(() => fs.rmSync(this.#file + SPOOL), undefined);
+    for (const suffix of isComplete ? [SPOOL, OUTPUTS] : [])
+      tryOr(() => fs.rmSync(this.#file + suffix, { recursive: true }), undefined);
   }
 
   remove(): void {
@@ -170,7 +189,8 @@ function prune(directory: string): void {
     const newer = (spool === undefined ? complete : unfinished)!;
     const isExpired = Date.now() - stats.mtimeMs > KEPT_MS_MAX;
     if (++newer.count >= EXEC_BATCHES_KEPT_MAX || newer.bytes > KEPT_BYTES_MAX || isExpired)
-      for (const each of [file, file + SPOOL]) fs.rmSync(each, { force: true });
+      for (const each of [file, file + SPOOL, file + OUTPUTS])
+        fs.rmSync(each, { force: true, recursive: true });
     newer.bytes += stats.size + (spool?.size ?? 0);
   }
 }

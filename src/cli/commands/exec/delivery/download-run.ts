@@ -10,6 +10,7 @@ import { TerminalOutput } from '../../../../terminal/output.ts';
 import type { Client } from '../../../../client/client.ts';
 import { backUpExisting } from '../../../download/backup-file.ts';
 import { ensureDirectory } from '../../../../client/download/save-file.ts';
+import { reportDelivered } from '../../../download/delivered.ts';
 import { savingFiles } from '../../../download/saving-files.ts';
 import { Trees } from '../../../../client/download/trees.ts';
 import { exitCodes, type ExitCode } from '../../../exit-codes.ts';
@@ -55,14 +56,16 @@ export async function downloadExecRun(io: CliIo, client: Client, run: ExecRun): 
     const layout = await storedLayout(view.runId, spec, folder, new Trees(client, signal));
     delivery.begin(layout);
     const modules = view.moduleList.filter(({ name }) => only?.has(name) !== false);
-    await delivery.complete(modules.filter(({ status }) => /completed|failed/.test(status)));
+    const kept = modules.filter(({ delivered }) => delivered === undefined);
+    await delivery.complete(kept.filter(({ status }) => /completed|failed/.test(status)));
     const numbers = layout.tasks.map(({ number }) => number).filter((at) => batch.ended.has(at));
     if (numbers.some((number) => batch.ended.get(number)!.stdout !== undefined))
       await saveStdout(numbers);
     await delivery.sweep({ action: run.leftovers, command: storedCommand(spec, layout) });
     delivery.report();
     line(io.stderr, `Downloaded ${formatCount(batch.results.size, 'file')} to ${folder}`);
-    return delivery.hasLostResults ? exitCodes.runFailed : exitCodes.ok;
+    const hasDelivered = reportDelivered(io, view, modules);
+    return delivery.hasLostResults || hasDelivered ? exitCodes.runFailed : exitCodes.ok;
   }).finally(() => delivery.close());
 }
 

@@ -24,6 +24,7 @@ import type { Staging } from '../../../download/staging.ts';
 import { line, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
 import type { Batch, Placement, Writer } from '../batches/batch.ts';
+import { DurablePaths } from './durable-paths.ts';
 import { nameOf, type SentFile } from './layout.ts';
 import { applyAccess, type FileAccess } from './file-access.ts';
 
@@ -64,13 +65,19 @@ export class Placer {
   hasFailedWrites = false;
   readonly #init: PlacerInit;
   readonly #staging: Staging;
+  /** The files that were placed, set aside or changed. */
+  readonly written = new DurablePaths();
   /** The relative paths of all results and their parents, by `foldedPath`. */
   readonly #spellings = new Map<string, Set<string>>();
 
   constructor(init: PlacerInit, staging: Staging) {
     this.#init = init;
     this.#staging = staging;
-    for (const target of init.batch.results.keys()) this.#similarTo(target);
+    for (const [target, { placement }] of init.batch.results) {
+      this.#similarTo(target);
+      // A process that was killed has not synced its last results.
+      this.written.add(placement?.real ?? target);
+    }
   }
 
   /**
@@ -128,6 +135,7 @@ export class Placer {
     try {
       if (!(await isAsSent(original))) return `${failure}, because the file has changed meanwhile`;
       fs.chmodSync(original.path, mode);
+      this.written.add(original.path);
       return undefined;
     } catch (error) {
       return `${failure}: ${errorMessage(error)}`;
@@ -148,6 +156,7 @@ export class Placer {
           break;
     }
     await moveFile(staged, to);
+    this.written.add(to);
   }
 
   /** Describes the results that are not in their place, and the identical ones that were merged. */
@@ -250,6 +259,7 @@ export class Placer {
     if (how.replaced === 'same') fs.rmSync(staged);
     else await moveFile(staged, how.real ?? target, access);
     if (link !== undefined && original === undefined) this.made.add(target);
+    this.written.add(how.real ?? target);
   }
 
   async #createDirectory(directory: string): Promise<void> {

@@ -1,13 +1,14 @@
 /** Downloads the files that the commands of `skein exec` created or changed, as each one finishes. */
 import path from 'node:path';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
+import { totalSize } from '../../../../core/lib/total-size.ts';
 import { formatCount } from '../../../../core/text/count.ts';
 import { firstLines } from '../../../../core/text/list.ts';
 import { errorMessage, isSkeinError, usageError } from '../../../../errors.ts';
 import type { ModuleJson } from '../../../../http/views/runs.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
 import type { DownloadFile } from '../../../../io/results/result-tree.ts';
-import type { Client } from '../../../../client/client.ts';
+import { isTransient, type Client } from '../../../../client/client.ts';
 import { GroupQueue } from '../../../download/group-queue.ts';
 import { ensureDirectory, FileSaver } from '../../../../client/download/save-file.ts';
 import { Staging } from '../../../download/staging.ts';
@@ -22,6 +23,7 @@ import {
   type RunTask,
   type SentFile,
 } from './layout.ts';
+import { Originals } from './originals.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
@@ -33,6 +35,8 @@ import { recordStamp, type StampReport } from '../batches/share-items.ts';
 const PROBLEMS_SHOWN_MAX = 10;
 /** The number of items that are downloaded together when the run has ended. */
 const GROUP_MAX = 500;
+/** The time before an item of a streaming run is downloaded again after an error. */
+const RETRY_MS = 2000;
 
 /** A command that has ended. */
 export type Finished = Pick<ModuleJson, 'name' | 'phase' | 'files'> & StampReport;
@@ -69,8 +73,18 @@ export class Delivery {
   readonly #placer: Placer;
   /** An item that cannot be delivered during the run is left to `complete`, which reports why. */
   readonly #queue = new GroupQueue<Announced>((group) =>
-    this.#deliverEarly(group).catch(() => undefined),
+    this.#deliverEarly(group).then(
+      () => this.#noteUnsaved(group, undefined),
+      (error: Error) => this.#noteUnsaved(group, error),
+    ),
   );
+  /** The offered items that could not be delivered, each with its last error and when that was. */
+  readonly #unsaved = new Map<string, { readonly error: Error | undefined; readonly at: number }>();
+  /** Those of them that replace the input of another item. */
+  readonly #postponed = new Map<string, Listed>();
+  /** The items of which an earlier attempt may have staged some files. */
+  readonly #repeated = new Set<string>();
+  readonly #originals: Originals;
   readonly #offered = new Set<string>();
   readonly #lost: string[] = [];
   /** Results are placed by one item at a time. */
@@ -81,6 +95,11 @@ export class Delivery {
     this.#init = init;
     this.staging = new Staging(init.io, init.client, init.stagesIn ?? init.home);
     this.#placer = new Placer(init, this.staging);
+    this.#originals = new Originals({
+      io: init.io,
+      home: init.stagesIn ?? init.home,
+      sync: () => this.sync(),
+    });
     for (const { layout } of init.batch.runs.values()) this.#allow(layout);
   }
 
@@ -127,6 +146,48 @@ export class Delivery {
     if (!this.#run.tasks.has(finished.name) || this.#offered.has(finished.name)) return;
     this.#offered.add(finished.name);
     this.#queue.add(finished);
+  }
+
+  /**
+   * Like `offer`, but repeats an attempt that has failed, because a run that streams cannot end
+   * before that succeeds. Returns what keeps the item from being delivered, if that is known.
+   */
+  offerAgain(finished: Announced): 'postponed' | Error | undefined {
+    const { name } = finished;
+    const last = this.#unsaved.get(name);
+    if (last === undefined) {
+      this.offer(finished);
+      return undefined;
+    }
+    const postponed = this.#postponed.get(name);
+    if (postponed !== undefined && this.#replacesOtherInput(postponed)) return 'postponed';
+    if (postponed !== undefined || performance.now() - last.at >= RETRY_MS) {
+      this.#unsaved.delete(name);
+      this.#postponed.delete(name);
+      this.#repeated.add(name);
+      this.#queue.add(finished);
+    }
+    // The cluster makes a lost result again.
+    return isLost(last.error) || isTransient(last.error) ? undefined : last.error;
+  }
+
+  #noteUnsaved(group: readonly Announced[], error: Error | undefined): void {
+    for (const { name } of group)
+      if (!this.#init.batch.ended.has(this.#run.tasks.get(name)!.number))
+        this.#unsaved.set(name, { error, at: performance.now() });
+  }
+
+  /** Makes the results that are in place or set aside durable. */
+  async sync(): Promise<void> {
+    // An item counts as ended just before its result replaces its input.
+    await this.#placing;
+    await this.#placer.written.sync();
+  }
+
+  /** Leaves most of this disk to the results and to a node on it, from now on. */
+  limitOriginals(): Promise<void> {
+    this.#originals.isStreaming = true;
+    return this.#originals.makeRoom(0);
   }
 
   /**
@@ -255,11 +316,16 @@ export class Delivery {
     );
     const listed: Listed[] = [];
     for (const finished of group) listed.push(await this.#list(finished, trees));
-    const ready = listed.filter((each) => isFinal || !this.#replacesOtherInput(each));
+    const { ready = [], postponed = [] } = Object.groupBy(listed, (each) =>
+      isFinal || !this.#replacesOtherInput(each) ? 'ready' : 'postponed',
+    );
+    for (const each of postponed) this.#postponed.set(each.finished.name, each);
     const files = ready.flatMap(({ changes }) => changes.flatMap(({ file }) => file ?? []));
     const stdouts = ready.flatMap(({ finished }) => stdoutOf(finished) ?? []);
+    await this.#originals.makeRoom(totalSize(files));
+    const isFirstAttempt = isEarly && !group.some(({ name }) => this.#repeated.has(name));
     await Promise.all([
-      isEarly ? this.staging.add(files, true) : this.staging.addMissing(files),
+      isFirstAttempt ? this.staging.add(files, true) : this.staging.addMissing(files, isEarly),
       spoolStdout(client, batch, stdouts, signal),
     ]);
     return ready;
@@ -372,6 +438,20 @@ export class Delivery {
       else if (!isBytecode(change.target)) await this.#placer.putAside(staged, change.writer);
     }
     end();
+    for (const change of changes) this.#noteOriginal(change);
+  }
+
+  /** The original of a file that other items were sent too always stays, since they may change it. */
+  #noteOriginal({ target, original }: Change): void {
+    const { readers, shared } = this.#run;
+    const { replaced, kept } = this.#init.batch.results.get(target)?.placement ?? {};
+    if (
+      original &&
+      replaced === 'input' &&
+      readers.get(target)?.length === 1 &&
+      !shared.has(target)
+    )
+      this.#originals.add(kept!, original.size);
   }
 
   /** Where the system does not allow symlinks, a symlink to a file becomes a copy. */

@@ -1,5 +1,16 @@
 /** Writes the redirected standard output of `skein exec`, in the order of the items. */
-import { fstatSync, ftruncateSync } from 'node:fs';
+import {
+  createReadStream,
+  existsSync,
+  fstatSync,
+  ftruncateSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+} from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import * as path from 'node:path';
 import { Writable } from 'node:stream';
 import { errorMessage, isSkeinError, tryOr, usageError } from '../../../../errors.ts';
 import { PACKED_BYTES_MAX } from '../../../../io/blobs/pack.ts';
@@ -9,11 +20,14 @@ import { readPack, waitForBlobQuietly } from '../../../../client/download/downlo
 import { hasColour, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
 import type { Batch, OutputFile, StdoutRef } from '../batches/batch.ts';
+import { syncDescriptor, syncPath } from './durable-paths.ts';
 
 /** The number of small outputs in one request or write. They cannot exceed a pack's size. */
 const PACKED_MAX = 200;
 /** Beyond this size of the spool, small outputs stay in the cluster until it is their turn. */
 const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
+/** A large output waits here only if the disk has this many times its size free. */
+const KEPT_OUTPUT_FACTOR = 4;
 const SPOOL_READ_BYTES = 1024 * 1024;
 const NEWLINE = 0x0a;
 
@@ -28,6 +42,8 @@ export class OrderedStdout {
   #next = 0;
   #writing: Promise<void> | undefined;
   #failure: unknown;
+  /** The large outputs that are being copied to the journal's directory, by CID. */
+  readonly #keeping = new Set<string>();
 
   /** @param numbers The items of the batch, in order. */
   constructor(
@@ -63,10 +79,18 @@ export class OrderedStdout {
   async finish(): Promise<void> {
     this.advance();
     while (this.#writing !== undefined) await this.#writing;
-    const failure = this.#failure;
     this.#terminal?.end();
-    // A closed pipe is not an error, as in `skein exec … | head`.
-    if (failure === undefined || (failure as NodeJS.ErrnoException).code === 'EPIPE') return;
+    this.throwIfFailed();
+  }
+
+  /** Whether the reader has closed the pipe, as in `skein exec … | head`. That is not an error. */
+  get isDiscarded(): boolean {
+    return (this.#failure as NodeJS.ErrnoException | undefined)?.code === 'EPIPE';
+  }
+
+  throwIfFailed(): void {
+    const failure = this.#failure;
+    if (failure === undefined || this.isDiscarded) return;
     if (isSkeinError(failure) || this.#signal.aborted) throw failure;
     throw usageError(`Cannot write standard output: ${errorMessage(failure)}`);
   }
@@ -82,6 +106,30 @@ export class OrderedStdout {
       for await (const bytes of this.#contentOf(ref)) journal.spool(bytes);
       batch.add({ type: 'spooled', offsets: { [ref.cid]: offset } });
     }
+  }
+
+  /**
+   * Makes sure that the cluster can soon drop the output of an ended item. Returns false if there is
+   * no space for it here, so that it must wait for the earlier items.
+   */
+  keep(number: number): boolean {
+    const { journal, ended } = this.#batch;
+    const ref = ended.get(number)!.stdout!;
+    if (number < (this.#numbers[this.#next] ?? Infinity) || this.#keeping.has(ref.cid)) return true;
+    const file = journal!.outputPath(ref.cid);
+    if (isSmall(ref) || this.#keeping.size > 0) return !isSmall(ref);
+    const disk = tryOr(() => statfsSync(path.dirname(path.dirname(file))), undefined);
+    if (disk === undefined || disk.bavail * disk.bsize < KEPT_OUTPUT_FACTOR * ref.size)
+      return false;
+    this.#keeping.add(ref.cid);
+    void saveDurably(this.#contentOf(ref), file)
+      .catch(() => undefined)
+      .then(async () => {
+        this.#keeping.delete(ref.cid);
+        await this.#dropKept(ref);
+      })
+      .catch(() => undefined);
+    return true;
   }
 
   /** Takes the next items: one with a large output, or several with small ones. */
@@ -111,6 +159,22 @@ export class OrderedStdout {
       else this.#terminal.write(piece);
     }
     batch.add({ type: 'written', numbers, file: outputFileOf(this.#io) });
+    await this.#dropKept(refs[0]!);
+  }
+
+  /** Deletes the copy of a large output, unless another item has the same one still to write. */
+  async #dropKept(ref: StdoutRef): Promise<void> {
+    const { ended, written, journal } = this.#batch;
+    if (!isKept(this.#batch, ref)) return;
+    if (
+      [...ended.values()].some(
+        ({ number, stdout }) => stdout?.cid === ref.cid && !written.has(number),
+      )
+    )
+      return;
+    if (outputFileOf(this.#io) !== undefined) await syncDescriptor(this.#io.stdout.descriptor!);
+    await journal!.sync();
+    rmSync(journal!.outputPath(ref.cid), { force: true });
   }
 
   async #joined(refs: readonly StdoutRef[]): Promise<Buffer> {
@@ -127,6 +191,7 @@ export class OrderedStdout {
   async *#contentOf(ref: StdoutRef): AsyncGenerator<Buffer> {
     const { journal, spooled } = this.#batch;
     const { cid, size } = ref;
+    if (isKept(this.#batch, ref)) return yield* createReadStream(journal!.outputPath(cid));
     if (isSpooled(this.#batch, ref)) {
       for (let at = 0; at < size; at += SPOOL_READ_BYTES)
         yield journal!.readSpool(spooled.get(cid)! + at, Math.min(SPOOL_READ_BYTES, size - at));
@@ -170,8 +235,27 @@ function readOutputs(
   return client.reconnecting(() => readPack(client, cids, signal), signal);
 }
 
-export function isSpooled({ journal, spooled }: Batch, { cid, size }: StdoutRef): boolean {
-  return journal?.hasSpooled((spooled.get(cid) ?? Infinity) + size) === true;
+/** Whether the output is stored with the batch's journal. */
+export function isSpooled(batch: Batch, ref: StdoutRef): boolean {
+  const end = (batch.spooled.get(ref.cid) ?? Infinity) + ref.size;
+  return batch.journal?.hasSpooled(end) === true || isKept(batch, ref);
+}
+
+function isKept({ journal }: Batch, ref: StdoutRef): boolean {
+  return !isSmall(ref) && journal?.isOpen === true && existsSync(journal.outputPath(ref.cid));
+}
+
+async function saveDurably(content: AsyncIterable<Buffer>, file: string): Promise<void> {
+  const directory = path.dirname(file);
+  const partial = `${file}.part`;
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  try {
+    await writeFile(partial, content, { flush: true });
+    renameSync(partial, file);
+  } finally {
+    rmSync(partial, { force: true });
+  }
+  await Promise.all([directory, path.dirname(directory)].map(syncPath));
 }
 
 function isSmall({ size }: StdoutRef): boolean {

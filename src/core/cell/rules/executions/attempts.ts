@@ -3,6 +3,7 @@
  * has already been dropped.
  */
 import { sizeText } from '../../../text/size.ts';
+import { supports } from '../../spec/level.ts';
 import { logOf } from '../../state/files/execution-log.ts';
 import type { Fence, NodeId } from '../../../lib/ids.ts';
 import { specOf } from '../../state/accessors.ts';
@@ -117,7 +118,7 @@ function readyAgain(
 /**
  * Requeues a module that its node had no capacity for. A short delay keeps an idle leader and a
  * busy worker from passing it back and forth.
- * @param reported The node's error message, which becomes the note if it is about a share.
+ * @param reported The node's error message, which becomes the note if it is about a share or space.
  */
 export function declineClaim(
   state: CellState,
@@ -127,7 +128,9 @@ export function declineClaim(
 ): void {
   if (!wasQueued(state, module)) editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
   const isShareLost = reported.startsWith(sentence('shareLost', { why: '' }));
-  requeueClaim(state, module, isShareLost ? reported : sentence('declined'), events);
+  const lacksSpace = reported.startsWith(sentence('noSpace', { why: '' }));
+  const isNote = isShareLost || (lacksSpace && supports(state.level, 'streams'));
+  requeueClaim(state, module, isNote ? reported : sentence('declined'), events);
 }
 
 /**

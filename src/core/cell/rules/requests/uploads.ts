@@ -4,13 +4,15 @@
  */
 import { tables } from '../../../../records/tables.ts';
 import type { CommandOf } from '../../spec/commands.ts';
+import { supports } from '../../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../../spec/limits.ts';
 import { ok, rejected, type Applied } from '../../spec/reply.ts';
 import type { CellEvent } from '../../spec/types.ts';
-import { setOutcome } from '../../state/mutate.ts';
+import { editRun, setOutcome } from '../../state/mutate.ts';
 import { runsOfKey } from '../../state/requests/duplicates.ts';
 import type { CellState } from '../../state/state.ts';
 import { arrivalOf, uploadOf } from '../../state/requests/uploads.ts';
+import { streamEvent } from '../../streams/rules.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { endModule, maybeEndRun } from '../finish.ts';
@@ -27,9 +29,12 @@ export const uploadRules = { upload, uploadFailed };
  */
 function upload(
   state: CellState,
-  { key, sequence, node, lists, problem }: CommandOf<'upload'>,
+  { type: _type, now: _now, key, ...report }: CommandOf<'upload'>,
 ): Applied {
-  const value = encodeValue('uploads', { sequence, node, lists, problem });
+  const { sequence, windows } = report;
+  if (windows !== undefined && !supports(state.level, 'streams'))
+    return rejected('VERSION_MISMATCH', 'runs cannot stream until all nodes are upgraded');
+  const value = encodeValue('uploads', report);
   const isKey = key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
   if (!isKey || decodeValue('uploads', value) === undefined)
     return rejected('REQUEST_INVALID', 'the report of an upload is not valid');
@@ -43,13 +48,16 @@ function upload(
       return rejected('LIMIT_EXCEEDED', 'too many runs upload their files while they run');
   }
   rows.set(key, [newRow(`${key} ${value}`, value, state.now)]);
-  return { reply: ok, events: [] };
+  const streaming =
+    windows === undefined ? [] : runsOfKey(state, key).filter(({ spec }) => spec.delivers);
+  for (const run of streaming) editRun(state, run).streams = true;
+  return { reply: ok, events: streaming.map((run) => streamEvent(state, run)) };
 }
 
 /** Ends an earlier attempt's upload, because its request key now has a run with all its files. */
 export function supersedeUpload(state: CellState, key: string): void {
   const before = uploadOf(state, key);
-  if (before === undefined) return;
+  if (before === undefined || before.windows !== undefined) return;
   const sequence = Number.MAX_SAFE_INTEGER;
   upload(state, { ...before, type: 'upload', now: state.now, key, sequence, lists: [] });
 }
@@ -69,11 +77,16 @@ function uploadFailed(
   const run = state.runs.get(number);
   const events: CellEvent[] = [];
   // After a newer report, the leader decides again.
-  if (run === undefined || uploadOf(state, run.requestKey)?.sequence !== sequence)
+  if (
+    run === undefined ||
+    (uploadOf(state, run.requestKey)?.sequence ?? (run.streams ? 0 : -1)) !== sequence
+  )
     return { reply: ok, events };
   for (const index of modules) {
     const module = run.modules[index];
-    if (module?.phase !== 'ready' || arrivalOf(state, module) === 'arrived') continue;
+    if (module?.phase !== 'ready') continue;
+    // The items of a streaming run also need the client to receive their results.
+    if (arrivalOf(state, module) === 'arrived' && !run.streams) continue;
     setOutcome(state, module, ownFailure('MODULE_INPUT', message.toWellFormed()), 0);
     endModule(state, module, 'failed', 'MODULE_INPUT', events);
     maybeEndRun(state, run, events);

@@ -5,6 +5,7 @@
 import { repeatProblem } from '../../../../features/triggers/core/occasions/stand-ins.ts';
 import type { CommandOf } from '../../spec/commands.ts';
 import { supports } from '../../spec/level.ts';
+import { hasStoredFiles } from '../../state/files/copies.ts';
 import { storedLength } from '../../state/files/execution-log.ts';
 import { assert } from '../../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../../lib/ids.ts';
@@ -13,6 +14,7 @@ import { wholeBytes } from '../../../lib/patched-bytes.ts';
 import { inheritedPins, mixedUsers } from '../../images/pins.ts';
 import { specOf } from '../../state/accessors.ts';
 import { needsDecision, SUCCESS } from '../../state/conditions.ts';
+import { isDelivered, withInheritedDelivery } from '../../streams/marks.ts';
 import { isUnreusable } from '../partitions/foreign-results.ts';
 import { valuesBytes } from '../summary.ts';
 import { appendItems, countItems, itemsOf, producersOf } from '../../state/foreach.ts';
@@ -39,7 +41,7 @@ import { withRepeats } from './repeats.ts';
 import { hasPackedValues } from '../../state/packs/refs.ts';
 import { hasNoteCode } from '../../state/notes/note-codes.ts';
 import { initPhase } from '../../state/mutate.ts';
-import { unfinishedLists } from '../../state/requests/uploads.ts';
+import { unfinishedLists, uploadOf } from '../../state/requests/uploads.ts';
 import { withOccasion } from '../../../../features/triggers/core/occasions/results.ts';
 import { withTrustOfRerun } from '../../secrets/trust.ts';
 import { isSkippedOffline } from '../../state/lists/node-lists.ts';
@@ -74,6 +76,14 @@ export function* prepareRerun(
     };
   const unrepeatable = repeatProblem(before);
   if (unrepeatable !== undefined) return unrepeatable;
+  if (
+    uploadOf(state, before.requestKey)?.windows !== undefined &&
+    unfinishedLists(state, before).length > 0
+  )
+    return {
+      code: 'PARAM_INVALID',
+      message: `run ${before.shortId} did not fit on the nodes, so they have not kept its input files; run \`skein exec --resume\` in the directory in which it was started`,
+    };
   if (unfinishedLists(state, before).length > 0)
     return {
       code: 'PARAM_INVALID',
@@ -170,6 +180,7 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
     readerNode: _readerNode,
     oneCopy: _oneCopy,
     watched: _watched,
+    delivers: _delivers,
     ...same
   } = spec;
   const rest = {
@@ -307,7 +318,7 @@ function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSp
   const mayRepeat = !effectful || module.item !== -1;
   if (supports(state.level, 'tables') && mayRepeat && isUnreusable(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
-  return outcome.files === undefined || holders.length > 0 || effectful;
+  return outcome.files === undefined || holders.length > 0 || effectful || isDelivered(module);
 }
 
 /**
@@ -370,7 +381,8 @@ function take(
   module: ModuleRecord,
   source: ModuleRecord,
 ): void {
-  const { outcome } = source;
+  const outcome = source.outcome && withInheritedDelivery(module, source.outcome, source.outcome);
+  if (outcome?.delivery !== undefined) run.streams = true;
   initPhase(module, 'succeeded');
   Object.assign(module, {
     // The items of a `foreach` module are memoised by its outcome, so two runs must not share one.
@@ -384,7 +396,8 @@ function take(
   run.tailsLength += storedLength(outcome);
   // An effectful module never runs again, so there is no need to confirm that its files still
   // exist.
-  if (outcome?.files !== undefined && !specOf(module).effectful) run.unconfirmed.add(module.index);
+  if (hasStoredFiles(outcome) && !isDelivered(module) && !specOf(module).effectful)
+    run.unconfirmed.add(module.index);
   if (module.item !== -1) return;
   if (run.flow !== null) run.flow.statuses[module.index] = SUCCESS;
   if (run.waves !== null) run.waves.open[run.waves.of[module.index]!]!--;

@@ -4,8 +4,10 @@ import { mutant } from '../../../lib/mutants.ts';
 import { supports } from '../../spec/level.ts';
 import { findRun, openNeeds, specOf } from '../../state/accessors.ts';
 import { otherThanPinned, recordUse } from '../../images/pins.ts';
+import { withInheritedDelivery } from '../../streams/marks.ts';
+import { startStreaming } from '../../streams/rules.ts';
 import { byPosition, cacheHits, giveKey, isCached, isCurrent, type CacheHit } from './cache.ts';
-import { presentHolders } from '../../state/files/copies.ts';
+import { hasStoredFiles, presentHolders } from '../../state/files/copies.ts';
 import { endModule, maybeEndRun } from '../finish.ts';
 import { aheadOf } from '../../state/scheduling/groups.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../../spec/limits.ts';
@@ -158,7 +160,8 @@ function start(state: CellState, { run }: ModuleRecord): void {
 
 /** An effectful module never runs again, whether or not its files still exist. */
 export function needsFiles(module: ModuleRecord, { outcome }: ModuleRecord): boolean {
-  return outcome?.files !== undefined && !specOf(module).effectful;
+  if (outcome === null || specOf(module).effectful) return false;
+  return hasStoredFiles(withInheritedDelivery(module, outcome, outcome));
 }
 
 /** Returns the outcome that `module` would take from `source`, or undefined if it cannot. */
@@ -176,7 +179,8 @@ export function reusedOutcome(
   const kept = keptOutcome(state, module, { ...outcome, startedAt: state.now, durationMs: 0 });
   // The result may exceed this run's budget for values, or lack the file digests that a `foreach`
   // in this run needs.
-  return kept.outcome.ok ? kept : undefined;
+  if (!kept.outcome.ok) return undefined;
+  return { ...kept, outcome: withInheritedDelivery(module, kept.outcome, source.outcome) };
 }
 
 /** @param cacheKey The key that moves to `module`, or ''. */
@@ -194,6 +198,7 @@ function takeResult(
   setOutcome(state, module, kept.outcome, kept.valuesBytes);
   Object.assign(editModule(state, module), reused(source, state.now));
   if (cacheKey !== '') giveKey(state, module, cacheKey);
+  if (kept.outcome.delivery !== undefined) startStreaming(state, run, events);
   if (needsFiles(module, source) && !mutant(state.hooks, 'cached-files-unconfirmed'))
     run.unconfirmed.add(module.index);
   endModule(state, module, 'succeeded', reuseNote(state, module, source), events);

@@ -10,8 +10,9 @@ import {
   readLogRef,
   readOutcomeFiles,
 } from '../files/files.ts';
+import type { DeliveryMark } from '../run-types.ts';
 import { errorFields, moduleError } from './module-error.ts';
-import { recordText } from './record-encoding.ts';
+import { recordText, textsOf } from './record-encoding.ts';
 import type { Beginning, ModuleError, Outcome, MemoryTaken, PackRef } from '../types.ts';
 import type { Cid } from '../../../lib/ids.ts';
 import { hashedAhead, parseValues, stringify } from '../../../lib/values/output-values.ts';
@@ -66,7 +67,7 @@ function orderedText(values: Outcome['values']): string {
 function withTrailingFields(fields: EncodedValue[], outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
   const { packedValues, packedLog, unread, memoryExact, cpuMs, milliCpuAsked = 0 } = outcome;
-  const { inputsDiffered = false, keepsOrder = false } = outcome;
+  const { inputsDiffered = false, keepsOrder = false, delivery } = outcome;
   const isPacked = (packedValues ?? packedLog) !== undefined;
   return new TrailingFields(fields)
     .row(beginning !== undefined, encodeBeginning(beginning))
@@ -79,6 +80,10 @@ function withTrailingFields(fields: EncodedValue[], outcome: Outcome): EncodedVa
     .row(cpuMs !== undefined, cpuMs ?? null, milliCpuAsked)
     .row(inputsDiffered, inputsDiffered)
     .row(keepsOrder, keepsOrder)
+    .row(
+      delivery !== undefined,
+      delivery ? [delivery.at, delivery.outputs, delivery.unchecked] : null,
+    )
     .cut();
 }
 
@@ -141,6 +146,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
     reader.remaining === 0 ? [null, 0] : [reader.numberOrNull(), reader.count()];
   const inputsDiffered = reader.remaining > 0 && reader.flag();
   const keepsOrder = reader.remaining > 0 && reader.flag();
+  const delivery = reader.remaining === 0 ? null : reader.listOrNull();
   reader.end();
   return {
     ok,
@@ -166,7 +172,18 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(cpuMs !== null && { cpuMs, milliCpuAsked }),
     ...(inputsDiffered && { inputsDiffered }),
     ...(keepsOrder && { keepsOrder }),
+    ...(delivery && { delivery: readDelivery(new EncodedReader(delivery, 'delivery')) }),
   };
+}
+
+function readDelivery(reader: EncodedReader): DeliveryMark {
+  const delivery = {
+    at: reader.count(),
+    outputs: textsOf(reader.list()),
+    unchecked: textsOf(reader.list()),
+  };
+  reader.end();
+  return delivery;
 }
 
 function readNames(plain: readonly EncodedValue[]): Record<string, string> {

@@ -72,9 +72,18 @@ export function withoutLinked({ files, folders }: FileTree): FileTree {
   return { files: files.filter(isItself), folders: folders.filter(isItself) };
 }
 
-/** Returns the blobs of all outputs of a module. */
-export function blobsOfOutcome(outcome: Pick<Outcome, 'files'> | null): BlobRef[] {
-  return Object.values(outcome?.files ?? {}).flatMap((files) => [...blobsOf(files)]);
+/** Returns the blobs of all outputs of a module. Of a delivered output, only its list is kept. */
+export function blobsOfOutcome(outcome: Pick<Outcome, 'files' | 'delivery'> | null): BlobRef[] {
+  return Object.entries(outcome?.files ?? {}).flatMap(([output, files]) =>
+    outcome?.delivery?.outputs.includes(output) === true ? listBlobsOf(files) : [...blobsOf(files)],
+  );
+}
+
+/** Returns the blobs that describe the files of a tree, without those files. A single file has none. */
+export function listBlobsOf(files: FilesRef): BlobRef[] {
+  return files.kind === 'tree'
+    ? Array.from(blobsOf(files), ({ cid }) => ({ cid, tree: false }))
+    : [];
 }
 
 /** Converts a reference to a single file into a tree entry. */

@@ -4,8 +4,15 @@
  */
 import type { NodeId } from '../../../lib/ids.ts';
 import { isWorkerHolder } from '../../../lib/worker-ids.ts';
+import { isSpent } from '../../streams/marks.ts';
 import { blobsOfLog } from './execution-log.ts';
-import { blobsOf, submittedBlobs, type BlobRef } from '../../spec/files/files.ts';
+import {
+  blobsOf,
+  blobsOfOutcome,
+  listBlobsOf,
+  submittedBlobs,
+  type BlobRef,
+} from '../../spec/files/files.ts';
 import type { FilesRef, LogRef, RunSpec } from '../../spec/types.ts';
 import { isFinal, type ModuleRecord, type RunRecord } from '../state.ts';
 import { packsOfRun } from '../packs/refs.ts';
@@ -47,8 +54,9 @@ export function rootsOf(run: RunRecord, index: number): BlobRoot[] {
   const leftNothing = outcome?.files === undefined && outcome?.log === undefined;
   if (leftNothing && checkpoint === null && executions.length === 0) return [];
   const executor = nodeId === '' ? [] : isWorkerHolder(nodeId) ? holders : [nodeId];
-  const artifacts = Object.values(outcome?.files ?? {}).flatMap((ref) =>
-    ofFiles(ref, phase === 'succeeded' ? holders : executor),
+  const nodes = phase === 'succeeded' ? holders : executor;
+  const artifacts = Object.entries(outcome?.files ?? {}).flatMap(([output, ref]) =>
+    isSpent(outcome!, output) ? ofList(ref, nodes) : ofFiles(ref, nodes),
   );
   const blobs = module.cacheKey === '' ? artifacts : artifacts.map(asCached);
   if (outcome?.log !== undefined) blobs.push(...ofLog(outcome.log, executor));
@@ -87,6 +95,10 @@ function ofFiles(ref: FilesRef, holders: readonly NodeId[]): BlobRoot[] {
   );
 }
 
+function ofList(ref: FilesRef, holders: readonly NodeId[]): BlobRoot[] {
+  return listBlobsOf(ref).map((blob) => ({ ...blob, size: 0, files: 0, holders }));
+}
+
 function ofLog(log: LogRef, holders: readonly NodeId[]): BlobRoot[] {
   return blobsOfLog(log).map(({ cid, size }) => ({
     cid,
@@ -118,8 +130,7 @@ export function* producedBlobRefs(run: RunRecord): Generator<BlobRef> {
 
 /** Yields the artifacts of those results of a run that are in the cache. */
 export function* cachedBlobRefs({ modules }: RunRecord): Generator<BlobRef> {
-  for (const { cacheKey, outcome } of modules)
-    if (cacheKey !== '') for (const ref of Object.values(outcome?.files ?? {})) yield* blobsOf(ref);
+  for (const { cacheKey, outcome } of modules) if (cacheKey !== '') yield* blobsOfOutcome(outcome);
 }
 
 function refOf({ cid, tree }: BlobRoot): BlobRef {

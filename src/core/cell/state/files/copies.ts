@@ -5,8 +5,10 @@
  */
 import type { NodeId } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
+import type { Outcome } from '../../spec/run-types.ts';
+import { isDelivered } from '../../streams/marks.ts';
 import { specOf } from '../accessors.ts';
-import { filesOf } from '../../spec/files/files.ts';
+import { blobsOfOutcome, filesOf } from '../../spec/files/files.ts';
 import { supports } from '../../spec/level.ts';
 import { HOLDERS_MAX, NAME_LENGTH_MAX, UNABLE_MAX } from '../../spec/limits.ts';
 import { editModule } from '../mutate.ts';
@@ -81,9 +83,15 @@ export function presentHolders(
   return holders.filter((node) => sessionOfNode.has(node));
 }
 
+/** Whether nodes store anything of an outcome's artifacts. Of delivered ones, they keep only lists. */
+export function hasStoredFiles(outcome: Outcome | null): boolean {
+  if (outcome?.files === undefined) return false;
+  return outcome.delivery === undefined || blobsOfOutcome(outcome).length > 0;
+}
+
 /** Whether a module has succeeded with file outputs, and its run is still in the state. */
 export function isRecorded({ runs }: CellState, { run, phase, outcome }: ModuleRecord): boolean {
-  return outcome?.files !== undefined && phase === 'succeeded' && runs.get(run.number) === run;
+  return hasStoredFiles(outcome) && phase === 'succeeded' && runs.get(run.number) === run;
 }
 
 /**
@@ -142,6 +150,7 @@ function hasConsumers({ run, template }: ModuleRecord, idle: boolean): boolean {
 function mayBeOfUse(module: ModuleRecord): boolean {
   const { run, phase, outcome } = module;
   if (outcome?.files === undefined || phase !== 'succeeded' || isRunFinal(run.phase)) return false;
+  if (isDelivered(module)) return false;
   // In a run with conditions, a dependant may use the outputs of a partly failed `foreach`.
   return run.flow !== null || !isLeftOver(module);
 }

@@ -2,7 +2,7 @@
  * Queries the table `uploads`, which says which files of a run have arrived from its client. A run
  * without a row had all its files when it was accepted. See src/io/blobs/upload/DESIGN.md.
  */
-import type { Upload, UploadedList } from '../../../../records/upload.ts';
+import type { Upload, UploadedList, UploadWindow } from '../../../../records/upload.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { filesOf, filesOfParam, type BlobRef } from '../../spec/files/files.ts';
 import type { Row } from '../../tables/table.ts';
@@ -24,6 +24,11 @@ export function uploadOf(state: CellState, requestKey: string): Upload | undefin
       .map(({ versions }) => decodeValue('uploads', versions[0].value)!)
       .reduce((latest, one) => (one.sequence > latest.sequence ? one : latest)),
   );
+}
+
+/** Returns the log time of the latest report for a request, or 0. */
+export function uploadTimeOf(state: CellState, requestKey: string): number {
+  return Math.max(0, ...(state.tables.uploads.rows.get(requestKey) ?? []).map(({ at }) => at));
 }
 
 export function isWhole({ count, arrived, failed }: UploadedList): boolean {
@@ -55,6 +60,7 @@ export function withoutUnsent<Ref extends BlobRef>(
 export function arrivalOf(state: CellState, module: ModuleRecord, mayOvertake = true): Arrival {
   const { requestKey, spec } = module.run;
   const upload = uploadOf(state, requestKey);
+  if (upload?.windows !== undefined) return arrivalInWindow(upload.windows, module);
   if (upload === undefined || upload.lists.every(isWhole)) return 'arrived';
   const listOf = (param: string): UploadedList | undefined => {
     const files = filesOfParam(spec.params, param);
@@ -73,4 +79,14 @@ export function arrivalOf(state: CellState, module: ModuleRecord, mayOvertake = 
   const isEarly = mayOvertake && own?.early?.includes(module.item) === true;
   isPending ||= own !== undefined && own.arrived <= module.item && !isEarly;
   return isPending ? 'pending' : 'arrived';
+}
+
+function arrivalInWindow(
+  windows: readonly UploadWindow[],
+  { template, item }: ModuleRecord,
+): Arrival {
+  const window = item === -1 ? undefined : windows.find(({ module }) => module === template);
+  if (window === undefined) return 'arrived';
+  if (window.failed.includes(item)) return 'failed';
+  return item < window.arrived ? 'arrived' : 'pending';
 }

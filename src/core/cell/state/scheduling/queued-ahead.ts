@@ -74,6 +74,8 @@ export function mayQueue({ level }: CellState, module: ModuleRecord): boolean {
     supports(level, 'claimsAhead') &&
     attempt + startedAt + failures + losses === 0 &&
     fence === countedFence &&
+    // The window of results cannot hold back what is already queued.
+    !module.run.streams &&
     requirement.milliCpu > 0 &&
     !requirement.usesGpus &&
     !isForWorkers(module) &&

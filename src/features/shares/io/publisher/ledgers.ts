@@ -4,11 +4,18 @@
  */
 import { hash } from 'node:crypto';
 import { lstatSync, readFileSync } from 'node:fs';
+import type { BigIntStats } from 'node:fs';
 import type { SavedResult } from '../../../../core/cell/spec/shares/result-identity.ts';
 import { parseRunId, runNumberOfShort } from '../../../../core/cell/spec/run-id.ts';
-import { foldedPath, parentsOf, pathBelow } from '../../../../core/cell/spec/shares/publishing.ts';
+import {
+  foldedPath,
+  joinPath,
+  parentsOf,
+  pathBelow,
+} from '../../../../core/cell/spec/shares/publishing.ts';
 import { TRIGGER_ORIGIN_MIN } from '../../../../core/cell/state/lineage/lineage.ts';
 import type { CellId } from '../../../../core/lib/ids.ts';
+import { tryOr } from '../../../../errors.ts';
 import {
   isResultRecord,
   pathsOf,
@@ -31,6 +38,18 @@ interface Ledger {
   readonly forgottenAt: number;
   /** Which module and item has published each file. An older node drops this. */
   readonly results?: readonly SavedResult[];
+  /** The `publishedStamp` of each file that a streaming run has published. An older node drops this. */
+  readonly stamps?: readonly (readonly [path: string, stamp: string])[];
+}
+
+/** Describes a published file, so that a later run can tell without reading it that it is unchanged. */
+export function publishedStamp(cid: string, { size, mtimeNs }: BigIntStats): string {
+  return `${cid} ${size} ${mtimeNs}`;
+}
+
+/** Returns the stamps in a ledger, by the paths below its directory. An unreadable ledger has none. */
+export function readStamps(place: string): ReadonlyMap<string, string> {
+  return tryOr(() => new Map(parse(readFileSync(place, 'utf8'))?.stamps), new Map());
 }
 
 interface IndexedLedger extends Ledger {
@@ -122,6 +141,9 @@ export class Ledgers {
     const keys = paths.map((path) => keyOf(directory, path));
     const own = new Set(keys.filter((key) => old?.later.has(key) !== true));
     if (run === undefined || own.size === 0) return undefined;
+    // The rounds of a run share one entry.
+    for (const { id, files } of old?.runs ?? [])
+      if (id === run.id) for (const key of files) own.add(key);
     const others = withoutKeys(old?.runs ?? [], own);
     const all = [{ ...run, files: [...own] }, ...others].toSorted(
       (a, b) => b.submittedAt - a.submittedAt,
@@ -131,7 +153,44 @@ export class Ledgers {
       .slice(0, LEDGER_RUNS_MAX)
       .filter(({ files }, at) => (count += files.length) <= LEDGER_FILES_MAX || at === 0);
     const forgottenAt = Math.max(old?.forgottenAt ?? -1, all[runs.length]?.submittedAt ?? -1);
-    return JSON.stringify({ runs, forgottenAt, results } satisfies Ledger);
+    return ledgerText({ runs, forgottenAt, results }, old?.stamps);
+  }
+
+  /** Returns the directory's ledger with further stamps, whose paths are below the share's root. */
+  textWithStamps(directory: string, stamps: NonNullable<Ledger['stamps']>): string | undefined {
+    const old = this.#byDirectory.get(directory);
+    if (old === undefined) return undefined;
+    const known = new Map(old.stamps);
+    const added = stamps
+      .map(([path, stamp]) => [pathBelow(directory, path), stamp] as const)
+      .filter(([path, stamp]) => known.get(path) !== stamp);
+    return added.length === 0 ? undefined : ledgerText(old, [...new Map([...known, ...added])]);
+  }
+
+  /**
+   * Returns a function that names the result with which an earlier round of this run has published
+   * other content at a path.
+   * @param results The results of the present round, which may replace those with their own names.
+   */
+  collisionsWith(
+    destination: string,
+    results: readonly SavedResult[],
+  ): (path: string, cid: string) => SavedResult | undefined {
+    const replaced = new Set(results.map(({ owner, name }) => `${owner} ${name}`));
+    const earlier = new Map<string, { result: SavedResult; version: string }>();
+    for (const [directory, ledger] of this.#byDirectory)
+      for (const result of ledger.results ?? []) {
+        if (directory === destination && replaced.has(`${result.owner} ${result.name}`)) continue;
+        for (const [below, version] of result.files) {
+          const path = joinPath(directory, below);
+          if (this.#entryOf(directory, path)?.id === this.#run?.id)
+            earlier.set(foldedPath(path), { result, version });
+        }
+      }
+    return (path, cid) => {
+      const other = earlier.get(foldedPath(path));
+      return other?.version === cid ? undefined : other?.result;
+    };
   }
 
   /** Returns the directory's ledger without the files that are gone, whose paths are below it. */
@@ -143,8 +202,15 @@ export class Ledgers {
     // A file whose name differs only in case has the same key.
     for (const path of pathsOf(results)) keys.delete(keyOf('', path));
     const runs = withoutKeys(old.runs, keys);
-    return JSON.stringify({ runs, forgottenAt: old.forgottenAt, results } satisfies Ledger);
+    return ledgerText({ runs, forgottenAt: old.forgottenAt, results }, old.stamps);
   }
+}
+
+/** Keeps only the stamps of files that the results have. */
+function ledgerText({ runs, forgottenAt, results }: Ledger, all: Ledger['stamps'] = []): string {
+  const paths = all.length === 0 ? undefined : pathsOf(results ?? []);
+  const stamps = all.filter(([path]) => paths!.has(path));
+  return JSON.stringify({ runs, forgottenAt, results, ...(stamps.length > 0 && { stamps }) });
 }
 
 function withoutKeys(runs: readonly Entry[], keys: ReadonlySet<string>): Entry[] {
@@ -175,7 +241,8 @@ function keyOf(directory: string, path: string): string {
 function parse(text: string): Ledger | undefined {
   try {
     const ledger = JSON.parse(text) as Ledger;
-    if (!isResultRecord(ledger.results ?? [])) return undefined;
+    if (!isResultRecord(ledger.results ?? []) || !(ledger.stamps ?? []).every(Array.isArray))
+      return undefined;
     return Number.isFinite(ledger.forgottenAt) && ledger.runs.every(isEntry) ? ledger : undefined;
   } catch {
     return undefined;

@@ -6,10 +6,12 @@ import { errorMessage } from '../../../../errors.ts';
 import {
   LEFTOVERS_OUTPUT,
   PUBLISHED_VARIABLE,
+  ROUND_VARIABLE,
+  SHARE_FULL_OUTPUT,
   type LeftoverReport,
   type Publication,
 } from '../../../../ports/executor.ts';
-import { writePublication } from './write-publication.ts';
+import { isShareFullError, writePublication } from './write-publication.ts';
 
 const REPORTED_PATHS_MAX = 10;
 
@@ -19,7 +21,7 @@ process.on('SIGTERM', () => stop.abort());
 const text = readFileSync(process.env['SKEIN_PARAMS_FILE']!, 'utf8');
 const publication = JSON.parse(text) as Publication;
 try {
-  const sources = process.env[PUBLISHED_VARIABLE]!;
+  const sources = process.env[publication.round ? ROUND_VARIABLE : PUBLISHED_VARIABLE]!;
   const { removed, remaining } = await writePublication(publication, sources, stop.signal);
   const { destination, files, intact } = publication;
   process.stdout.write(
@@ -37,5 +39,8 @@ try {
   appendFileSync(process.env['SKEIN_OUTPUT']!, `${LEFTOVERS_OUTPUT}=${JSON.stringify(report)}\n`);
 } catch (error) {
   process.stderr.write(`${errorMessage(error)}\n`);
-  process.exitCode = 1;
+  // A streaming run waits for space, and repeats the round.
+  if (publication.round && isShareFullError(error))
+    appendFileSync(process.env['SKEIN_OUTPUT']!, `${SHARE_FULL_OUTPUT}=true\n`);
+  else process.exitCode = 1;
 }

@@ -24,7 +24,7 @@ import {
 import { HealthCheck } from '../reader/health.ts';
 import { PathProblem } from '../reader/problem.ts';
 import { ShareView } from '../reader/share-view.ts';
-import { Ledgers } from './ledgers.ts';
+import { Ledgers, publishedStamp } from './ledgers.ts';
 import { findLeftovers } from './leftovers.ts';
 
 const ZEROS = Buffer.alloc(1024 * 1024);
@@ -48,7 +48,7 @@ export async function writePublication(
   sources: string,
   signal: AbortSignal,
 ): Promise<Sweep> {
-  const { destination, root, directories, files, intactFiles = [], run } = publication;
+  const { destination, root, directories, files, intactFiles = [], run, round } = publication;
   process.chdir(root);
   const view = new ShareView(new HealthCheck(root, '').inspect(), signal);
   if (statSync('.').dev !== statSync(root).dev) throw new Error(`${root} was mounted again`);
@@ -94,6 +94,7 @@ export async function writePublication(
   // A result without files has no directories, but may have leftovers.
   const enclosing = ['', ...parentsOf(destination.path), destination.path].filter(isDirectory);
   const before = await readLedgers(enclosing);
+  if (round !== undefined) assertNoCollision(publication, before);
   const kept = new Map<string, string>();
   for (const path of files)
     await at(path, (place) => {
@@ -105,27 +106,37 @@ export async function writePublication(
   const published = [...intactFiles, ...written.map(([, path]) => path)];
   // The ledger is durable first, so that a crash leaves no file unprotected.
   await writeLedger(before.textWith(destination.path, published, record));
+  const stamps = [...(round?.compared ?? [])];
   await inParallel(written, ([position, path]) =>
     at(path, async (place) => {
+      const file = round?.written[position];
       await replace(place, prefix, (to) =>
-        copyDurably(join(sources, String(position)), to, signal),
+        copyDurably(join(sources, String(position)), to, signal, file?.mode),
       );
       changed.add(dirname(place));
+      if (file) stamps.push([path, publishedStamp(file.cid, statSync(place, { bigint: true }))]);
     }),
   );
+  // An interrupted round may have renamed these files, or made their directories, without a sync.
+  for (const [path] of round?.compared ?? [])
+    for (const directory of ['', ...parentsOf(path)]) changed.add(view.placeOf(directory));
   await inParallel([...changed], syncDirectory);
   const onShare = ({ path }: { readonly path: string }): string => joinPath(destination.path, path);
   const aboveLeftovers = [...new Set(leftovers.map(onShare).flatMap(parentsOf))].filter(
     isDirectory,
   );
   // A destination above or below this one has another mutex.
-  const after = await readLedgers([...enclosing, ...aboveLeftovers]);
+  let after = await readLedgers([...enclosing, ...aboveLeftovers]);
   assertNotOvertaken(
     destination,
     after,
     written.map(([, path]) => path),
     kept,
   );
+  const stamped = after.textWithStamps(destination.path, stamps);
+  await writeLedger(stamped);
+  if (round?.isLast === false) return NOTHING_LEFT;
+  if (stamped !== undefined) after = await readLedgers([...enclosing, ...aboveLeftovers]);
 
   const unclaimed = leftovers.filter((file) => !after.isClaimed(destination.path, onShare(file)));
   if (unclaimed.length === 0) return NOTHING_LEFT;
@@ -140,6 +151,21 @@ export async function writePublication(
   );
   await writeLedger(after.textWithout(destination.path, sweep.gone));
   return sweep;
+}
+
+/** Only the last round has all results, so the others learn of earlier files from the ledgers. */
+function assertNoCollision(
+  { destination, files, results = [], round }: Publication,
+  ledgers: Ledgers,
+): void {
+  const collisionAt = ledgers.collisionsWith(destination.path, results);
+  for (const [position, path] of files.entries()) {
+    const other = collisionAt(path, round!.written[position]!.cid);
+    if (other !== undefined)
+      throw new Error(
+        `cannot publish ${sharePathText({ ...destination, path })}: this run has already published a different file there (ignoring case), from the output ${other.name ?? 'of another item'}; give each item its own path in \`outputs\``,
+      );
+  }
 }
 
 /** @param kept The reason for each file that was not written. */
@@ -189,11 +215,17 @@ function createDirectory(place: string): boolean {
   return true;
 }
 
-async function copyDurably(source: string, target: string, signal: AbortSignal): Promise<void> {
+/** @param permissions They replace those of the source, which may be a link to a blob. */
+async function copyDurably(
+  source: string,
+  target: string,
+  signal: AbortSignal,
+  permissions?: number,
+): Promise<void> {
   const from = await open(source);
   try {
     const { mode, size } = await from.stat();
-    const to = await open(target, 'wx', (mode & 0o777) | 0o600);
+    const to = await open(target, 'wx', ((permissions ?? mode) & 0o777) | 0o600);
     try {
       const buffer = Buffer.allocUnsafe(Math.min(size, ZEROS.length));
       for (let offset = 0; offset < size;) {
@@ -220,6 +252,11 @@ async function syncDirectory(place: string): Promise<void> {
     // Windows and some network file systems cannot sync a directory.
     if (!/^E(?:INVAL|NOTSUP|NOSYS|PERM|ACCES|ISDIR|BADF)$/.test(codeOf(error))) throw error;
   }
+}
+
+/** Whether an error of `writePublication` means that the share has no space left. */
+export function isShareFullError(error: unknown): boolean {
+  return ['ENOSPC', 'EDQUOT'].includes(codeOf((error as Error).cause ?? error));
 }
 
 function codeOf(error: unknown): string {

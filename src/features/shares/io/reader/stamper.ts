@@ -45,8 +45,8 @@ export class Stamper {
     return results;
   }
 
-  async stamp({ share, paths, equalTo }: StampRequest): Promise<Stamps> {
-    if (equalTo !== undefined) return { files: await equalFiles(this.#view, equalTo) };
+  async stamp({ share, paths, equalTo, trusts }: StampRequest): Promise<Stamps> {
+    if (equalTo !== undefined) return { files: await equalFiles(this.#view, equalTo, trusts) };
     try {
       if (paths === undefined)
         return { files: await this.#stampAll(share, await this.#select(share)) };

@@ -1,0 +1,212 @@
+/**
+ * Lets a batch stream if it does not fit on the nodes: inputs are uploaded through a window, and
+ * each saved item is confirmed. See src/core/cell/streams/DESIGN.md.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { BATCH_STREAMS } from '../../../../core/text/streaming.ts';
+import { errorMessage, isSkeinError, usageError } from '../../../../errors.ts';
+import type { RunJson } from '../../../../http/views/runs.ts';
+import { DeferredUploads } from '../../../../io/blobs/upload/deferred-uploads.ts';
+import { WindowSender } from '../../../../io/blobs/upload/window-sender.ts';
+import type { AwaitingItem } from '../../../../runtime/client/views/delivery.ts';
+import { RunUpload } from '../../../client/submission/run-upload.ts';
+import { say } from '../batches/resume.ts';
+import type { Compiled, Plan } from '../compile.ts';
+import { OrderedStdout } from '../delivery/stdout.ts';
+import { confirm, confirmRest, isSaved, syncSaved, type BatchReceiver } from './confirm.ts';
+import { askCapacity, bytesToSend, checkItemSizes, type Capacity } from './capacity.ts';
+import { streamedFiles, type BatchFiles } from './streamed-files.ts';
+
+/** The time between two checks whether the leader has made the run stream. */
+const CHECK_MS = 2000;
+/** The same while some results are on their way, and the least time between two confirmations. */
+const BUSY_CHECK_MS = 200;
+const CONFIRMATION_GAP_MS = 25;
+
+export interface BatchStreamInit extends BatchReceiver {
+  readonly stdout: OrderedStdout;
+  readonly plan: Plan;
+  readonly upload: RunUpload;
+}
+
+export class BatchStream {
+  readonly #init: BatchStreamInit;
+  readonly #place: DeferredUploads;
+  readonly #numbers: ReadonlyMap<string, number>;
+  readonly #stop = new AbortController();
+  /** The reasons for waiting that have been shown. */
+  readonly #shownReasons = new Set<string>();
+  /** The confirmed items that the sender does not know of. */
+  readonly #unreported: AwaitingItem[] = [];
+  #capacity: Capacity;
+  #submission!: { readonly compiled: Compiled; readonly requestKey: string };
+  /** It is set once the run streams. */
+  #inputs: { readonly files: BatchFiles; readonly sender: WindowSender } | undefined;
+  #isNodeFull = false;
+  #following: Promise<void> = Promise.resolve();
+  #news = Promise.withResolvers<void>();
+
+  private constructor(init: BatchStreamInit, place: DeferredUploads, capacity: Capacity) {
+    this.#init = init;
+    this.#place = place;
+    this.#capacity = capacity;
+    this.#numbers = new Map(init.plan.tasks.map(({ module, item }) => [module, item!.number]));
+    init.upload.onFull = () => {
+      this.#isNodeFull = true;
+      this.#news.resolve();
+    };
+  }
+
+  /** Call this before any file is uploaded. Returns undefined if the batch cannot stream. */
+  static async open(init: BatchStreamInit): Promise<BatchStream | undefined> {
+    const { client, batch, plan, upload } = init;
+    const { place } = upload;
+    if (!(place instanceof DeferredUploads) || batch.journal?.isOpen !== true) return undefined;
+    const bytes = bytesToSend(plan.local);
+    const capacity = await askCapacity(client, bytes);
+    if (capacity === undefined) return undefined;
+    if (bytes > capacity.bytes) checkItemSizes(plan.local, capacity);
+    place.defersAll = bytes > capacity.bytes ? 'always' : 'when-full';
+    return new BatchStream(init, place, capacity);
+  }
+
+  get requestKey(): string {
+    return this.#submission.requestKey;
+  }
+
+  /** Takes the place of `RunUpload.begin`. */
+  async begin(compiled: Compiled, requestKey: string): Promise<void> {
+    this.#submission = { compiled, requestKey };
+    try {
+      if (await this.#fits()) return await this.#init.upload.begin(compiled.spec, requestKey);
+    } catch (error) {
+      if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+    }
+    await this.#startStreaming();
+  }
+
+  /** The node may have many of the files from an earlier command. */
+  async #fits(): Promise<boolean> {
+    if (this.#place.defersAll !== 'always') return true;
+    const bytes = await this.#place.missingBytes();
+    return bytes <= ((await askCapacity(this.#init.client, bytes))?.bytes ?? Infinity);
+  }
+
+  async #startStreaming(): Promise<void> {
+    const { io, batch, plan, upload } = this.#init;
+    const { compiled, requestKey } = this.#submission;
+    const files = streamedFiles(plan, compiled, this.#place);
+    const delivered = [...files.positions].filter(([name]) =>
+      batch.ended.has(this.#numbers.get(name)!),
+    );
+    const sender = await upload.stream(compiled.spec, requestKey, {
+      ...files,
+      delivered: delivered.map(([, at]) => at),
+      limits: () => ({ slots: this.#capacity.slots, capacityBytes: this.#capacity.bytes }),
+      onBlocked: ({ message }) => this.#sayOnce('node', `waiting: the node has ${message}`),
+    });
+    this.#inputs = { files, sender };
+    say(io, BATCH_STREAMS);
+  }
+
+  /** Confirms items in the background, from the time that the run streams. */
+  follow(runId: string): void {
+    this.#following = this.#follow(runId).catch(async (error: unknown) => {
+      if (this.#stop.signal.aborted) return;
+      say(this.#init.io, `stopping the batch: ${errorMessage(error)}`);
+      await this.#init.upload.stop();
+    });
+  }
+
+  /** Call this when more items have been saved. */
+  advance(): void {
+    if (this.#inputs !== undefined) this.#news.resolve();
+  }
+
+  /** Resolves when nothing more is offered to the delivery. */
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    this.#news.resolve();
+    await this.#following;
+  }
+
+  /** Confirms the last items, after the run has ended and its results have been saved. */
+  async finish({ runId, streams }: Pick<RunJson, 'runId' | 'streams'>): Promise<void> {
+    if (streams !== true) return;
+    if (this.#inputs === undefined) say(this.#init.io, BATCH_STREAMS);
+    await confirmRest(this.#init, runId);
+  }
+
+  async #follow(runId: string): Promise<void> {
+    const { signal } = this.#stop;
+    let restMs = this.#inputs === undefined && !this.#isNodeFull ? CHECK_MS : 0;
+    for (;;) {
+      const timer = setTimeout(this.#news.resolve, restMs);
+      await this.#news.promise;
+      clearTimeout(timer);
+      this.#news = Promise.withResolvers();
+      await sleep(CONFIRMATION_GAP_MS, undefined, { signal });
+      restMs = await this.#check(runId).catch((error: unknown) => {
+        // The command itself reports an outage, and the next check makes up for this one.
+        if (isSkeinError(error, 'OPTION_INVALID')) throw error;
+        return CHECK_MS;
+      });
+      signal.throwIfAborted();
+      if (this.#inputs !== undefined) this.#init.stdout.throwIfFailed();
+    }
+  }
+
+  /** Returns the time until the next check. */
+  async #check(run: string): Promise<number> {
+    const { client, batch, delivery } = this.#init;
+    const { signal } = this.#stop;
+    const { streams, slots, awaiting } = await client.call('GET /api/v1/runs/{run}/delivery', {
+      run,
+      signal,
+      isOptional: true,
+    });
+    this.#capacity = { ...this.#capacity, slots };
+    if (!streams && !this.#isNodeFull && this.#inputs === undefined) return CHECK_MS;
+    if (this.#inputs === undefined) await this.#startStreaming();
+    if (batch.journal?.isOpen !== true)
+      throw usageError('the record of the batch cannot be written');
+    await delivery.limitOriginals();
+    const { saved = [], unsaved = [] } = Object.groupBy(awaiting, (item) =>
+      isSaved(this.#init, this.#numbers.get(item.name)!, item) ? 'saved' : 'unsaved',
+    );
+    const stuck = unsaved.filter((item) => this.#pursue(item) === 'stuck');
+    if (saved.length > 0) {
+      await syncSaved(this.#init);
+      // The confirmation may take effect even if its answer is lost.
+      for (const item of saved) this.#unreported.push(item);
+      await confirm(this.#init, run, saved, signal);
+    }
+    const { files, sender } = this.#inputs!;
+    // An item without files has no position, but also makes the cluster run further items.
+    const positionOf = ({ name }: AwaitingItem): number => files.positions.get(name) ?? -1;
+    sender.update(this.#unreported.splice(0).map(positionOf), new Set(stuck.map(positionOf)));
+    return unsaved.length > 0 ? BUSY_CHECK_MS : CHECK_MS;
+  }
+
+  /** Tries again to save an item. It is stuck if that needs other items to end first. */
+  #pursue(item: AwaitingItem): 'stuck' | 'saving' {
+    const { batch, delivery, stdout } = this.#init;
+    const number = this.#numbers.get(item.name)!;
+    const ended = batch.ended.get(number);
+    if (ended === undefined) {
+      const phase = item.hasSucceeded ? 'succeeded' : 'failed';
+      const obstacle = delivery.offerAgain({ name: item.name, phase, files: undefined });
+      if (obstacle instanceof Error)
+        this.#sayOnce('results', `waiting: a result cannot be saved: ${obstacle.message}`);
+      return obstacle === 'postponed' ? 'stuck' : 'saving';
+    }
+    // After a merge has overruled the item's result, the end of the command reports that.
+    if (ended.hasSucceeded !== item.hasSucceeded) return 'stuck';
+    return stdout.keep(number) ? 'saving' : 'stuck';
+  }
+
+  #sayOnce(reason: string, text: string): void {
+    if (!this.#shownReasons.has(reason)) say(this.#init.io, text);
+    this.#shownReasons.add(reason);
+  }
+}

@@ -1,0 +1,102 @@
+/** The commands `stream` and `delivered`. See DESIGN.md. */
+import { failList, maybeEndRun, moduleEvent } from '../rules/finish.ts';
+import { isEnding } from '../rules/run-deadline.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import type { CellEvent } from '../spec/events.ts';
+import { supports } from '../spec/level.ts';
+import { ok, rejected, type Applied } from '../spec/reply.ts';
+import { sentence } from '../spec/sentences.ts';
+import { moduleName } from '../state/accessors.ts';
+import { editRun, setPhase } from '../state/mutate.ts';
+import { countOf, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { roundBytesMin } from './limits.ts';
+import { isDelivered, markDelivered } from './marks.ts';
+import {
+  canStream,
+  outputsOfPublisher,
+  streamedOutputs,
+  type StreamedOutput,
+} from './receivers.ts';
+import { backlogOf, fillsWindow, hasUncheckedOutputs } from './window.ts';
+
+export const streamRules = { stream, delivered };
+
+export function streamEvent(state: CellState, run: RunRecord): CellEvent {
+  return { type: 'streamed', run: run.number, runId: run.runId, at: state.now };
+}
+
+/** Makes a run stream for good. */
+export function startStreaming(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  if (run.streams) return;
+  editRun(state, run).streams = true;
+  events.push(streamEvent(state, run));
+}
+
+/** Whether the command `stream` would do anything for a run that already streams. */
+export function hasDueWork(state: CellState, run: RunRecord): boolean {
+  return duePublishers(state, run).length + abandonedProducers(run).length > 0;
+}
+
+/** Makes a run stream, begins the rounds that are due, and stops the items that nobody would publish. */
+function stream(state: CellState, { run: number }: CommandOf<'stream'>): Applied {
+  const run = state.runs.get(number);
+  const events: CellEvent[] = [];
+  if (run === undefined || !canStream(state, run)) return { reply: ok, events };
+  startStreaming(state, run, events);
+  for (const publisher of duePublishers(state, run)) {
+    setPhase(state, publisher, 'ready', publisher.notBefore > state.now ? publisher : '');
+    events.push(moduleEvent(state, publisher));
+  }
+  for (const { producer, publisher } of abandonedProducers(run)) {
+    const template = run.modules[producer]!;
+    const message = sentence('publisherFailed', { module: moduleName(run.modules[publisher]!) });
+    if (template.phase === 'expanded') failList(state, template, message, events);
+  }
+  maybeEndRun(state, run, events);
+  return { reply: ok, events };
+}
+
+/** Returns the publishers that wait for a dependency, and already have enough to publish. */
+function duePublishers(state: CellState, run: RunRecord): ModuleRecord[] {
+  if (isEnding(run)) return [];
+  const positions = new Set(streamedOutputs(run.spec).map(({ publisher }) => publisher));
+  return Array.from(positions, (position) => run.modules[position]!).filter((publisher) => {
+    if (publisher.phase !== 'waiting' || publisher.waitingOn === 0) return false;
+    const outputs = outputsOfPublisher(publisher);
+    // The items whose files are gone from the share should run again beside the others.
+    if (hasUncheckedOutputs(state, run, outputs)) return true;
+    const { bytes } = backlogOf(state, run, outputs);
+    if (bytes === 0 || bytes >= roundBytesMin(run)) return bytes > 0;
+    // If nothing runs, even these few bytes may be the space that the next item lacks.
+    return countOf(run, 'claimed') === 0 || fillsWindow(state, run, backlogOf(state, run));
+  });
+}
+
+function abandonedProducers(run: RunRecord): StreamedOutput[] {
+  return streamedOutputs(run.spec).filter(
+    ({ producer, publisher }) =>
+      run.modules[publisher]!.phase === 'failed' && run.modules[producer]!.phase === 'expanded',
+  );
+}
+
+/**
+ * Records that the client has saved the results of these items, and makes their run stream. It also
+ * applies to a finished run, whose last results `--resume` collects.
+ */
+function delivered(state: CellState, { run: number, items }: CommandOf<'delivered'>): Applied {
+  const run = state.runs.get(number);
+  if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
+  if (run.spec.delivers !== true || !supports(state.level, 'streams'))
+    return rejected('REQUEST_INVALID', `no client receives the results of run ${run.shortId}`);
+  editRun(state, run).streams = true;
+  for (const { module, hasSucceeded } of items) {
+    const item = run.modules[module];
+    if (item === undefined || item.item === -1 || item.outcome === null) continue;
+    // A merge can overrule a failure, and the client does not have the files of that success.
+    if (item.phase !== (hasSucceeded ? 'succeeded' : 'failed') || isDelivered(item)) continue;
+    markDelivered(state, item, Object.keys(item.outcome.files ?? {}));
+  }
+  const events = [streamEvent(state, run)];
+  maybeEndRun(state, run, events);
+  return { reply: ok, events };
+}

@@ -1,0 +1,67 @@
+/** The part of a blob's `Need` that says that a streaming run has delivered it. */
+import type { StreamedRoots } from '../../core/cell/streams/spent.ts';
+import type { Cid } from '../../core/lib/ids.ts';
+import type { Json } from '../../records/json.ts';
+import type { Need } from './needs.ts';
+
+export type Spent = {
+  /** The time of the delivery. A later use may be for something that the log does not record yet. */
+  readonly at: number;
+  /** For a list, the positions of the files that are still needed. */
+  readonly held: readonly number[];
+  /** Whether a finished run retains the files too, so that they go only when space is short. */
+  readonly isRetained: boolean;
+};
+
+const NOTHING_SPENT: ReadonlyMap<Cid, Spent> = new Map();
+
+/**
+ * Adds a run's spent blobs to its other references, and returns them.
+ * @param refs The value is true for a file list.
+ */
+export function addSpent(
+  refs: Map<Cid, boolean>,
+  { spent, lists }: StreamedRoots,
+): ReadonlyMap<Cid, Spent> {
+  if (spent.length + lists.length === 0) return NOTHING_SPENT;
+  // Another item may have the same result, and not be delivered yet.
+  const unneeded = spent.filter(({ cid, tree }) =>
+    tree ? refs.get(cid) !== true : !refs.has(cid),
+  );
+  const all = new Map<Cid, Spent>();
+  for (const { cid, tree, at, held } of [...unneeded, ...lists]) {
+    refs.set(cid, tree);
+    all.set(cid, { at: Math.max(at, all.get(cid)?.at ?? 0), held, isRetained: false });
+  }
+  return all;
+}
+
+/** Returns what is spent of a blob that two owners refer to. */
+export function mergeSpent(a: Need, b: Need): Spent | undefined {
+  if (a.spent !== undefined && b.spent !== undefined)
+    return {
+      at: Math.max(a.spent.at, b.spent.at),
+      held: [...a.spent.held, ...b.spent.held],
+      isRetained: a.spent.isRetained || b.spent.isRetained,
+    };
+  const [{ spent, tree }, other] = a.spent === undefined ? [b, a] : [a, b];
+  // A reference to a list as a plain blob does not concern the files in it.
+  if (spent === undefined || (tree && !other.tree) || other.removed === true) return spent;
+  return other.live ? undefined : { ...spent, isRetained: true };
+}
+
+/** Returns a function that gives the need of the file at each position of a list. */
+export function needsOfFiles({ spent, ...list }: Need): (position: number) => Need {
+  const needed = { ...list, tree: false };
+  if (spent === undefined) return () => needed;
+  const { lasting: _lasting, ...file } = needed;
+  const held = new Set(spent.held);
+  const delivered = { ...file, live: false, spent: { ...spent, held: [] } };
+  return (position) => (held.has(position) ? file : delivered);
+}
+
+export function readSpent(value: Json | undefined): Spent | undefined {
+  const { at, held, isRetained } = (value ?? {}) as Readonly<Record<string, Json | undefined>>;
+  if (typeof at !== 'number' || !Array.isArray(held)) return undefined;
+  return { at, held: held as number[], isRetained: isRetained === true };
+}
