@@ -19,6 +19,7 @@ import { CopyChecker } from './files/copies.ts';
 import { ElectionChecker } from './consensus/election.ts';
 import { GroupChecker } from './scheduling/groups.ts';
 import { HousekeepingChecker } from './files/housekeeping.ts';
+import { Receivers } from './files/receivers.ts';
 import { HttpWorkerChecker } from './scheduling/http-workers.ts';
 import { IdempotencyChecker } from './idempotency.ts';
 import { LogRetentionChecker } from './consensus/log-retention.ts';
@@ -75,6 +76,7 @@ export class Checkers {
   readonly leases: LeaseChecker;
   readonly chains: ChainChecker;
   readonly claims: ClaimChecker;
+  readonly receivers = new Receivers();
   readonly copies: CopyChecker;
   readonly packs: PackChecker;
   readonly history: HistoryChecker;
@@ -134,12 +136,15 @@ export class Checkers {
     this.elections = new ElectionChecker(report);
     this.membership = new MembershipChecker(report, this.logs, this.elections, nodeOf, conditions);
     this.claims = new ClaimChecker(report, ledger, conditions);
-    this.copies = new CopyChecker(report, nodeOf, ledger);
+    this.copies = new CopyChecker(report, nodeOf, ledger, this.receivers);
     this.packs = new PackChecker(report);
     this.history = new HistoryChecker(report, (runId) => this.ages.expired.has(runId));
     this.groups = new GroupChecker(report, ledger);
-    this.housekeeping = new HousekeepingChecker(report, nodeOf, (node) =>
-      confirmations.isConfirmedOff(node),
+    this.housekeeping = new HousekeepingChecker(
+      report,
+      nodeOf,
+      (node) => confirmations.isConfirmedOff(node),
+      this.receivers,
     );
     this.conditions = new ConditionChecker(report);
     this.policies = new PolicyChecker(report, ledger, conditions);

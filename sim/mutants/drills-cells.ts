@@ -37,6 +37,7 @@ import { expiredApart } from '../scenarios/merged-runs/retention/expired-apart.t
 import { removedApart } from '../scenarios/merged-runs/retention/removed-apart.ts';
 import { keptApart } from '../scenarios/merged-runs/retention/kept-apart.ts';
 import { cacheAgeApart } from '../scenarios/merged-runs/cache/cache-age-apart.ts';
+import { streamKills, streamStalled } from '../scenarios/streams/streams.ts';
 import { lastingFiles } from '../scenarios/storage/lasting-files.ts';
 import { shutMidMerge } from '../scenarios/merges/shut-mid-merge.ts';
 import { twinsMoveOn } from '../scenarios/merges/twins-move-on.ts';
@@ -135,6 +136,8 @@ export const cellDrills = {
   removedApart,
   keptApart,
   lastingFiles,
+  streamKills,
+  streamStalled,
   cacheAgeApart,
   historySurvives,
   expiredApart,

@@ -23,6 +23,7 @@ import {
   SERVICE_VARIABLE,
   SUMMARY_VARIABLE,
   TEXT_VARIABLE,
+  RESULT_BYTES_VARIABLE,
   UNIQUE_FILES_VARIABLE,
   textOutput,
 } from '../workload/behaviour.ts';
@@ -36,6 +37,7 @@ import {
   storeSimBlob,
   storeOutputFiles,
   simBlobOf,
+  sizedBlob,
   requiredBlobsOf,
   type SimBlob,
 } from '../workload/files.ts';
@@ -458,7 +460,7 @@ export class SimExecutor implements Executor {
       return this.#tell(running, {
         ok: false,
         values: {},
-        error: { code: 'NODE_EXHAUSTED', message: 'no space left on device' },
+        error: { code: 'NODE_EXHAUSTED', message: 'no space is left on the disk (ENOSPC)' },
         exitCode: null,
       });
     const error = ok ? null : { code: 'MODULE_EXIT', message: 'exit code 1' };
@@ -476,13 +478,24 @@ export class SimExecutor implements Executor {
 
   #storeOutputs(execution: Execution, content: number): Record<string, FilesRef> | undefined {
     const at = this.#process.wall();
-    const output = this.job?.(execution).output;
+    const bytes = execution.spec.env[RESULT_BYTES_VARIABLE];
+    const output =
+      bytes === undefined
+        ? this.job?.(execution).output
+        : sizedBlob(`${execution.item!.index} ${content}`, Number(bytes));
     if (output === undefined)
       return storeOutputFiles(this.#shelf, execution.spec, content, at, this.#added);
     if (!storeSimBlob(this.#shelf, output, at, this.#added, false)) return undefined;
     const { name } = execution.spec.files!.outputs[0]!;
+    const file = bytes === undefined ? name : `${name}-${execution.item!.index}`;
     return {
-      [name]: { kind: 'file', cid: output.cid, name, size: output.bytes.byteLength, count: 1 },
+      [name]: {
+        kind: 'file',
+        cid: output.cid,
+        name: file,
+        size: output.bytes.byteLength,
+        count: 1,
+      },
     };
   }
 

@@ -31,6 +31,7 @@ import { expiredApart } from './merged-runs/retention/expired-apart.ts';
 import { removedApart } from './merged-runs/retention/removed-apart.ts';
 import { keptApart } from './merged-runs/retention/kept-apart.ts';
 import { cacheAgeApart } from './merged-runs/cache/cache-age-apart.ts';
+import { streamApart, streamKills, streamStalled } from './streams/streams.ts';
 import { lastingFiles } from './storage/lasting-files.ts';
 import { shutMidMerge } from './merges/shut-mid-merge.ts';
 import { twinComesLate } from './merges/twin-comes-late.ts';
@@ -220,6 +221,9 @@ export const scenarios: readonly Scenario[] = [
   removedApart,
   keptApart,
   lastingFiles,
+  streamKills,
+  streamApart,
+  streamStalled,
   cacheAgeApart,
   expiredApart,
   withdrawnApart,

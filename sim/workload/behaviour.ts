@@ -96,6 +96,9 @@ export const VARIES_VARIABLE = 'VARIES';
 /** Every execution of a module that sets this environment variable has different output files. */
 export const UNIQUE_FILES_VARIABLE = 'UNIQUE_FILES';
 
+/** Environment variable with the size of an item's only output file, which is named after the item. */
+export const RESULT_BYTES_VARIABLE = 'RESULT_BYTES';
+
 /** Environment variable that makes an item's output depend on its item alone. */
 export const ITEM_ONLY_VARIABLE = 'ITEM_ONLY';
 

@@ -41,6 +41,12 @@ export function simBlobOf(bytes: Uint8Array): SimBlob {
   return { cid, bytes };
 }
 
+export function sizedBlob(label: string, size: number): SimBlob {
+  const bytes = new Uint8Array(size);
+  bytes.set(new TextEncoder().encode(label));
+  return simBlobOf(bytes);
+}
+
 function fileOf(module: string, output: string, part: number, sum: number): SimBlob {
   const text = `${module} ${output} ${part} ${sum}\n`;
   if (output.startsWith(LARGE_OUTPUT))

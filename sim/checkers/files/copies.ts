@@ -9,7 +9,7 @@
  * @invariant S24 A result's files are on as many synced disks as required. No module starts without
  *   its files and code. Large values and short logs survive packing, takeovers and merges.
  */
-import type { CellState } from '../../../src/core/cell/state/state.ts';
+import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   FilesRef,
@@ -25,9 +25,11 @@ import { isCorruptBlob } from '../../workload/files.ts';
 import type { Ledger } from '../../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { firstThatApplies } from '../exemptions.ts';
+import { Receivers } from './receivers.ts';
 
 export class CopyChecker implements Checker {
   readonly #report: Report;
+  readonly #receivers: Receivers;
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   /** Submitted specs by cell and run, kept here because a finished run drops its spec. */
   readonly #specs = new Map<string, RunSpec>();
@@ -48,7 +50,13 @@ export class CopyChecker implements Checker {
   /** Number of modules that were rebuilt. */
   invalidated = 0;
 
-  constructor(report: Report, nodeOf: (id: NodeId) => NodeView | undefined, ledger?: Ledger) {
+  constructor(
+    report: Report,
+    nodeOf: (id: NodeId) => NodeView | undefined,
+    ledger?: Ledger,
+    receivers = new Receivers(),
+  ) {
+    this.#receivers = receivers;
     this.#report = report;
     this.#nodeOf = nodeOf;
     if (ledger !== undefined)
@@ -102,12 +110,13 @@ export class CopyChecker implements Checker {
         const record = state.runs.get(run)?.modules[module];
         if (!on || record?.generation !== generation || record.outcome?.files === undefined)
           continue;
-        this.#holds(
-          holder,
-          Object.values(record.outcome.files),
-          `module ${module} of run ${run}`,
-          true,
-        );
+        if (!this.#isReceived(state.runs.get(run), module))
+          this.#holds(
+            holder,
+            Object.values(record.outcome.files),
+            `module ${module} of run ${run}`,
+            true,
+          );
         this.#unseen.get(`${cell} ${run}`)?.delete(module);
       }
     }
@@ -116,14 +125,24 @@ export class CopyChecker implements Checker {
       const key = `${cell} ${event.run}`;
       const unseen = event.phase === 'succeeded' ? this.#unseen.get(key) : undefined;
       for (const [module, { isEffectful }] of unseen ?? [])
-        this.#report(
-          'S24',
-          `run ${event.run} succeeded, but no node confirmed that it has the files that module ${module} reused`,
-          isEffectful ? 'reused-effect' : undefined,
-        );
+        if (!this.#isReceived(state.runs.get(event.run), module))
+          this.#report(
+            'S24',
+            `run ${event.run} succeeded, but no node confirmed that it has the files that module ${module} reused`,
+            isEffectful ? 'reused-effect' : undefined,
+          );
       this.#unseen.delete(key);
       this.#specs.delete(key);
     }
+  }
+
+  /** Whether the files of a module are outside the cluster, so that no node needs to have them. */
+  #isReceived(run: RunRecord | undefined, index: number): boolean {
+    const module = run?.modules[index];
+    if (run?.streams !== true || module?.outcome?.files === undefined) return false;
+    return Object.values(module.outcome.files).every(({ cid }) =>
+      this.#receivers.hasResult(run, module, cid),
+    );
   }
 
   /** Tracks reused files. */

@@ -4,7 +4,8 @@
  * deleted.
  *
  * @invariant S32 Housekeeping deletes nothing that is pinned or that a live run refers to, and no
- *   result pack of a retained run.
+ *   result pack of a retained run. Of a run that streams, a file is dropped only if its receiver
+ *   has it durably, or the client can send it again.
  * @invariant L11 Files that are no longer needed are deleted. This is checked only if the retention
  *   is short and all wall clocks agree.
  */
@@ -21,6 +22,7 @@ import { isCorruptBlob } from '../../workload/files.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { firstThatApplies } from '../exemptions.ts';
 import { LiveCells } from '../live-cells.ts';
+import { Receivers } from './receivers.ts';
 
 type Needed = ReadonlyMap<Cid, readonly string[]>;
 
@@ -28,6 +30,7 @@ export class HousekeepingChecker implements Checker {
   readonly #report: Report;
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   readonly #isConfirmedOff: (node: NodeView) => boolean;
+  readonly #receivers: Receivers;
   readonly #cells = new LiveCells();
   /** Every node that has had a session. */
   readonly #nodes = new Set<NodeId>();
@@ -45,7 +48,9 @@ export class HousekeepingChecker implements Checker {
     report: Report,
     nodeOf: (id: NodeId) => NodeView | undefined,
     isConfirmedOff: (node: NodeView) => boolean,
+    receivers = new Receivers(),
   ) {
+    this.#receivers = receivers;
     this.#isConfirmedOff = isConfirmedOff;
     this.#nodeOf = nodeOf;
     this.#report = report;
@@ -182,9 +187,10 @@ export class HousekeepingChecker implements Checker {
         // A finished run still needs its result packs.
         for (const cid of packsOf(run.modules).keys()) add(cid, run.runId);
         if (isRunFinal(run.phase) && run.finishedAt < since) continue;
-        for (const { cid, kind } of refsOf(run)) {
+        for (const { cid, kind } of refsOf(run, this.#receivers)) {
           add(cid, run.runId);
-          if (kind === 'tree') for (const file of listedIn(shelf, cid)) add(file, run.runId);
+          for (const file of kind === 'tree' ? listedIn(shelf, cid) : [])
+            if (!this.#receivers.canResend(file)) add(file, run.runId);
         }
       }
     }
@@ -215,12 +221,14 @@ function listedIn(shelf: BlobDisk, cid: Cid): Cid[] {
   }
 }
 
-function* refsOf(run: RunRecord): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
+function* refsOf(run: RunRecord, receivers: Receivers): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
   // Of files on a share, only the list is stored.
   for (const { cid, kind, share } of submittedBlobs(run.spec))
     yield { cid, kind: share === undefined ? kind : 'file' };
-  for (const { outcome, checkpoint } of run.modules) {
-    yield* Object.values(outcome?.files ?? {});
+  for (const module of run.modules) {
+    const { outcome, checkpoint } = module;
+    for (const ref of Object.values(outcome?.files ?? {}))
+      if (!run.streams || !receivers.hasResult(run, module, ref.cid)) yield ref;
     if (checkpoint !== null) yield checkpoint.files;
   }
   for (const cid of logsOf(run)) yield { cid, kind: 'file' };

@@ -9,7 +9,7 @@
  *   final phase only in a new generation, never discards the success of an effect, and reopens a
  *   succeeded run only for a rejection.
  * @invariant S19 A module is claimed only after its dependencies have succeeded, or have ended in a
- *   run with conditions. A result or checkpoint matches the inputs that it names.
+ *   run with conditions. Only the publisher of a streaming run starts earlier. A result or checkpoint matches the inputs that it names.
  * @invariant S20 An effectful module's result counts only under the latest fence. Its executions
  *   never overlap, as long as clock drift is within bounds and their nodes are awake.
  * @invariant S22 Nothing is claimed after a run ends (unless a merge reopens it), after a cancel
@@ -331,7 +331,7 @@ export class ClaimChecker implements Checker {
 
   /**
    * S18: a final phase never changes within a generation. Only a committed Invalidate of a
-   * succeeded module starts a new generation.
+   * succeeded module starts a new generation, or a round that finds its published files missing.
    */
   #reopened(
     { command, node }: Applied,
@@ -341,7 +341,7 @@ export class ClaimChecker implements Checker {
   ): void {
     const generation = node.replica?.state.runs.get(event.run)?.modules[event.module]?.generation;
     if (
-      command?.type !== 'invalidate' ||
+      (command?.type !== 'invalidate' && !reportsMissingFiles(command)) ||
       followed.phase !== 'succeeded' ||
       isFinal(event.phase) ||
       generation === undefined ||
@@ -411,7 +411,7 @@ export class ClaimChecker implements Checker {
       const { phase } = run.modules[need]!;
       return phase !== 'succeeded' && !(isFinal(phase) && usesConditions(run.spec.modules));
     });
-    if (open.length > 0)
+    if (open.length > 0 && !isRound(run, spec))
       this.#report('S19', `${name} was claimed before its dependencies ${open.join()} were done`);
   }
 
@@ -503,7 +503,8 @@ export class ClaimChecker implements Checker {
     );
     const item = module.item === -1 ? undefined : this.#item(applied.cell, run, spec, module.item);
     if (module.item !== -1) this.items += 1;
-    const isKnown = module.item === -1 || spec.foreach !== undefined;
+    // A round leaves no values.
+    const isKnown = (module.item === -1 || spec.foreach !== undefined) && !isRound(run, spec);
     // A rebuilt dependency may have different outputs. An effectful module that started before the
     // rebuild keeps its result, so its output may differ. A reused result may come from any
     // generation.
@@ -710,4 +711,16 @@ export class ClaimChecker implements Checker {
         );
     }
   }
+}
+
+function isRound({ streams }: RunRecord, { publishes }: ModuleSpec): boolean {
+  return streams && publishes !== undefined;
+}
+
+function reportsMissingFiles(command: Applied['command']): boolean {
+  const reports =
+    command?.type === 'results' ? command.items.map(({ outcome }) => outcome.values['#round']) : [];
+  return reports.some(
+    (report) => ((report as { missing?: unknown[] } | undefined)?.missing?.length ?? 0) > 0,
+  );
 }

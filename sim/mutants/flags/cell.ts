@@ -529,6 +529,21 @@ export const cellMutants = [
     breaks: 'A module is ready as soon as one of its dependencies has finished.',
   },
   {
+    name: 'result-window-ignored',
+    rule: 'streams: the window of results',
+    breaks: 'Items start however many results wait for their receiver.',
+  },
+  {
+    name: 'undelivered-inputs-spent',
+    rule: 'streams: spent files',
+    breaks: 'The inputs of the items in the window are dropped.',
+  },
+  {
+    name: 'unpublished-results-spent',
+    rule: 'streams: rounds',
+    breaks: 'A round marks all finished items, including those that it has not published.',
+  },
+  {
     name: 'copies-not-demanded',
     rule: 'claims: copies',
     breaks: 'A result counts however few nodes have the files that it reports.',
