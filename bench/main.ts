@@ -11,6 +11,7 @@
  *     npm run bench -- work [--rows 1,3] [--rounds N] [--scale 0.25] [--slow-sync] [--alone]
  *                           [--checkout DIRECTORY]
  *     npm run bench -- home [--rows wifi,far-node] [--rounds N] [--scale 0.25] [--alone]
+ *     npm run bench -- library [--rounds N]
  */
 import { parseArgs } from 'node:util';
 import { loadavg, cpus, totalmem } from 'node:os';
@@ -21,6 +22,7 @@ import { describeFailover, measureFailover } from './failover.bench.ts';
 import { describeFiles, measureFiles } from './files.bench.ts';
 import { describeHistory, measureHistory } from './history.bench.ts';
 import { describeHome, measureHome } from './home.bench.ts';
+import { describeLibrary, measureLibrary } from './library.bench.ts';
 import { describeIdle, measureIdle } from './idle.bench.ts';
 import { describeLan, measureLan } from './lan.bench.ts';
 import { describeLatency, measureLatency } from './latency.bench.ts';
@@ -185,6 +187,11 @@ const optional: readonly Bench[] = [
           process.stderr.write(`${row}: ${contender} took ${seconds.toFixed(1)} s\n`),
       }),
     describeHome,
+  ),
+  bench(
+    'library',
+    (full) => measureLibrary(Number(values.rounds ?? (full ? 3 : 1))),
+    describeLibrary,
   ),
 ];
 

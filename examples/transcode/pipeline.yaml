@@ -38,6 +38,8 @@ params:
     }
 modules:
   split:
+    # A feature film can take longer than the default of 30 minutes.
+    timeout: 2h
     requires: { tools: { ffmpeg: '>=4' } }
     inputs: { SRC: '${{ params.src }}' }
     env: { DURATION: '${{ params.duration }}', PART: '${{ params.part }}' }
@@ -65,6 +67,7 @@ modules:
         INPUT: '${{ item.path }}',
       }
     retry: 2
+    timeout: 2h
     run: |
       set -e
       case "$SCENARIO" in
@@ -78,6 +81,7 @@ modules:
     outputs: { part: part.mp4 }
   join:
     needs: [split, encode]
+    timeout: 2h
     requires: { tools: { ffmpeg: '>=4' } }
     inputs: { PARTS: '${{ needs.encode.outputs.part }}', SOUND: '${{ needs.split.outputs.sound }}' }
     run: |

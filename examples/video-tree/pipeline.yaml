@@ -14,6 +14,8 @@ modules:
     requires: { tools: [ffmpeg] }
     # One damaged video does not cancel the others.
     fail-fast: false
+    # A feature film can take hours, and the default is 30 minutes.
+    timeout: 12h
     cache: strict
     run: |
       mkdir -p "out/${{ item.dir }}"

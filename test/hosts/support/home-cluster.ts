@@ -18,7 +18,7 @@ import test, { type TestContext } from 'node:test';
 import { lanProblem, makeLan, type Lan } from '../../../sim/hosts/lan.ts';
 import { until } from '../../e2e/support/until.ts';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
-import { HomeHost } from './home-host.ts';
+import { HomeHost, type HostDisk } from './home-host.ts';
 
 export const DOCKER_ADDRESS = '172.17.0.1';
 const PROGRAM = resolve(import.meta.dirname, '../../../dist/node.js');
@@ -64,6 +64,7 @@ export function homeTest(
 export async function makeHome(
   after: (cleanup: () => void) => void,
   programs: HomeOptions['programs'] = {},
+  prepare?: (disk: HostDisk) => void,
 ): Promise<HomeCluster> {
   const lan = makeLan(3);
   const root = mkdtempSync(join(tmpdir(), 'skein-home-'));
@@ -77,7 +78,7 @@ export async function makeHome(
     lan.addInterface(link, 'docker0', `${DOCKER_ADDRESS}/16`);
     const account = { user: USERS[name], uid: FIRST_UID + index };
     const program = programs[name] ?? PROGRAM;
-    return HomeHost.create({ name, link, program, disk: join(root, name), ...account });
+    return HomeHost.create({ name, link, program, prepare, disk: join(root, name), ...account });
   };
   const hosts = await Promise.all([create('desk', 0), create('tower', 1), create('mini', 2)]);
   return new HomeCluster(lan, hosts);

@@ -21,6 +21,14 @@ interface HomeHostInit {
   readonly disk: string;
   /** The `dist/node.js` to install as `skein`. */
   readonly program: string;
+  /** Called with the host's empty disk. What it mounts there is visible on the host. */
+  readonly prepare?: ((disk: HostDisk) => void) | undefined;
+}
+
+export interface HostDisk {
+  readonly root: string;
+  readonly user: string;
+  readonly uid: number;
 }
 
 interface Output {
@@ -53,6 +61,7 @@ export class HomeHost {
   static async create(init: HomeHostInit): Promise<HomeHost> {
     const { name, user, uid, link, disk, program } = init;
     mkdirSync(disk);
+    init.prepare?.({ root: disk, user, uid });
     const script = join(import.meta.dirname, 'home-host.sh');
     const args = [name, user, String(uid), process.execPath, resolve(program, '../..')];
     const holder = launch(
