@@ -1,5 +1,6 @@
 /** Lists the forms in which a program is likely to print a secret. */
 import { singleQuote } from '../../core/text/shell-quote.ts';
+import { tryOr } from '../../errors.ts';
 
 /** Shorter lines and encodings of a secret are not masked, because they occur everywhere. */
 const PART_BYTES_MIN = 6;
@@ -10,6 +11,14 @@ export const QUOTING = /['"\\$]+/g;
 /** The letters by which `$'…'` writes the control characters 7 to 13. */
 const ESCAPE_LETTERS = 'abtnvfr';
 const FIRST_LETTERED_CODE = 7;
+
+/** The parts of a `URL` that can hold any text, with the delimiter that each begins with. */
+const URL_PARTS = [
+  ['password', ''],
+  ['pathname', '/'],
+  ['search', '?'],
+  ['hash', '#'],
+] as const;
 
 /** Returns the value itself, its lines, and its URL, JSON and simplest shell encodings. */
 export function textForms(value: string): string[] {
@@ -75,9 +84,36 @@ function urlForms(text: string): string[] {
   const loose = encodeURIComponent(text);
   const strict = loose.replaceAll(/[!'()*]/g, (char) => `%${hex(char, 2).toUpperCase()}`);
   const form = new URLSearchParams([['', text]]).toString().slice(1);
-  const forms = [loose, strict, form, encodeURI(text)];
+  const forms = [loose, strict, form, encodeURI(text), ...urlClassForms(text)];
   forms.push(strict.replaceAll('%20', '+'), strict.replaceAll('%2F', '/'));
   return [...forms, ...forms.map((each) => each.replaceAll(/%../g, (code) => code.toLowerCase()))];
+}
+
+/**
+ * Returns what the `URL` class makes of a value. Each part of a URL escapes other characters, and
+ * the rules for `http` differ from those for a scheme such as `postgres`.
+ */
+function urlClassForms(text: string): string[] {
+  const forms = ['http://', 'other://'].flatMap((scheme) => {
+    const base = `${scheme}host/`;
+    const assigned = URL_PARTS.flatMap(([part, delimiter]) =>
+      // A setter drops a leading delimiter, which the value keeps after other text.
+      ['', 'x'].map((before) => {
+        const url = new URL(base);
+        url[part] = before + text;
+        return url[part].slice(delimiter.length + before.length);
+      }),
+    );
+    // In the text of a whole URL, a `?` or `#` in the value starts the next part.
+    const parsed = ['', 'other:x', scheme, `${base}x`, `${base}?`, `${base}#`].map((start) => {
+      const form = tryOr(() => new URL(start + text).href.slice(start.length), '');
+      // The class adds a slash after a host.
+      return text.endsWith('/') ? form : form.replace(/\/$/, '');
+    });
+    return [...assigned, ...parsed];
+  });
+  // A path loses its `..` segments, so what remains may be short.
+  return [...new Set(forms)].filter(isLong);
 }
 
 /** Returns what JavaScript, Python, PHP and Go write between the quotes. */

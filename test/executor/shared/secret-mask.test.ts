@@ -41,6 +41,25 @@ test('secret masking buffers only output that could be the start of a secret', (
   assert.deepEqual(['...', 'a p@s', 't\n', 'c\n'].map(write), ['...', 'a ', 'p@st\n', 'c\n']);
 });
 
+test('masks a secret in every part of a URL [both]', () => {
+  const edge = fc.string({
+    unit: fc.constantFrom(...'+/=@:?#%&\'"`{}|^[]\\ ;é'.split('')),
+    maxLength: 4,
+  });
+  const property = fc.property(edge, edge, edge, (first, second, third) => {
+    const secret = `Alpha${first}Bravo${second}Charlie${third}Delta`;
+    for (const base of ['https://host/', 'postgres://host/']) {
+      const urls = ['', '?key=', '#'].map((start) => new URL(base + start + secret));
+      for (const part of ['username', 'password', 'pathname', 'search', 'hash'] as const)
+        urls.push(Object.assign(new URL(base), { [part]: secret }));
+      for (const { href } of urls)
+        assert.doesNotMatch(masked([secret], href), /Alpha|Bravo|Charlie|Delta/);
+    }
+  });
+  fc.assert(property, { numRuns: byTier(20, 300), seed: 1 });
+  assert.equal(masked(['longer-part/../a'], 'https://host/a'), 'https://host/a');
+});
+
 test('masks base64-encoded secrets regardless of alignment, line wrapping and chunking', () => {
   const long = 'correct horse battery staple '.repeat(3);
   for (const lineBreak of ['\n', '\r\n'])
