@@ -3,6 +3,7 @@ import type { TerminalOutput } from '../terminal/output.ts';
 import { stderr, stdout } from '../terminal/standard-streams.ts';
 import { ignoresHangup } from './hangup.ts';
 import type { ClientIo } from '../client/io.ts';
+import type { WarningSignal } from '../process/warning-signals.ts';
 
 export interface CliIo extends ClientIo {
   readonly stdout: TerminalOutput;
@@ -14,7 +15,7 @@ export interface CliIo extends ClientIo {
    * Calls `listener` whenever the process receives `signal`, instead of exiting.
    * @returns A function that removes the listener.
    */
-  readonly onSignal: (signal: StopSignal, listener: () => void) => () => void;
+  readonly onSignal: (signal: StopSignal | WarningSignal, listener: () => void) => () => void;
   /** Sends the signal to this process, which ends it unless a listener is left. */
   readonly raise?: (signal: StopSignal) => void;
   /** Whether the process was started to outlive its terminal, for example with `nohup`. */

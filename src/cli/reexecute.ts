@@ -13,7 +13,15 @@ import { nodeProblem } from '../node-version.ts';
 export const WRAPPED_VARIABLE = 'SKEIN_REEXECUTED';
 
 const USAGE_EXIT_CODE = 2;
-const forwarded = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGBREAK'] as const;
+const forwarded = [
+  'SIGINT',
+  'SIGTERM',
+  'SIGHUP',
+  'SIGQUIT',
+  'SIGUSR1',
+  'SIGUSR2',
+  'SIGBREAK',
+] as const;
 
 interface ReexecuteInit {
   readonly script: string;

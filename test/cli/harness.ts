@@ -6,6 +6,7 @@ import { Writable } from 'node:stream';
 import type { TestContext } from 'node:test';
 import type { DocumentedCommand } from '../../src/cli/help/documented-command.ts';
 import { processIo, type CliIo, type StopSignal } from '../../src/cli/io.ts';
+import type { WarningSignal } from '../../src/process/warning-signals.ts';
 import { buildProgram, main } from '../../src/cli/main.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
 import { listenHttp, type HttpListener } from '../../src/http/server/listen.ts';
@@ -45,7 +46,7 @@ export interface CliOptions {
 export interface Running {
   readonly done: Promise<CliResult>;
   /** Simulates the arrival of a signal. */
-  signal(signal?: StopSignal): void;
+  signal(signal?: StopSignal | WarningSignal): void;
   stdout(): string;
   stderr(): string;
   /** Resolves as soon as stdout and stderr together match. */
@@ -97,7 +98,7 @@ export class TestBed {
   start(argv: readonly string[], options: CliOptions = {}): Running {
     const out = new Capture(options.tty === true, options.columns);
     const err = new Capture(options.tty === true);
-    const listeners = new Map<StopSignal, Set<() => void>>();
+    const listeners = new Map<StopSignal | WarningSignal, Set<() => void>>();
     const io: CliIo = {
       stdout: new TerminalOutput(out),
       stderr: new TerminalOutput(err),

@@ -160,15 +160,17 @@ test(
   'the wrapper forwards signals, and exits with the signal that killed its child',
   { skip },
   async (t) => {
-    const polite = packageWith(
-      t,
-      `export async function runProcess() { process.on('SIGTERM', () => { console.log('asked'); process.exit(9); }); setInterval(() => {}, 1000); console.log('up'); }`,
-    );
-    const first = start(polite);
-    await first.saw(/up/);
-    first.child.kill('SIGTERM');
-    assert.deepEqual(await first.ended, [9, null]);
-    assert.match(first.output(), /asked/);
+    for (const signal of ['SIGTERM', 'SIGUSR1'] as const) {
+      const polite = packageWith(
+        t,
+        `export async function runProcess() { process.on('${signal}', () => { console.log('asked'); process.exit(9); }); setInterval(() => {}, 1000); console.log('up'); }`,
+      );
+      const first = start(polite);
+      await first.saw(/up/);
+      first.child.kill(signal);
+      assert.deepEqual(await first.ended, [9, null]);
+      assert.match(first.output(), /asked/);
+    }
     const plain = start(
       packageWith(
         t,

@@ -25,6 +25,7 @@ import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
 import { collect } from '../options.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { OptionRow } from '../flags.ts';
+import { WARNING_SIGNALS, type WarningSignal } from '../../process/warning-signals.ts';
 
 export const upCommand = defineCommand({
   usage: 'up',
@@ -32,7 +33,7 @@ export const upCommand = defineCommand({
   details: [
     'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
     'A node that is alone and finds a cluster with another key says how to join it. Paste the line from `skein invite` into its terminal, or run that line in another one.',
-    'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second signal stops it immediately.',
+    'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second Ctrl-C or SIGTERM stops it immediately. SIGUSR1 and SIGUSR2, with which batch systems warn a job, also drain it.',
     'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`. To save an option in the configuration file, use `skein config set`.',
   ],
   sections: [
@@ -109,7 +110,7 @@ async function up(
   const joiner = new Joiner({ io, flags, options, observer, restart: () => stopper.restart() });
   for (const message of suspectVariables(io.env))
     observer.notify({ level: 'warn', event: 'option-suspect', message });
-  const offs = (['SIGINT', 'SIGTERM', 'SIGHUP'] as const).map((signal) =>
+  const offs = (['SIGINT', 'SIGTERM', 'SIGHUP', ...WARNING_SIGNALS] as const).map((signal) =>
     io.onSignal(signal, () => stopper.signal(signal)),
   );
   try {
@@ -193,9 +194,10 @@ const REPEATED_SIGNAL_MS = 10_000;
 
 /**
  * Stops the node on signals: the first one drains it and the second stops it immediately. During
- * startup, the second signal exits the process. SIGHUP never counts as the second signal, because
- * closing a terminal can send it several times. Nor does SIGTERM if the modules were signalled too,
- * because a batch system may repeat it while they save their checkpoints.
+ * startup, the second signal exits the process. Only SIGINT and SIGTERM count as the second signal,
+ * because closing a terminal can send SIGHUP several times, and SIGUSR1 and SIGUSR2 are warnings.
+ * Nor does SIGTERM count if the modules were signalled too, because a batch system may repeat it
+ * while they save their checkpoints.
  */
 class Stopper implements Observer {
   readonly #observer: Observer;
@@ -235,7 +237,7 @@ class Stopper implements Observer {
     if (event === 'modules-interrupted') this.#modulesInterruptedAt = performance.now();
   }
 
-  signal(name: StopSignal): void {
+  signal(name: StopSignal | WarningSignal): void {
     const node = this.#node;
     if (name !== 'SIGTERM' || this.#signals === 0 || node === undefined) return this.#count(name);
     // The supervisor may have yet to receive its own signal, and to report it.
@@ -245,8 +247,9 @@ class Stopper implements Observer {
     }, 2 * SIGNAL_SPREAD_MS);
   }
 
-  #count(name: StopSignal): void {
-    if (name === 'SIGHUP' && (this.#ignoresHangup || this.#signals > 0)) return;
+  #count(name: StopSignal | WarningSignal): void {
+    if (name === 'SIGHUP' && this.#ignoresHangup) return;
+    if (this.#signals > 0 && name !== 'SIGINT' && name !== 'SIGTERM') return;
     this.#signals++;
     const mode: StopMode = this.#signals > 1 ? 'now' : 'drain';
     const message =

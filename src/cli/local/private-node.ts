@@ -18,6 +18,7 @@ import { createSolitaryTransport } from '../../io/libp2p/solitary-transport.ts';
 import { startNode } from '../../start/start.ts';
 import { resolveOptions, type NodeOptions } from '../../options.ts';
 import { definitions } from '../../options/definitions.ts';
+import { ignoreWarningSignals } from '../../process/warning-signals.ts';
 
 /** The only message that the command line sends. It requests that the cached results be saved. */
 export interface SaveRequest {
@@ -51,6 +52,7 @@ export async function servePrivately(onAssembled?: () => void): Promise<void> {
 }
 
 async function serve(onAssembled?: () => void): Promise<void> {
+  ignoreWarningSignals();
   const released = new Promise<void>((resolve) => {
     if (process.connected) process.once('disconnect', resolve);
     else resolve();

@@ -5,9 +5,10 @@
  */
 import { constants } from 'node:os';
 import { setImmediate, setTimeout } from 'node:timers/promises';
+import { WARNING_SIGNALS } from '../../process/warning-signals.ts';
 import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
 
-export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', ...WARNING_SIGNALS] as const;
 /** Waiting for a signal would add too much to the time of work that takes at most this long. */
 const SHORT_WORK_MS = 1_000;
 

@@ -7,8 +7,8 @@
  *   trees and exits.
  * - If the fence deadline passes because the node hangs or has lost contact, it kills the process
  *   trees of exclusive modules.
- * - It has its own session, so terminal signals do not reach it, and it survives SIGINT, SIGTERM and
- *   SIGHUP. They mean that the modules were signalled too, so it interrupts all jobs.
+ * - It has its own session, so terminal signals do not reach it, and it survives the
+ *   `STOP_SIGNALS`. They mean that the modules were signalled too, so it interrupts all jobs.
  * - It never exits because it is idle. It only reports that, and the node decides.
  */
 import { readdirSync } from 'node:fs';

@@ -229,6 +229,20 @@ test('closing the terminal drains the node unless SIGHUP is ignored', async (t) 
   await outliving.done;
 });
 
+test('SIGUSR1 and SIGUSR2 drain the node, and never stop it immediately', async (t) => {
+  for (const first of ['SIGUSR1', 'SIGUSR2'] as const) {
+    const { startNode, stops, exit } = fakeStart(false);
+    const running = new TestBed(t).start([], { startNode });
+    await running.saw(/node-started/);
+    running.signal(first);
+    assert.deepEqual(stops, ['drain']);
+    for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) running.signal(signal);
+    assert.deepEqual(stops, ['drain']);
+    exit.resolve({ code: 0 });
+    assert.equal((await running.done).code, 0);
+  }
+});
+
 test('a signal during startup is handled once the node has started', async (t) => {
   const bed = new TestBed(t);
   const { startNode, stops, exit } = fakeStart(false);

@@ -48,6 +48,18 @@ scenario(
       assert.equal(await endsWell(cluster, run, await cluster.launch(node!.name)), 0);
     });
 
+    for (const name of ['SIGUSR1', 'SIGUSR2'] as const)
+      await step(
+        `modules continue after a batch system sends ${name} to all processes`,
+        async () => {
+          const [node] = cluster.alive;
+          const run = await HeldRun.begin(cluster, node!);
+          for (const { pid } of markedProcesses(node!.mark)) signal(pid, name);
+          assert.deepEqual(await node!.exited, { code: 0, signal: null });
+          assert.equal(await endsWell(cluster, run, await cluster.launch(node!.name)), 0);
+        },
+      );
+
     await step("running modules finish when the node's terminal is closed", async () => {
       const [node] = cluster.alive;
       const run = await HeldRun.begin(cluster, node!);

@@ -118,12 +118,12 @@ test(
   },
 );
 
-test('the supervisor survives SIGINT, SIGTERM and SIGHUP [full]', { skip }, async (t) => {
+test('the supervisor survives every stop signal [full]', { skip }, async (t) => {
   const { run, executor } = bench(t);
   const pids = pidFile(t);
   const running = run(command(`${untilDeleted(pids)}; echo through`));
   assert.ok(await until(() => pidsIn(pids).length === 1));
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const)
     process.kill(executor.supervisorPid ?? 0, signal);
   rmSync(pids);
   assert.equal((await running).tail, 'through\n');

@@ -75,9 +75,9 @@ open(my $supervisor, '+<&=', 3) or exit 1;
 # PR_SET_NAME. PR_SET_CHILD_SUBREAPER: orphaned descendants become children of this process.
 syscall(${system.prctl}, 15, my $name = '${LAUNCHER_NAME}', 0, 0, 0);
 syscall(${system.prctl}, 36, 1, 0, 0, 0) == 0 or exit 1;
-# Like the supervisor, the launcher survives SIGHUP, SIGINT and SIGTERM. It blocks them (SIG_BLOCK),
-# which a child undoes with one call. A child inherits no pending signal.
-my $stop_signals = pack('Q', 1 << 0 | 1 << 1 | 1 << 14);
+# Like the supervisor, the launcher survives SIGHUP, SIGINT, SIGUSR1, SIGUSR2 and SIGTERM. It blocks
+# them (SIG_BLOCK), which a child undoes with one call. A child inherits no pending signal.
+my $stop_signals = pack('Q', 1 << 0 | 1 << 1 | 1 << 9 | 1 << 11 | 1 << 14);
 syscall(${system.sigprocmask}, 0, $stop_signals, 0, 8) == 0 or exit 1;
 
 my $prefix = $ENV{${CGROUP_PREFIX_VARIABLE}};

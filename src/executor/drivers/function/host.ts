@@ -471,7 +471,7 @@ process.on('unhandledRejection', (error) => onUnhandled(error, 'rejection'));
 process.on('exit', flushOutput);
 // A service manager may send a stop signal to all of the node's processes. Ignore it here, so that
 // running functions get their grace period.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2']) {
   const ignore = (): void => void (hasHandledStop ||= process.listenerCount(signal) > 1);
   process.on(signal, ignore);
   process.on('removeListener', (_, listener) => void (hasHandledStop ||= listener === ignore));

@@ -3,6 +3,7 @@ import { accessSync, constants } from 'node:fs';
 import { json } from 'node:stream/consumers';
 import { moveFiles } from '../move-files.ts';
 import type { HelperTask } from './helper.ts';
+import { ignoreWarningSignals } from '../../../process/warning-signals.ts';
 
 function permissionsOf(path: string): string {
   const sign = (mode: number, letter: string): string => {
@@ -16,6 +17,7 @@ function permissionsOf(path: string): string {
   return sign(constants.R_OK, 'r') + sign(constants.W_OK, 'w') + sign(constants.X_OK, 'x');
 }
 
+ignoreWarningSignals();
 const task = (await json(process.stdin)) as HelperTask;
 if (task.kind === 'move') await moveFiles(task.moves);
 else process.stdout.write(JSON.stringify(task.paths.map(permissionsOf)));

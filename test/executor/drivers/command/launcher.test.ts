@@ -335,7 +335,7 @@ test(
 
 test('a stop signal to a launcher reaches no later command [full]', { skip }, async (t) => {
   const lab = bench(t, { maxLaunchers: 1 });
-  const script = `${LAUNCHED} for name in HUP INT TERM; do kill -$name $PPID; done; echo $PPID`;
+  const script = `${LAUNCHED} for name in HUP INT TERM USR1 USR2; do kill -$name $PPID; done; echo $PPID`;
   const [first, second] = [await launched(lab, script), await launched(lab, script)];
   assert.deepEqual([first.error, second.error], [null, null]);
   assert.equal(second.tail, first.tail);

@@ -14,6 +14,13 @@ from typing import Any
 from .children import child_faults, has_children
 
 
+def _stop_signals() -> tuple[signal.Signals, ...]:
+    """Returns the signals that a batch system or a service manager may send to every process."""
+    if sys.platform == "win32":
+        return ()
+    return (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
+
+
 class Exposure:
     """Tracks whether a stop signal could make a call return early. Create it after `install`."""
 
@@ -26,7 +33,7 @@ class Exposure:
         if sys.platform == "win32":
             return
         set_handler, get_handler = signal.signal, signal.getsignal
-        stops = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+        stops = _stop_signals()
         own = signal.getsignal(signal.SIGTERM)
         self._stops = stops
         self._address_of = _handler_address_reader()
@@ -110,7 +117,7 @@ def install(on_abort: Callable[[], None], on_fork: Callable[[], None]) -> None:
     def ignore(*_: object) -> None:
         pass
 
-    stops = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    stops = _stop_signals()
     for number in stops:
         signal.signal(number, ignore)
 

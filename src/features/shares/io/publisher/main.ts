@@ -12,9 +12,11 @@ import {
   type Publication,
 } from '../../../../ports/executor.ts';
 import { isShareFullError, writePublication } from './write-publication.ts';
+import { ignoreWarningSignals } from '../../../../process/warning-signals.ts';
 
 const REPORTED_PATHS_MAX = 10;
 
+ignoreWarningSignals();
 const stop = new AbortController();
 process.on('SIGTERM', () => stop.abort());
 

@@ -13,7 +13,9 @@ import { PathProblem, problemOf } from './problem.ts';
 import { beginResult, endResult } from './result-marks.ts';
 import { ShareView } from './share-view.ts';
 import { Stamper } from './stamper.ts';
+import { ignoreWarningSignals } from '../../../../process/warning-signals.ts';
 
+ignoreWarningSignals();
 const [directory = '', lastMountPoint = '', user] = process.argv.slice(2);
 if (user !== undefined) becomeUser(JSON.parse(user) as ModuleUser);
 

@@ -7,7 +7,9 @@ import type { ModuleUser } from '../../../../executor/shared/confinement.ts';
 import { becomeUser } from '../../../../executor/isolation/become-user.ts';
 import type { FromScanner, ScannerResults, ToScanner } from './messages.ts';
 import { Scanner } from './scanner.ts';
+import { ignoreWarningSignals } from '../../../../process/warning-signals.ts';
 
+ignoreWarningSignals();
 const user = process.argv[2];
 if (user !== undefined) becomeUser(JSON.parse(user) as ModuleUser);
 
