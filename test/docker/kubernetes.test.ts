@@ -119,6 +119,8 @@ test("each of the chart's values reaches only the pods that it is for [full]", {
     imagePullSecrets: [{ name: 'for-all-pulls' }],
     secretName: 'for-all-secret',
     env: [{ name: 'A', value: 'for-all-env' }],
+    volumes: [{ name: 'media', persistentVolumeClaim: { claimName: 'for-all-claim' } }],
+    volumeMounts: [{ name: 'media', mountPath: '/for-all-mount' }],
     startupProbe: { httpGet: { path: '/for-all-startup' } },
     livenessProbe: { httpGet: { path: '/for-all-liveness' } },
     readinessProbe: { httpGet: { path: '/for-all-readiness' } },

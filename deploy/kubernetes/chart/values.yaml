@@ -9,6 +9,12 @@ secretName: ''
 # Environment variables of all nodes, such as { name: SKEIN_LOG_LEVEL, value: debug }.
 env: []
 
+# Further volumes of all nodes, such as { name: media, persistentVolumeClaim: { claimName: media } },
+# and their mounts, such as { name: media, mountPath: /mnt/media }. To make one a share, also add
+# --share=media=/mnt/media to the `args` of voters and workers.
+volumes: []
+volumeMounts: []
+
 # The three voters store the cluster's state and files. They run modules too, unless you add --slots=0.
 voters:
   # Further node options, such as --http-allow-host=skein.example.org.

@@ -79,4 +79,7 @@ securityContext:
   capabilities: { drop: [ALL] }
 volumeMounts:
   - { name: data, mountPath: /data }
+  {{- with .Values.volumeMounts }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
 {{- end }}

@@ -48,6 +48,9 @@ spec:
             - {{ quote . }}
             {{- end }}
           resources: {{- toYaml .Values.voters.resources | nindent 12 }}
+      {{- with .Values.volumes }}
+      volumes: {{- toYaml . | nindent 8 }}
+      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

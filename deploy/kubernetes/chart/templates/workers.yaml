@@ -27,3 +27,6 @@ spec:
           resources: {{- toYaml .Values.workers.resources | nindent 12 }}
       volumes:
         - { name: data, emptyDir: {} }
+        {{- with .Values.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
