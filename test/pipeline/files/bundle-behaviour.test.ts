@@ -7,6 +7,7 @@ import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { errorCodes, SkeinError } from '../../../src/errors.ts';
 import { bundleModuleFile } from '../../../src/pipeline/files/bundles/bundle.ts';
+import { taskBundleOptions } from '../../../src/pipeline/files/bundles/task-entry.ts';
 
 async function bundled(t: TestContext, text: string, name = 'steps.mjs') {
   const directory = mkdtempSync(join(tmpdir(), 'skein-bundle-'));
@@ -33,6 +34,14 @@ for (const [what, text] of Object.entries({
   'a function that is sent as text working': `${INVOICE}
     function sent() { const one = () => 1; function two() {} class Three {} return [one.name, two.name, Three.name]; }
     export const f = () => [Invoice.name, new Function('return ' + sent)()(), \`\n  __name(x)\`];`,
+  'the text of a function with several named functions on a line working': `${INVOICE}
+    function sent(done = () => 1) { const read = { 'a b': () => 2, c: () => 3 }; return [done.name, read['a b'].name, read.c.name]; }
+    const short = (done = () => 1) => done.name;
+    export const f = () => [Invoice.name, ...[sent, short].map((each) => new Function('return ' + each)()())];`,
+  "a function of the user's that has the name of the bundler's helper": `${INVOICE}
+    const __name = (value) => value + 1;
+    function sent() { const one = () => '/* @__PURE__ */ __name(one)'; return one(); }
+    export const f = () => [Invoice.name, __name(1), new Function('return ' + sent)()()];`,
 }))
   test(`bundling keeps ${what}`, async (t) => {
     const { call } = await bundled(t, text);
@@ -46,6 +55,17 @@ test('a bundle in which no name changes has no code that sets names', async (t) 
     export const f = () => [parse, sha, sha256, _sha]; export default () => {};`,
   );
   assert.doesNotMatch(source, /__name/);
+});
+
+test("calls of the bundler's helper stay where no function's text needs them inlined", async (t) => {
+  const { source } = await bundled(
+    t,
+    `${INVOICE} const read = { a: () => 1, b: () => 2 }; export const f = () => [Invoice, read];`,
+  );
+  assert.equal(source.match(/= .*__name\(.*"a"\).*__name\(.*"b"\)/g)?.length, 1);
+  const file = join(import.meta.dirname, '../../../examples/first-tasks/tasks.ts');
+  const tasks = await bundleModuleFile(file, 2 ** 20, { build: taskBundleOptions(file) });
+  assert.match(tasks.source, /^ .*__name\(/m, 'the runtime of tasks keeps its text');
 });
 
 test('the exports of a CommonJS file can be called', async (t) => {

@@ -5,6 +5,7 @@
  */
 import type { BuildOptions } from 'esbuild';
 import { buildFile, type Built } from './build.ts';
+import { withoutNameHelper } from './name-helper.ts';
 
 const DECLARED = /\b(?:class|function\*?) ([\w$]+)/g;
 /** An anonymous class or function is named after its variable. */
@@ -12,8 +13,6 @@ const ASSIGNED =
   /(?<![\w$.])([\w$]+) (?:\|\||&&|\?\?)?= (?:async )?(?:class (?:\{|extends )|function\*? ?\(|\([[{]$|\(.{0,500}?\) =>)/gm;
 /** The ends of the calls that `keepNames` adds, such as `__name(parse2, "parse")`. */
 const KEPT = /, "([\w$]+)"\)/g;
-/** Does the work of the bundler's helper `__name`. */
-const SET_NAME = '((f, value) => Object.defineProperty(f, "name", { value, configurable: true }))(';
 
 /** @param built The result of `options`, which is returned if no name in it has changed. */
 export async function withOriginalNames(
@@ -26,13 +25,12 @@ export async function withOriginalNames(
     (name) => possibleOriginals(name).length > 0,
   );
   if (suspects.length === 0 && !isForced) return built;
-  const other = await buildFile(file, { ...options, keepNames: !isForced });
-  const [plain, named] = isForced ? [other, built] : [built, other];
+  const named = isForced ? built : await buildFile(file, { ...options, keepNames: true });
   const kept = namesIn(named.code, KEPT);
   const isRenamed = (name: string): boolean =>
     !kept.has(name) && possibleOriginals(name).some((original) => kept.has(original));
   if (!isForced && !suspects.some(isRenamed)) return built;
-  return { ...named, code: withoutHelper(named.code, plain.code) };
+  return { ...named, code: await withoutNameHelper(named.code) };
 }
 
 function namesIn(code: string, pattern: RegExp): Set<string> {
@@ -45,17 +43,4 @@ function possibleOriginals(name: string): string[] {
   while (/\d$/.test(stems.at(-1)!)) stems.push(stems.at(-1)!.slice(0, -1));
   const unprefixed = name.startsWith('_') ? stems.map((stem) => stem.slice(1)) : [];
   return [...stems.slice(1), ...unprefixed];
-}
-
-/**
- * Inlines the helper's calls inside functions. Programs send a function's text to a worker or a
- * browser, where the helper does not exist. No line number changes.
- */
-function withoutHelper(named: string, plain: string): string {
-  const calls = /^( (?: *|[^"'`\n]*?\/\* @__PURE__ \*\/ ))__name\(([\w$]*)/gm;
-  // What the code has anyway is the user's, and may be part of a string.
-  const own = new Set(plain.match(calls));
-  return named.replace(calls, (text, before: string, after: string) =>
-    own.has(text) ? text : before + SET_NAME + after,
-  );
 }
