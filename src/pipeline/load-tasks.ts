@@ -27,7 +27,8 @@ export const inPlacePlugin: Plugin = {
   setup(bundler) {
     bundler.initialOptions.conditions = [];
     bundler.onResolve(
-      { filter: /^[^./]/ },
+      // The name of a generated package may begin with a dot.
+      { filter: /^\.?[^./]/ },
       async ({ path: name, kind, resolveDir, pluginData }) => {
         if (pluginData === inPlacePlugin) return undefined;
         const found = await bundler.resolve(name, { kind, resolveDir, pluginData: inPlacePlugin });

@@ -70,7 +70,7 @@ import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
 import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
 import { withListColumns } from '../tables/groups/list-columns.ts';
 import { stageWarnings } from '../check/stage-warnings.ts';
-import { npmPackageWarnings, withNpmPackages } from './npm-packages.ts';
+import { npmPackageWarnings, sentFileWarnings, withNpmPackages } from './npm-packages.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -289,6 +289,7 @@ async function compileWith(
     beside === undefined ? (early ?? (await bundleFiles(expanded, bundling))) : undefined;
   for (const warning of [...(bundled?.values() ?? [])].flatMap(ignoredBlockWarnings))
     onDoubt?.(warning);
+  for (const warning of sentFileWarnings(bundled)) warn?.(warning);
   const taken = beside && takenFrom(beside, expanded, kept !== undefined);
   const bundles = taken?.bundles ?? (await putBundles(bundled!, files.place));
   const sources =

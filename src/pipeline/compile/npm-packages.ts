@@ -5,6 +5,7 @@ import { withRequires } from '../../core/cell/spec/python-number-types.ts';
 import type { ModuleSpec, Requires, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { requiresNpmPackages, type NativePlatform } from '../../records/npm-packages.ts';
+import type { Bundle } from '../files/bundles/bundler-output.ts';
 import type { AttachedBundle } from '../files/bundles/submit-bundles.ts';
 import { quote } from '../text/problems.ts';
 
@@ -69,6 +70,13 @@ export function attachedBundlesOf({ modules, bundles }: RunSpec): Record<string,
       };
       return [file, { name, carried: bundles[name]!, ...(packages && { packages }) }];
     }),
+  );
+}
+
+/** Returns each warning once, although several files may import the same package. */
+export function sentFileWarnings(bundles: ReadonlyMap<string, Bundle> | undefined): Set<string> {
+  return new Set(
+    [...(bundles?.values() ?? [])].flatMap(({ packages }) => packages?.warnings ?? []),
   );
 }
 

@@ -39,6 +39,26 @@ const CALLS: Readonly<Record<string, readonly [imported: string, body: string]>>
     `const db = knex({ client: 'better-sqlite3', connection: { filename: ':memory:' }, useNullAsDefault: true });
     return db.raw('select 1 + 1 as two').finally(() => db.destroy());`,
   ],
+  '@opentelemetry/api': [
+    "{ PubSub } from '@google-cloud/pubsub'; import { trace }",
+    `// The function and its other package must share one instance.
+    const own = process.getBuiltinModule('module').createRequire(import.meta.url);
+    const loaded = Object.values(own.cache).filter((each) => each.exports?.trace === trace);
+    return [typeof PubSub, trace.getTracer('shop').startSpan('order').isRecording(), loaded.length > 0];`,
+  ],
+  '@prisma/client': [
+    '{ PrismaClient }',
+    `const db = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(':memory:');
+    db.exec("create table Town (id integer, name text); insert into Town values (1, 'Ulm'), (2, 'Lindau')");
+    const queryRaw = async ({ sql, args }) => ({
+      columnNames: ['id', 'name'],
+      columnTypes: [0, 7],
+      rows: db.prepare(sql).all(...args).map(Object.values),
+    });
+    const names = { provider: 'sqlite', adapterName: 'test' };
+    const adapter = { ...names, connect: async () => ({ ...names, queryRaw, executeRaw() {}, startTransaction() {}, dispose() {} }) };
+    return new PrismaClient({ adapter }).town.findMany({ where: { name: 'Lindau' } });`,
+  ],
 };
 
 /** Writes a file for each package, and returns the results of calling them here. */
@@ -47,8 +67,9 @@ async function writeProject(project: string): Promise<unknown[]> {
     const text = `import ${imported} from '${name}';
       async function call() { ${body} }
       export default async () => ({ result: await call() });`;
-    fs.writeFileSync(join(project, `${name}.mts`), text);
-    return `./${name}.mts`;
+    const file = `./${name.replace('/', '-')}.mts`;
+    fs.writeFileSync(join(project, file), text);
+    return file;
   });
   const modules = Object.fromEntries(files.map((uses, at) => [`call${at}`, { uses }]));
   fs.writeFileSync(join(project, 'pipeline.yaml'), JSON.stringify({ modules }));
@@ -84,7 +105,7 @@ scenario('real npm packages give their local results', { skip }, async (cluster,
   let saved = { runId: '', local: [] as unknown[] };
 
   for (const manager of ['npm', 'pnpm'])
-    await step(`the nine packages work when ${manager} has installed them`, async () => {
+    await step(`the packages work when ${manager} has installed them`, async () => {
       const project = join(cluster.root, manager);
       fs.cpSync(join(INSTALLED!, manager), project, { recursive: true, verbatimSymlinks: true });
       const local = await writeProject(project);

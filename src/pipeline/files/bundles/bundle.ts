@@ -49,14 +49,12 @@ export async function bundleModuleFile(
       build: { ...build, ...reexporting(file, found) },
     });
   const present = called.filter((name) => survey.built.exports.includes(name));
-  const chosen = await choosePackages(survey, present);
-  if (chosen === undefined) return fitted(file, build, survey.built, wishedBytes);
+  const choice = 'suspects' in survey ? await choosePackages(survey, present) : undefined;
+  if (choice === undefined) return fitted(file, build, survey.built, wishedBytes);
 
+  const { entries, ...chosen } = choice;
   const { layout, requiredBy } = chosen;
-  const external = externalPlugin(survey, (directory) => {
-    const place = layout.places.get(directory);
-    return place && `../${NPM_DIRECTORY}/${place}`;
-  });
+  const external = externalPlugin(entries, (sent) => `../${NPM_DIRECTORY}/${layout.placeOf(sent)}`);
   // The digest makes the packages' files part of the keys that cover this bundle.
   const options = {
     ...withPlugin(build, external),

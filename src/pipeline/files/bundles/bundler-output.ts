@@ -25,4 +25,6 @@ export interface ChosenPackages {
   readonly requiredBy: readonly string[];
   /** The platform that those functions need. */
   readonly native: NativePlatform | undefined;
+  /** What the user must know before the files are uploaded. */
+  readonly warnings: readonly string[];
 }

@@ -1,28 +1,22 @@
 /** Compiles small projects, deletes them, and runs their functions in a real executor. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import { dirname, join } from 'node:path';
-import test, { type TestContext } from 'node:test';
+import { join } from 'node:path';
+import test from 'node:test';
 import { anyRequires, lacking, requirementOf } from '../../../../src/core/cell/spec/matching.ts';
-import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { probeCapabilities } from '../../../../src/executor/capabilities/capabilities.ts';
 import { UnpackedPackages } from '../../../../src/executor/drivers/function/npm/unpacked-packages.ts';
-import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
 import { UNUSED_NPM_ARCHIVES_MAX } from '../../../../src/executor/shared/limits.ts';
-import { compileRun, type CompileOptions } from '../../../../src/pipeline/compile/compile.ts';
+import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { attachedFilesOf } from '../../../../src/pipeline/compile/origin.ts';
 import { confinedTo } from '../../../../src/pipeline/disk.ts';
 import { bundleWithin } from '../../../../src/pipeline/files/bundles/bundle.ts';
 import { encodePart } from '../../../../src/pipeline/files/bundles/npm/archive.ts';
-import type { BlobPlace } from '../../../../src/pipeline/files/params/param-files.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
 import { isSameRun } from '../../../../src/runtime/client/same-run.ts';
-import { testBlobs } from '../../../support/node-blobs.ts';
-import { bench, execution, temporaryFolder } from '../../harness.ts';
-
-type Files = Readonly<Record<string, string>>;
+import { project, type Files } from './npm-project.ts';
 
 const READ_TOWN = "require('fs').readFileSync(__dirname + '/town.txt', 'utf8')";
 const TOWNS: Files = {
@@ -30,46 +24,6 @@ const TOWNS: Files = {
   'node_modules/towns/town.txt': 'Lindau',
   'steps.ts': "import { town } from 'towns'; export const look = () => ({ town: town() });",
 };
-
-/** @param files A text that begins with `-> ` makes a symlink. */
-function project(t: TestContext, files: Files) {
-  const directory = temporaryFolder(t);
-  process.env['XDG_CACHE_HOME'] = temporaryFolder(t);
-  const blobs = testBlobs(join(temporaryFolder(t), 'blobs'));
-  const store = executorFileStore(blobs.store);
-  const { run, workDir } = bench(t, { files: store });
-  const place = { putBytes: (bytes: Uint8Array) => blobs.node.putBytes(bytes) } as BlobPlace;
-  const warnings: string[] = [];
-  const write = (more: Files): void => {
-    for (const [name, text] of Object.entries(more)) {
-      const file = join(directory, name);
-      fs.mkdirSync(dirname(file), { recursive: true });
-      if (text.startsWith('-> ')) fs.symlinkSync(join(directory, text.slice(3)), file, 'junction');
-      else fs.writeFileSync(file, text);
-    }
-  };
-  write(files);
-  const compile = async (
-    uses = ['steps.ts#look'],
-    options: CompileOptions = { place },
-    keys = {},
-  ): Promise<RunSpec> => {
-    const modules = Object.fromEntries(
-      uses.map((each, at) => [`m${at}`, { uses: `./${each}`, ...keys }]),
-    );
-    const pipeline = await loadPipeline({ text: JSON.stringify({ modules }), directory });
-    return compileRun(pipeline, {}, { ...options, onDoubt: (text) => warnings.push(text) });
-  };
-  /** Returns the first module's values, or its error message. */
-  const call = async ({ modules: [spec], bundles }: RunSpec): Promise<unknown> => {
-    fs.rmSync(directory, { recursive: true, force: true });
-    const { error, values } = await run(
-      execution(spec!.action, { spec: spec!, bundle: (name) => bundles[name] }),
-    );
-    return error?.message ?? values;
-  };
-  return { directory, workDir, store, place, warnings, write, compile, call };
-}
 
 test('a suspected package gets its files, and changes neither keys nor placement', async (t) => {
   const { compile, call } = project(t, TOWNS);

@@ -108,8 +108,15 @@ async function unpack(parts: readonly string[], root: string, finalPath: string)
       process.platform === 'win32'
         ? join(finalPath, link)
         : relative(dirname(file), join(root, link));
-    fs.symlinkSync(target, file, 'junction');
+    // A junction leads only to a directory, and a symlink to a file needs a privilege on Windows.
+    if (process.platform === 'win32' && isFile(join(root, link)))
+      fs.linkSync(join(root, link), file);
+    else fs.symlinkSync(target, file, 'junction');
   }
+}
+
+function isFile(path: string): boolean {
+  return fs.statSync(path, { throwIfNoEntry: false })?.isFile() === true;
 }
 
 /** Creates a directory and its parents, with a mode that does not depend on the umask. */

@@ -1,62 +1,69 @@
 /**
  * Arranges packages as pnpm does, however they were installed. Each has a numbered directory, in
  * whose `node_modules` symlinks lead to exactly the dependencies that it finds on this machine.
+ * Packages that import each other's files by path share a mirrored tree instead.
  */
 import { createHash } from 'node:crypto';
+import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { sizeText } from '../../../../core/text/size.ts';
 import { SkeinError } from '../../../../errors.ts';
 import { readFileSync } from '../../../disk.ts';
 import { NPM_BYTES_MAX, NPM_FILES_MAX } from '../../../limits.ts';
-import {
-  ancestorsOf,
-  dependenciesOf,
-  filesOf,
-  isDownloaded,
-  type PackageFile,
-} from './installed.ts';
+import { isDownloaded, type Package, type PackageFile } from './installed.ts';
+import { MirroredTree } from './mirrored-tree.ts';
 import type { PackageLayout } from './package-layout.ts';
-import type { PackageImport } from './survey.ts';
-
-type Package = Pick<PackageImport, 'name' | 'directory'>;
+import { FileSelection } from './private/file-selection.ts';
+import type { SentFiles } from './sent-files.ts';
+import type { Survey } from './survey.ts';
 
 const FILES_PER_TURN = 100;
 
-/**
- * @param imports These reveal dependencies that a package uses without declaring them.
- * @throws SkeinError REQUEST_TOO_LARGE, and file-system errors.
- */
-export async function layOut(
-  roots: readonly Package[],
-  imports: readonly PackageImport[],
-): Promise<PackageLayout> {
-  const { places, links } = placePackages(roots, imports);
-  const files: PackageFile[] = [];
-  const hash = createHash('sha256').update(JSON.stringify([...links]));
-  let bytes = 0;
-  for (const [directory, place] of places)
-    for (const file of filesOf(directory)) {
-      const name = `${place}/${file.name}`;
-      files.push({ ...file, name });
-      bytes += file.size;
-      if (bytes > NPM_BYTES_MAX || files.length + links.size > NPM_FILES_MAX) throw tooLarge(roots);
-      hash.update(JSON.stringify([name, file.size, file.isExecutable]));
-      hash.update(readFileSync(file.source));
-      if (files.length % FILES_PER_TURN === 0) await setImmediate();
-    }
-  return { places, files, links, digest: hash.digest('hex') };
+interface Placement extends Pick<PackageLayout, 'links'> {
+  /** The path of each package, by its directory on this machine. */
+  readonly places: ReadonlyMap<string, string>;
 }
 
-/** Places the packages and all their dependencies. */
-export function placePackages(
-  roots: readonly Package[],
-  imports: readonly PackageImport[],
-): Pick<PackageLayout, 'places' | 'links'> {
-  const directories = new Set(imports.map(({ directory }) => directory));
-  const importsOf = Map.groupBy(imports, ({ importer }) =>
-    ancestorsOf(importer).find((each) => directories.has(each)),
-  );
+/** @throws SkeinError REQUEST_TOO_LARGE, and file-system errors. */
+export async function layOut(sent: SentFiles, survey: Survey): Promise<PackageLayout> {
+  const tree = new MirroredTree(sent);
+  const { places, links } = placePackages(sent, tree);
+  const placeIn = (owner: string | undefined, file: string): string =>
+    owner === undefined || tree.packages.has(owner)
+      ? tree.placeOf(file)
+      : [places.get(owner), ...path.relative(owner, file).split(path.sep)].join('/');
+
+  const files = new Map<string, PackageFile>();
+  const hash = createHash('sha256').update(JSON.stringify([...links]));
+  let bytes = 0;
+  const add = async (name: string, file: PackageFile): Promise<void> => {
+    // In the tree, a file may belong to two packages, or be reached through a symlink too.
+    if (files.has(name)) return;
+    files.set(name, { ...file, name });
+    bytes += file.size;
+    if (bytes > NPM_BYTES_MAX || files.size + links.size > NPM_FILES_MAX)
+      throw tooLarge(sent.roots);
+    hash.update(JSON.stringify([name, file.size, file.isExecutable]));
+    hash.update(readFileSync(file.source));
+    if (files.size % FILES_PER_TURN === 0) await setImmediate();
+  };
+  const selection = new FileSelection(sent, survey.graph);
+  for (const directory of places.keys())
+    for await (const file of selection.ofPackage(directory))
+      await add(placeIn(directory, path.join(directory, file.name)), file);
+  for (const source of tree.looseFiles)
+    await add(tree.placeOf(source), await selection.loose(source));
+  return {
+    placeOf: (file) => placeIn(sent.ownerOf(file), file),
+    files: [...files.values()],
+    links,
+    digest: hash.digest('hex'),
+    warnings: selection.warnings(),
+  };
+}
+
+function placePackages(sent: SentFiles, tree: MirroredTree): Placement {
   const places = new Map<string, string>();
   const links = new Map<string, string>();
   const link = (from: string, packages: readonly Package[]): void => {
@@ -64,12 +71,27 @@ export function placePackages(
       // Node.js runs TypeScript only outside `node_modules`.
       const parent = isDownloaded(directory) ? 'node_modules' : 'workspace';
       const place = getOrCreate(places, directory, () => `${places.size}/${parent}/${name}`);
-      links.set(`${from}/${name}`, place);
+      // In the tree, a package may already be where its importer looks for it.
+      if (place !== `${from}/${name}`) links.set(`${from}/${name}`, place);
     }
   };
-  link('node_modules', roots);
+  for (const directory of tree.packages) places.set(directory, tree.placeOf(directory));
+  for (const [symlink, target] of tree.symlinks) {
+    // A node cannot make a symlink to the directory that holds it, except by way of another.
+    const step = target === path.dirname(symlink) ? `links/${links.size}` : undefined;
+    if (step !== undefined) links.set(step, tree.placeOf(target));
+    links.set(tree.positionOf(symlink), step ?? tree.placeOf(target));
+  }
+  link('node_modules', sent.roots);
+  for (const { importer, found } of sent.imports)
+    if (found?.package !== undefined && tree.looseFiles.has(importer))
+      link(`${tree.placeOf(path.dirname(importer))}/node_modules`, [found.package]);
   for (const [directory, place] of places) {
-    const used = [...dependenciesOf(directory), ...(importsOf.get(directory) ?? [])];
+    const used = sent.packages.get(directory)!;
+    if (tree.packages.has(directory)) {
+      link(`${place}/node_modules`, used);
+      continue;
+    }
     const beside = `${place.split('/')[0]}/node_modules`;
     // A package may depend on another version of itself.
     const isNamesake = ({ name }: Package): boolean => `${beside}/${name}` === place;

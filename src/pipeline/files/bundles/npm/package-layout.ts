@@ -3,11 +3,13 @@ import type { PackageFile } from './installed.ts';
 
 /** Paths in a layout are relative to its top, with `/` as the separator. */
 export interface PackageLayout {
-  /** The path of each package, by its directory on this machine. */
-  readonly places: ReadonlyMap<string, string>;
+  /** Returns the path of a sent module, given its real path on this machine. */
+  readonly placeOf: (file: string) => string;
   readonly files: readonly PackageFile[];
   /** The target of each symlink. */
   readonly links: ReadonlyMap<string, string>;
   /** The SHA-256 of all paths and contents, in hex. */
   readonly digest: string;
+  /** Messages that name the private files which are sent, and those which are withheld. */
+  readonly warnings: readonly string[];
 }

@@ -7,7 +7,7 @@ import { cacheRoot } from '../../../../process/cache-root.ts';
 import { programPath } from '../../../../programs.ts';
 import { readdir, readFileSync, statSync } from '../../../disk.ts';
 import { filesOf } from './installed.ts';
-import { placePackages } from './layout.ts';
+import { sentFilesOf, type SentFiles } from './sent-files.ts';
 import type { Survey, Suspect } from './survey.ts';
 
 /** The cache is emptied when it has this many results. */
@@ -26,10 +26,8 @@ export async function cachedProbe(
   entry: string,
   probe: () => Promise<Probe>,
 ): Promise<Probe> {
-  const file = tryOr(
-    () => path.join(cacheRoot(), 'npm-probes', probeKey(suspect, survey, entry)),
-    undefined,
-  );
+  const sent = await sentFilesOf([suspect], await survey.node.resolve(suspect.imports), survey);
+  const file = tryOr(() => path.join(cacheRoot(), 'npm-probes', probeKey(sent, entry)), undefined);
   if (file === undefined) return probe();
   const known = tryOr(() => JSON.parse(readFileSync(file, 'utf8')) as Probe, undefined);
   if (known !== undefined) return known;
@@ -39,16 +37,16 @@ export async function cachedProbe(
   return result;
 }
 
-/** Covers Node.js, this installation of Skein, and each file of the package and its dependencies. */
-function probeKey(suspect: Suspect, { imports }: Survey, entry: string): string {
-  const { places, links } = placePackages([suspect], imports);
+/** Covers Node.js, this installation of Skein, and each file that the package would take along. */
+function probeKey({ packages, modules }: SentFiles, entry: string): string {
   const installedAt = statSync(programPath('package-probe')).ctimeMs;
   const hash = createHash('sha256').update(
-    JSON.stringify([process.version, process.arch, installedAt, entry, [...links]]),
+    JSON.stringify([process.version, process.arch, installedAt, entry, [...packages]]),
   );
-  for (const directory of places.keys())
+  for (const directory of packages.keys())
     for (const { source, size, changedAtMs } of filesOf(directory))
       hash.update(JSON.stringify([source, size, changedAtMs]));
+  for (const file of modules) hash.update(JSON.stringify([file, statSync(file).ctimeMs]));
   return hash.digest('hex');
 }
 

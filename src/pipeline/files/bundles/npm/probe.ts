@@ -16,15 +16,42 @@ const PROBE_MS_MAX = 120_000;
 const KEPT_VARIABLE = /^(?:PATH|HOME|USERPROFILE|SYSTEMROOT|TMPDIR|TEMP|(?:DY)?LD_LIBRARY_PATH)$/i;
 
 /** Loads the installed files. Addons are refused, as on a platform that they do not fit. */
-export function probeInstalled(suspect: Suspect, survey: Survey): Promise<Probe> {
-  const { name, imports } = suspect;
-  const lines = imports.map(({ target, isEsModule }) =>
+export async function probeInstalled(suspect: Suspect, survey: Survey): Promise<Probe> {
+  const lines = (await survey.node.resolve(suspect.imports)).map(({ target, isEsModule }) =>
     isEsModule
       ? `await import(${JSON.stringify(pathToFileURL(target).href)});`
       : `createRequire(import.meta.url)(${JSON.stringify(target)});`,
   );
   const code = ["import { createRequire } from 'node:module';", ...lines].join('\n');
-  return cachedProbe(suspect, survey, code, () => probe(name, code));
+  return cachedProbe(suspect, survey, code, () => probe(suspect.name, code));
+}
+
+/**
+ * Whether Node.js can parse and link these ES modules. None of them runs, because the first import
+ * ends the process as soon as all are linked.
+ * @param name The package that an error names.
+ */
+export async function probeLinking(name: string, files: readonly string[]): Promise<boolean> {
+  if (files.length === 0) return true;
+  return (await probe(name, linkingCode(files))).loads;
+}
+
+/** Like `probeLinking`, but also false if a module has a top-level `await`, which `require` refuses. */
+export async function probeRequiring(name: string, files: readonly string[]): Promise<boolean> {
+  if (files.length === 0) return true;
+  const code = `import { writeFileSync } from 'node:fs';
+    import { createRequire } from 'node:module';
+    writeFileSync('required.mjs', ${JSON.stringify(linkingCode(files))});
+    createRequire(import.meta.url)('./required.mjs');`;
+  return (await probe(name, code)).loads;
+}
+
+function linkingCode(files: readonly string[]): string {
+  const urls = [
+    'data:text/javascript,process.exit(0)',
+    ...files.map((file) => pathToFileURL(file).href),
+  ];
+  return urls.map((url) => `import ${JSON.stringify(url)};`).join('\n');
 }
 
 /** Loads a bundle of the package alone, far from its files. */

@@ -3,15 +3,18 @@ import path from 'node:path';
 import type { BuildOptions, Plugin } from 'esbuild';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { currentBoundary, realpathSync } from '../../../disk.ts';
+import { isWithin } from '../../links.ts';
 import { buildFile, failedFiles, INSPECTED, withPlugin, type Built } from '../build.ts';
-import { codeByInput, USES_OWN_FILES } from './bundled-code.ts';
+import { ImportGraph, type Import } from './import-graph.ts';
 import {
   externalNames,
   findPackage,
-  isDeclaredEsModule,
+  importablePackage,
   isDownloaded,
   packageNameOf,
+  type Package,
 } from './installed.ts';
+import { NodeImports } from './node-imports.ts';
 
 /** A module from which the bundler lets any name be imported. */
 const ANY_EXPORTS = 'export * from "node:os"; export default 0;';
@@ -21,67 +24,90 @@ export interface Survey {
   readonly options: BuildOptions;
   /** It is incomplete if a suspect is `unbundleable`. */
   readonly built: Built;
+  /** The imports as the bundler resolves them. */
+  readonly graph: ImportGraph;
+  /** The imports as Node.js resolves them. */
+  readonly node: NodeImports;
+  /** The imports of `graph` that name a package. */
   readonly imports: readonly PackageImport[];
   readonly suspects: readonly Suspect[];
 }
 
-/** An import that leads into another package. Paths are real and absolute. */
-export interface PackageImport {
-  readonly importer: string;
-  readonly specifier: string;
-  readonly kind: string;
-  readonly target: string;
-  readonly isEsModule: boolean;
-  readonly name: string;
-  readonly directory: string;
-}
+/** An import that leads into another package. */
+export interface PackageImport extends Import, Package {}
 
-export interface Suspect {
-  readonly name: string;
-  readonly directory: string;
-  readonly reason: 'named' | 'unbundleable' | 'own-files';
+export interface Suspect extends Package {
+  /** With `own-files-by-path`, the suspicious code is imported only by its path. */
+  readonly reason: 'named' | 'unbundleable' | 'own-files' | 'own-files-by-path';
   /** The user's imports of the package. */
   readonly imports: readonly PackageImport[];
   /** The bundled code of the package's own files. */
   readonly code: string;
 }
 
-/** @throws SkeinError BUNDLE_FAILED unless leaving packages out would help. */
-export async function surveyImports(file: string, options: BuildOptions): Promise<Survey> {
-  const plain = { file, options, imports: [], suspects: [] };
+/**
+ * Returns only the bundle where no package may be sent.
+ * @throws SkeinError BUNDLE_FAILED unless leaving packages out would help.
+ */
+export async function surveyImports(
+  file: string,
+  options: BuildOptions,
+): Promise<Survey | Pick<Survey, 'built'>> {
   // A node that compiles a commit must not run its code, which choosing packages does.
-  if (currentBoundary() !== undefined) return { ...plain, built: await buildFile(file, options) };
+  if (currentBoundary() !== undefined) return { built: await buildFile(file, options) };
   const base = realpathSync(path.dirname(file));
   const named = externalNames(base);
   const { built, skipped, failure } = await buildSkipping(file, options, base);
-  const imports = packageImports(built, base, skipped);
-  if (imports.length + named.size === 0 && failure === undefined) return { ...plain, built };
+  const graph = new ImportGraph(built, base, realpathSync(file), skipped);
+  const imports = importsByName(graph, base);
 
-  const graph = new ImportGraph(built, base);
   const suspects = new Map<string, Suspect>();
   // A file that only other skipped files import is no longer part of the build.
   const unexplained = new Set([...skipped].filter(graph.has));
   const direct = imports.filter(({ importer }) => isUsersFile(importer, base));
   for (const [directory, own] of Map.groupBy(direct, (each) => each.directory)) {
     const { name } = own[0]!;
-    const isOwn = (each: string): boolean => isInside(each, directory);
-    // A workspace package is the user's code, so the packages that it imports count separately.
-    const files = graph.reachedFrom(own).filter((each) => isDownloaded(directory) || isOwn(each));
+    const { files, code } = graph.partOf(directory, own);
     for (const each of files) unexplained.delete(each);
-    const code = files.filter(isOwn).map(graph.codeOf).join('\n');
     const add = (reason: Suspect['reason']): void =>
       void suspects.set(directory, { name, directory, reason, imports: own, code });
     if (named.has(name)) add('named');
     else if (files.some((each) => skipped.has(each))) add('unbundleable');
-    // Only inside the bundle does `skein` lead to the stand-in that knows the tasks.
-    else if (files.some(graph.usesOwnFiles) && !files.some(graph.importsSkein)) add('own-files');
+    else if (isSuspicious(files, graph)) add('own-files');
   }
   if (unexplained.size > 0) throw failure;
   for (const name of named)
     for (const directory of directoriesOf(name, imports, built.code, base))
       if (!suspects.has(directory))
         suspects.set(directory, { name, directory, reason: 'named', imports: [], code: '' });
-  return { file, options, built, imports, suspects: [...suspects.values()] };
+  for (const suspect of suspectsByPath(graph, base))
+    if (!suspects.has(suspect.directory)) suspects.set(suspect.directory, suspect);
+  if (suspects.size === 0) return { built };
+  const node = new NodeImports(graph);
+  return { file, options, built, graph, node, imports, suspects: [...suspects.values()] };
+}
+
+/** Only inside the bundle does `skein` lead to the stand-in that knows the tasks. */
+function isSuspicious(files: readonly string[], graph: ImportGraph): boolean {
+  return files.some(graph.usesOwnFiles) && !files.some(graph.importsSkein);
+}
+
+/** Finds the suspicious packages among those that the user's code imports in any way. */
+function suspectsByPath(graph: ImportGraph, base: string): Suspect[] {
+  const found = new Map<string, Package | undefined>();
+  const imports = graph.imports.flatMap((each): PackageImport[] => {
+    if (!isUsersFile(each.importer, base)) return [];
+    const inner = path.dirname(each.target);
+    const owner = getOrCreate(found, inner, () => importablePackage(inner, base));
+    if (owner === undefined || owner.name === 'skein') return [];
+    const isInner = [base, each.importer].some((place) => isWithin(owner.directory, place));
+    return isInner ? [] : [{ ...each, ...owner }];
+  });
+  return Array.from(Map.groupBy(imports, (each) => each.directory)).flatMap(([directory, own]) => {
+    const { files, code } = graph.partOf(directory, own);
+    if (!isSuspicious(files, graph)) return [];
+    return { name: own[0]!.name, directory, reason: 'own-files-by-path', imports: own, code };
+  });
 }
 
 /** A named package counts if any file imports it, or has its name in a string, as for a plugin. */
@@ -95,10 +121,6 @@ function directoriesOf(
   const mentioned = isMentioned ? findPackage(name, base) : undefined;
   const imported = imports.filter((each) => each.name === name).map(({ directory }) => directory);
   return imported.concat(mentioned ?? []);
-}
-
-function isInside(file: string, directory: string): boolean {
-  return (file + path.sep).startsWith(directory + path.sep);
 }
 
 /** The path is taken from `base`, because the user's project may itself be an installed package. */
@@ -138,57 +160,15 @@ async function buildSkipping(
   }
 }
 
-function packageImports(
-  { inputs }: Built,
-  base: string,
-  skipped: ReadonlySet<string>,
-): PackageImport[] {
+function importsByName(graph: ImportGraph, base: string): PackageImport[] {
   const found = new Map<string, string | undefined>();
-  return Object.entries(inputs).flatMap(([input, { imports }]) =>
-    imports.flatMap(({ original: specifier = '', kind, path: imported, external }) => {
-      const name = packageNameOf(specifier);
-      if (name === undefined || name === 'skein' || external === true) return [];
-      const [importer, target] = [path.resolve(base, input), path.resolve(base, imported)];
-      const from = path.dirname(importer);
-      const directory = getOrCreate(found, `${name} ${from}`, () => findPackage(name, from));
-      if (directory === undefined || !isInside(target, directory) || isInside(base, directory))
-        return [];
-      const isEsModule = skipped.has(target)
-        ? isDeclaredEsModule(target)
-        : inputs[imported]?.format === 'esm';
-      return [{ importer, specifier, kind, target, isEsModule, name, directory }];
-    }),
-  );
-}
-
-class ImportGraph {
-  readonly #imports = new Map<string, readonly string[]>();
-  readonly #skeinImporters = new Set<string>();
-  readonly #code = new Map<string, string>();
-
-  constructor(built: Built, base: string) {
-    const sections = codeByInput(built);
-    for (const [input, { imports }] of Object.entries(built.inputs)) {
-      const file = path.resolve(base, input);
-      const bundled = imports.filter(({ external }) => external !== true);
-      this.#imports.set(
-        file,
-        bundled.map((each) => path.resolve(base, each.path)),
-      );
-      if (imports.some((each) => /^skein(?:\/tasks)?$/.test(each.original ?? each.path)))
-        this.#skeinImporters.add(file);
-      this.#code.set(file, sections.get(input) ?? '');
-    }
-  }
-
-  readonly has = (file: string): boolean => this.#imports.has(file);
-  readonly codeOf = (file: string): string => this.#code.get(file) ?? '';
-  readonly usesOwnFiles = (file: string): boolean => USES_OWN_FILES.test(this.codeOf(file));
-  readonly importsSkein = (file: string): boolean => this.#skeinImporters.has(file);
-
-  reachedFrom(imports: readonly PackageImport[]): string[] {
-    const reached = new Set(imports.map(({ target }) => target));
-    for (const file of reached) for (const next of this.#imports.get(file) ?? []) reached.add(next);
-    return [...reached];
-  }
+  return graph.imports.flatMap((each) => {
+    const name = packageNameOf(each.specifier);
+    if (name === undefined || name === 'skein') return [];
+    const from = path.dirname(each.importer);
+    const directory = getOrCreate(found, `${name} ${from}`, () => findPackage(name, from));
+    if (directory === undefined || !isWithin(directory, each.target) || isWithin(directory, base))
+      return [];
+    return [{ ...each, name, directory }];
+  });
 }

@@ -1,0 +1,77 @@
+/**
+ * Keeps the order in which modules run. A bundle's own `import` statements run before all its code,
+ * so a sent ES module would overtake `import 'dotenv/config'`. Such a module is required instead.
+ */
+import { readFileSync } from '../../../disk.ts';
+import type { Entry } from './bundled-or-sent.ts';
+import { importKey, type Import, type ImportGraph } from './import-graph.ts';
+import { isDownloaded, isScript, packageNameOf } from './installed.ts';
+import { probeRequiring } from './probe.ts';
+
+/** With this export, `require` returns something other than the module's namespace. */
+const REPLACES_NAMESPACE = /\bas\s*["']module\.exports["']/;
+
+/** What runs before an import. `setup` is an import that binds no names, and so has an effect. */
+type Before = 'nothing' | 'modules' | 'setup';
+
+/**
+ * @param name The package that an error names.
+ * @param isKeyed Whether keys cover the linked bundle. Its imports by name then change only if
+ * the order is known to matter.
+ */
+export async function inImportOrder(
+  name: string,
+  entries: readonly Entry[],
+  graph: ImportGraph,
+  isKeyed: boolean,
+): Promise<Entry[]> {
+  const before = whatRunsBefore(entries, graph);
+  const overtakes = (entry: Entry): boolean => {
+    if (!isHoisted(entry) || !isScript(entry.target)) return false;
+    // An importer that no `import` statement reaches runs later, or never.
+    const earlier = before.get(importKey(entry)) ?? 'modules';
+    const keepsText = isKeyed && packageNameOf(entry.specifier) !== undefined;
+    return keepsText ? earlier === 'setup' : earlier !== 'nothing';
+  };
+  const overtaking = new Set(entries.filter(overtakes));
+  const files = [...new Set(Array.from(overtaking, ({ target }) => target))].filter(
+    (file) => !REPLACES_NAMESPACE.test(readFileSync(file, 'utf8')),
+  );
+  const required = new Set(files);
+  if (!(await probeRequiring(name, files)))
+    for (const file of files) if (!(await probeRequiring(name, [file]))) required.delete(file);
+  return entries.map((entry) =>
+    overtaking.has(entry) && required.has(entry.target) ? { ...entry, isRequired: true } : entry,
+  );
+}
+
+function isHoisted({ kind, isEsModule }: Import): boolean {
+  return kind === 'import-statement' && isEsModule;
+}
+
+function whatRunsBefore(entries: readonly Entry[], graph: ImportGraph): Map<string, Before> {
+  const sent = new Map(entries.map((entry) => [importKey(entry), entry]));
+  const found = new Map<string, Before>();
+  const visited = new Set<string>();
+  let before: Before = 'nothing';
+  const visit = (file: string): void => {
+    visited.add(file);
+    for (const each of graph.importsOf(file)) {
+      if (each.kind !== 'import-statement' || packageNameOf(each.specifier) === 'skein') continue;
+      const entry = sent.get(importKey(each));
+      if (entry !== undefined) found.set(importKey(each), before);
+      else if (!visited.has(each.target)) visit(each.target);
+      if (before === 'setup' || (entry !== undefined && isHoisted(entry))) continue;
+      before = bindsNoNames(each) ? 'setup' : 'modules';
+    }
+  };
+  if (entries.some(isHoisted)) visit(graph.entryPoint);
+  return found;
+}
+
+/** Only the user's own imports count, because a package sets up nothing for another. */
+function bindsNoNames({ importer, specifier }: Import): boolean {
+  if (isDownloaded(importer)) return false;
+  const code = readFileSync(importer, 'utf8');
+  return [`import '${specifier}'`, `import "${specifier}"`].some((text) => code.includes(text));
+}
