@@ -39,7 +39,7 @@ async function killOnTheWay(library: FilmLibrary): Promise<HomeHost> {
     const { leaderId } = await home.desk.api.call('GET /api/v1/status');
     const { nodes } = await home.desk.api.call('GET /api/v1/nodes');
     return home.hosts.find(
-      ({ name }) => name === nodes.find(({ nodeId }) => nodeId === leaderId)!.name,
+      ({ name }) => nodes.find(({ nodeId }) => nodeId === leaderId)!.name.startsWith(name),
     )!;
   };
   const restartAt = async (
