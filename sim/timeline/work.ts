@@ -220,6 +220,8 @@ export class WorkTimeline {
           `${runName(runOf(event.run), event)}: outputs of ${moduleName(runOf(event.run), event.module)} are being replicated; its resources are released`,
         );
         return;
+      case 'streamed':
+        return;
       case 'runTurn':
         this.#say(
           'detail',

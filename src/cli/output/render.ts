@@ -245,7 +245,8 @@ export function summaryBlock(
 }
 
 /** A run of `skein exec` has no pipeline file, and only one with a list of items can be resumed. */
-function execRetryLines({ shortId, moduleList }: RunJson): string[] {
+function execRetryLines({ shortId, moduleList, streams }: RunJson): string[] {
+  if (streams === true) return ['   Retry: `skein exec --resume` in its directory'];
   const hasList = moduleList[0]?.name !== 'command';
   return [
     `   Retry: skein runs rerun ${shortId} --failed --out .`,

@@ -78,3 +78,5 @@ export const deliveryOperations = [
     },
   }),
 ];
+
+export type AwaitingItem = z.infer<typeof deliverySchema>['awaiting'][number];

@@ -19,7 +19,7 @@ const granted = {
     GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log
     GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain ~/queue/placement
     GET ~/runs/{run}/modules/{module}/log/outline ~/queue/runs
-    GET ~/runs/{run}/modules/{module}/reproduction
+    GET ~/runs/{run}/modules/{module}/reproduction ~/runs/{run}/delivery
     GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
     GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
     GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
@@ -51,7 +51,7 @@ const granted = {
     POST ~/triggers/{trigger}/backfills ~/triggers/{trigger}/backfills:cancel ~/triggers/{trigger}:dismiss
     DELETE ~/triggers/{trigger}
     POST ~/runs/{run}:keep ~/runs/{run}:release
-    POST ~/uploads:report ~/shares:list ~/nodes:probe
+    POST ~/uploads:report ~/blobs:capacity ~/runs/{run}:confirm ~/shares:list ~/nodes:probe
     GET ~/uploads/{upload} ~/secrets`,
 };
 

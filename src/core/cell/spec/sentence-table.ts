@@ -20,6 +20,7 @@ export const notes = {
     shown: 'requeued because its node lost a share: {why}',
   },
   noSpace: { stored: 'requeued because its node lacks disk space: {why}' },
+  roundEnded: { stored: 'requeued for its next round of results' },
   shareFull: { stored: 'the share is full' },
   released: { stored: 'the node handed it back', shown: 'requeued by its node' },
   contactLost: { stored: 'lost contact with its node' },

@@ -60,7 +60,7 @@ function awaitNextRound(
     inputsMissed: 0,
     notBefore: isShareFull ? state.now + SHARE_FULL_WAIT_MS : 0,
   });
-  setPhase(state, publisher, restPhase(publisher), isShareFull ? sentence('shareFull') : '');
+  setPhase(state, publisher, restPhase(publisher), sentence(isShareFull ? 'shareFull' : 'roundEnded'));
   events.push(moduleEvent(state, publisher));
 }
 

@@ -116,6 +116,10 @@ export async function sendResumably(node: BlobClient, file: string): Promise<Nam
   const source = await SourceFile.open(file);
   try {
     return await node.uploadFile(source);
+  } catch (error) {
+    if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+    // The node knows only how much of the file it has received.
+    throw new SkeinError(error.code, `${file} has ${sizeText(source.size)}, and the node has ${error.message}`, error.data, { cause: error });
   } finally {
     await source.close();
   }

@@ -12,7 +12,7 @@ export interface DeliveryView {
   readonly awaiting: readonly AwaitingItem[];
 }
 
-export interface AwaitingItem {
+interface AwaitingItem {
   readonly name: string;
   /** The position among the run's modules. */
   readonly module: number;

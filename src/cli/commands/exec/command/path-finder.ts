@@ -88,7 +88,7 @@ export class PathFinder {
     this.#add(word, { program: '', use: REDIRECTIONS[operator]!, isFile });
   }
 
-  command(head: Word, given: readonly Word[]): void {
+  readCommand(head: Word, given: readonly Word[]): void {
     const program = programName(head.text);
     if (head.text.includes('/')) this.#add(head, { program, use: 'program', isFile: true });
     const args = program === 'for' ? given.slice(2) : given;

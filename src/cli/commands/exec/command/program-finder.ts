@@ -30,7 +30,7 @@ export class ProgramFinder {
   }
 
   /** @param command The program behind the wrappers, and its arguments. */
-  command(wrappers: readonly Word[], command: readonly Word[], isInScript: boolean): void {
+  readCommand(wrappers: readonly Word[], command: readonly Word[], isInScript: boolean): void {
     const texts = command.map(({ text }) => text);
     const line = texts.join(' ');
     if (isInScript && CHANGES_PATH.test(line)) this.doubtRest();

@@ -42,7 +42,7 @@ export function readCommand(
   );
 
   const reader = new Reader(words, script, values);
-  reader.command(outer, false);
+  reader.readCommand(outer, false);
   if (!isOwnScript) reader.paths.doubtRest();
   if (!isOwnScript || readsProfile) reader.programs.doubtRest();
   reader.script(script, scriptAt);
@@ -109,12 +109,12 @@ class Reader {
       if (script.slice(end, step.start).includes(')')) this.paths.leaveSubshell();
       const last = 'words' in step ? step.words.at(-1)! : step;
       end = Math.max(end, last.start + last.text.length);
-      if ('words' in step) this.command(step.words.map(wordOf), true);
+      if ('words' in step) this.readCommand(step.words.map(wordOf), true);
       else this.paths.redirection(wordOf(step), step.operator);
     }
   }
 
-  command(words: readonly Word[], isInScript: boolean): void {
+  readCommand(words: readonly Word[], isInScript: boolean): void {
     const start = words.findIndex(({ text }) => !KEYWORD.test(text) && !ASSIGNMENT.test(text));
     const assignments = words
       .slice(0, start === -1 ? undefined : start)
@@ -123,11 +123,11 @@ class Reader {
     const { wrappers, settings, command } = launchOf(words.slice(start));
     const [head, ...args] = command as [Word, ...Word[]];
     const call = { program: programName(head.text), args: args.map(({ text }) => text) };
-    this.programs.command(wrappers, command, isInScript);
+    this.programs.readCommand(wrappers, command, isInScript);
     // The patterns of `case` match text, not files.
     if (head.text === 'case') return;
     this.paths.settings([...assignments, ...settings]);
-    this.paths.command(head, args);
+    this.paths.readCommand(head, args);
     this.calls.push(call);
   }
 }

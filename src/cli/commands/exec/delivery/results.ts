@@ -23,7 +23,7 @@ import {
   type RunTask,
   type SentFile,
 } from './layout.ts';
-import { Originals } from './originals.ts';
+import { LocalSpace } from './local-space.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
@@ -84,7 +84,7 @@ export class Delivery {
   readonly #postponed = new Map<string, Listed>();
   /** The items of which an earlier attempt may have staged some files. */
   readonly #repeated = new Set<string>();
-  readonly #originals: Originals;
+  readonly #space: LocalSpace;
   readonly #offered = new Set<string>();
   readonly #lost: string[] = [];
   /** Results are placed by one item at a time. */
@@ -95,7 +95,7 @@ export class Delivery {
     this.#init = init;
     this.staging = new Staging(init.io, init.client, init.stagesIn ?? init.home);
     this.#placer = new Placer(init, this.staging);
-    this.#originals = new Originals({
+    this.#space = new LocalSpace({
       io: init.io,
       home: init.stagesIn ?? init.home,
       sync: () => this.sync(),
@@ -186,8 +186,8 @@ export class Delivery {
 
   /** Leaves most of this disk to the results and to a node on it, from now on. */
   limitOriginals(): Promise<void> {
-    this.#originals.isStreaming = true;
-    return this.#originals.makeRoom(0);
+    this.#space.isStreaming = true;
+    return this.#space.dropOriginals();
   }
 
   /**
@@ -213,11 +213,10 @@ export class Delivery {
     try {
       for (let at = 0; at < rest.length; at += GROUP_MAX) {
         const group = rest.slice(at, at + GROUP_MAX);
-        const listed = await this.#download(group, isFinal, false).catch((error: unknown) => {
+        await this.#deliver(group, isFinal, false).catch((error: unknown) => {
           if (!isLost(error)) throw error;
-          return this.#downloadEach(group, isFinal);
+          return this.#deliverEach(group, isFinal);
         });
-        await this.#place(listed);
       }
     } catch (error) {
       if (isSkeinError(error) || this.staging.signal.aborted) throw error;
@@ -286,28 +285,22 @@ export class Delivery {
           : { name, phase, files };
       if (module.phase === phase) known.push(module);
     });
-    await this.#place(await this.#download(known, false, true));
+    await this.#deliver(known, false, true);
   }
 
-  /** Downloads one item at a time, so that a lost file does not hold back the other items. */
-  async #downloadEach(group: readonly Finished[], isFinal: boolean): Promise<Listed[]> {
-    const listed: Listed[] = [];
-    for (const finished of group)
-      try {
-        listed.push(...(await this.#download([finished], isFinal, false)));
-      } catch (error) {
+  /** Delivers one item at a time, so that a lost file does not hold back the other items. */
+  async #deliverEach(group: readonly Finished[], isFinal: boolean): Promise<void> {
+    for (const finished of group) {
+      const task = this.#run.tasks.get(finished.name)!;
+      if (this.#init.batch.ended.has(task.number)) continue;
+      await this.#deliver([finished], isFinal, false).catch((error: unknown) => {
         if (!isLost(error)) throw error;
-        const name = nameOf(this.#run.tasks.get(finished.name)!);
-        this.#lost.push(`the results of ${name} cannot be downloaded: ${errorMessage(error)}`);
-      }
-    return listed;
+        this.#lost.push(`the results of ${nameOf(task)} cannot be downloaded: ${errorMessage(error)}`);
+      });
+    }
   }
 
-  async #download(
-    group: readonly Finished[],
-    isFinal: boolean,
-    isEarly: boolean,
-  ): Promise<Listed[]> {
+  async #deliver(group: readonly Finished[], isFinal: boolean, isEarly: boolean): Promise<void> {
     const { client, batch } = this.#init;
     const { signal } = this.staging;
     const trees = new Trees(client, signal);
@@ -320,15 +313,17 @@ export class Delivery {
       isFinal || !this.#replacesOtherInput(each) ? 'ready' : 'postponed',
     );
     for (const each of postponed) this.#postponed.set(each.finished.name, each);
-    const files = ready.flatMap(({ changes }) => changes.flatMap(({ file }) => file ?? []));
-    const stdouts = ready.flatMap(({ finished }) => stdoutOf(finished) ?? []);
-    await this.#originals.makeRoom(totalSize(files));
     const isFirstAttempt = isEarly && !group.some(({ name }) => this.#repeated.has(name));
-    await Promise.all([
-      isFirstAttempt ? this.staging.add(files, true) : this.staging.addMissing(files, isEarly),
-      spoolStdout(client, batch, stdouts, signal),
-    ]);
-    return ready;
+    const filesOf = ({ changes }: Listed) => changes.flatMap(({ file }) => file ?? []);
+    await this.#space.inPortions(ready, (each) => totalSize(filesOf(each)), async (portion) => {
+      const files = portion.flatMap(filesOf);
+      const stdouts = portion.flatMap(({ finished }) => stdoutOf(finished) ?? []);
+      await Promise.all([
+        isFirstAttempt ? this.staging.add(files, true) : this.staging.addMissing(files, isEarly),
+        spoolStdout(client, batch, stdouts, signal),
+      ]);
+      await this.#place(portion);
+    });
   }
 
   /** Such a result must wait, because the other item may still need to send its file. */
@@ -451,7 +446,7 @@ export class Delivery {
       readers.get(target)?.length === 1 &&
       !shared.has(target)
     )
-      this.#originals.add(kept!, original.size);
+      this.#space.addOriginal(kept!, original.size);
   }
 
   /** Where the system does not allow symlinks, a symlink to a file becomes a copy. */

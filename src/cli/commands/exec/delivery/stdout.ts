@@ -237,8 +237,8 @@ function readOutputs(
 
 /** Whether the output is stored with the batch's journal. */
 export function isSpooled(batch: Batch, ref: StdoutRef): boolean {
-  const end = (batch.spooled.get(ref.cid) ?? Infinity) + ref.size;
-  return batch.journal?.hasSpooled(end) === true || isKept(batch, ref);
+  const { journal, spooled } = batch;
+  return journal?.hasSpooled((spooled.get(ref.cid) ?? Infinity) + ref.size) === true || isKept(batch, ref);
 }
 
 function isKept({ journal }: Batch, ref: StdoutRef): boolean {

@@ -8,7 +8,7 @@ import { errorMessage, isSkeinError, usageError } from '../../../../errors.ts';
 import type { RunJson } from '../../../../http/views/runs.ts';
 import { DeferredUploads } from '../../../../io/blobs/upload/deferred-uploads.ts';
 import { WindowSender } from '../../../../io/blobs/upload/window-sender.ts';
-import type { AwaitingItem } from '../../../../runtime/client/views/delivery.ts';
+import type { AwaitingItem } from '../../../../http/routes/deliveries.ts';
 import { RunUpload } from '../../../client/submission/run-upload.ts';
 import { say } from '../batches/resume.ts';
 import type { Compiled, Plan } from '../compile.ts';
@@ -103,7 +103,7 @@ export class BatchStream {
       ...files,
       delivered: delivered.map(([, at]) => at),
       limits: () => ({ slots: this.#capacity.slots, capacityBytes: this.#capacity.bytes }),
-      onBlocked: ({ message }) => this.#sayOnce('node', `waiting: the node has ${message}`),
+      onBlocked: ({ message }) => this.#sayOnce('node', `waiting: ${message}`),
     });
     this.#inputs = { files, sender };
     say(io, BATCH_STREAMS);
@@ -197,7 +197,7 @@ export class BatchStream {
       const phase = item.hasSucceeded ? 'succeeded' : 'failed';
       const obstacle = delivery.offerAgain({ name: item.name, phase, files: undefined });
       if (obstacle instanceof Error)
-        this.#sayOnce('results', `waiting: a result cannot be saved: ${obstacle.message}`);
+        this.#sayOnce('results', /ENOSPC|EDQUOT/.test(obstacle.message) ? 'waiting: this disk is full, so no more results can be saved; the batch continues when there is space' : `waiting: a result cannot be saved: ${obstacle.message}`);
       return obstacle === 'postponed' ? 'stuck' : 'saving';
     }
     // After a merge has overruled the item's result, the end of the command reports that.

@@ -4,7 +4,7 @@
  */
 import { Client } from '../../../../client/client.ts';
 import { errorMessage, usageError } from '../../../../errors.ts';
-import type { AwaitingItem } from '../../../../runtime/client/views/delivery.ts';
+import type { AwaitingItem } from '../../../../http/routes/deliveries.ts';
 import type { CliIo } from '../../../io.ts';
 import { Batch } from '../batches/batch.ts';
 import { syncDescriptor } from '../delivery/durable-paths.ts';

@@ -81,7 +81,7 @@ export function* prepareRerun(
     unfinishedLists(state, before).length > 0
   )
     return {
-      code: 'PARAM_INVALID',
+      code: 'RUN_SPEC_GONE',
       message: `run ${before.shortId} did not fit on the nodes, so they have not kept its input files; run \`skein exec --resume\` in the directory in which it was started`,
     };
   if (unfinishedLists(state, before).length > 0)

@@ -135,6 +135,7 @@ export class Ledgers {
     directory: string,
     paths: readonly string[],
     results: readonly SavedResult[],
+    isRound = false,
   ): string | undefined {
     const run = this.#run;
     const old = this.#byDirectory.get(directory);
@@ -143,7 +144,7 @@ export class Ledgers {
     if (run === undefined || own.size === 0) return undefined;
     // The rounds of a run share one entry.
     for (const { id, files } of old?.runs ?? [])
-      if (id === run.id) for (const key of files) own.add(key);
+      if (isRound && id === run.id) for (const key of files) own.add(key);
     const others = withoutKeys(old?.runs ?? [], own);
     const all = [{ ...run, files: [...own] }, ...others].toSorted(
       (a, b) => b.submittedAt - a.submittedAt,

@@ -105,7 +105,7 @@ export async function writePublication(
   const { record, leftovers } = findLeftovers(publication, view, before, kept.keys());
   const published = [...intactFiles, ...written.map(([, path]) => path)];
   // The ledger is durable first, so that a crash leaves no file unprotected.
-  await writeLedger(before.textWith(destination.path, published, record));
+  await writeLedger(before.textWith(destination.path, published, record, round !== undefined));
   const stamps = [...(round?.compared ?? [])];
   await inParallel(written, ([position, path]) =>
     at(path, async (place) => {

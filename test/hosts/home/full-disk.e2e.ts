@@ -1,0 +1,34 @@
+/** `skein exec` edits a library in place on a disk that the library nearly fills. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'node:test';
+import { run } from '../../../sim/hosts/shell.ts';
+import { TEST_MS_MAX } from '../../support/time-limits.ts';
+import { homeProblem, makeHome } from '../support/home-cluster.ts';
+
+const MIB = 1024 * 1024;
+const NAMES = Array.from({ length: 40 }, (_, at) => `${at + 10}.mkv`);
+
+for (const [title, diskMib, command] of [
+  ['a batch that streams', 88, 'skein exec'],
+  ['a batch that fits on its node', 88, 'skein exec --local'],
+  ['a private node on the same disk', 130, 'mkdir tmp; TMPDIR=$PWD/tmp skein exec --local'],
+] as const)
+  test(`editing in place needs no second copy, with ${title}`, { skip: homeProblem, timeout: TEST_MS_MAX }, async (t) => {
+    let library = '';
+    t.after(() => run('umount', ['--lazy', library]));
+    const { desk } = await makeHome((cleanup) => t.after(cleanup), {}, ({ root, user, uid }) => {
+      if (user !== 'ada') return;
+      library = join(root, 'opt/library');
+      mkdirSync(library, { recursive: true });
+      run('mount', ['-t', 'tmpfs', '-o', `size=${diskMib * MIB},uid=${uid}`, 'none', library]);
+    });
+    const films = NAMES.map(() => randomBytes(2 * MIB));
+    for (const [at, name] of NAMES.entries()) writeFileSync(join(library, name), films[at]!);
+    if (command === 'skein exec') await desk.start('skein --slots 2 --blob-quota 48MiB');
+    await desk.run(`cd /opt/library; ${command} --shell 'printf x >> {}' ::: *.mkv`);
+    for (const [at, name] of NAMES.entries())
+      assert.ok(readFileSync(join(library, name)).equals(Buffer.concat([films[at]!, Buffer.from('x')])), name);
+  });
