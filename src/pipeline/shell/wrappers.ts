@@ -1,5 +1,4 @@
 /** The programs that run another program, such as `env` and `timeout`. */
-import { programName } from './interpreters.ts';
 
 /**
  * The checks of pipeline files that look behind a wrapper. Each can refuse a file or change what it
@@ -22,7 +21,7 @@ interface Wrapper {
   readonly takesFiles?: true;
   /** Set if it starts programs only as part of an expression, and has work of its own. */
   readonly isStandalone?: true;
-  /** Set if the program does not inherit the environment variables. */
+  /** Set if the program does not inherit the environment variables, and is found on another PATH. */
   readonly resetsEnvironment?: true;
   readonly checks?: readonly Check[];
 }
@@ -83,7 +82,8 @@ export interface Wrapping extends Pick<Wrapper, 'takesFiles' | 'resetsEnvironmen
 
 /** Returns undefined unless the first word is a wrapper, and a later one is its program. */
 export function wrappingOf(words: readonly string[]): Wrapping | undefined {
-  const wrapper = WRAPPERS.get(programName(words[0] ?? ''));
+  // A file in any other directory may be the user's own program of that name.
+  const wrapper = WRAPPERS.get((words[0] ?? '').replace(/^(?:\/usr)?\/bin\//, ''));
   if (wrapper === undefined || wrapper.isStandalone === true) return undefined;
   let operands = wrapper.operands ?? 0;
   for (let at = 1; at < words.length; at++) {

@@ -12,6 +12,15 @@ const INSTALLATION = / (?:add|install) /;
 /** After one of these, the script may have another PATH than its node. */
 const CHANGES_PATH = /^(?:\.|eval|source|\S+ (?:activate|load|use))(?: |$)/;
 
+/** The programs of one simple command. */
+export interface Chain {
+  readonly wrappers: readonly Word[];
+  /** The program behind the wrappers, and its arguments. */
+  readonly command: readonly Word[];
+  /** The first wrapper that looks its program up on a PATH of its own, as `sudo` does. */
+  readonly resetBy: Word | undefined;
+}
+
 export class ProgramFinder {
   readonly found: Named[] = [];
   /** The names that the script defines, or has looked up or installed so far. */
@@ -29,14 +38,16 @@ export class ProgramFinder {
     this.#hasNodePath = false;
   }
 
-  /** @param command The program behind the wrappers, and its arguments. */
-  readCommand(wrappers: readonly Word[], command: readonly Word[], isInScript: boolean): void {
+  readCommand({ wrappers, command, resetBy }: Chain, isInScript: boolean): void {
     const texts = command.map(({ text }) => text);
     const line = texts.join(' ');
     if (isInScript && CHANGES_PATH.test(line)) this.doubtRest();
-    for (const { text: name } of [...wrappers, command[0]!]) {
+    const programs = [...wrappers, command[0]!];
+    const lastOnPath = resetBy === undefined ? programs.length - 1 : programs.indexOf(resetBy);
+    for (const [at, { text: name }] of programs.entries()) {
       if (isInScript && (BUILTIN.test(name) || SHELL_WORD.test(name))) continue;
-      const isNeeded = this.#hasNodePath && !(isInScript && this.#optional.has(name));
+      const isOnPath = this.#hasNodePath && at <= lastOnPath;
+      const isNeeded = isOnPath && !(isInScript && this.#optional.has(name));
       this.found.push({ name, certainty: certainIf(isNeeded) });
     }
     if (isInScript && (LOOKUP.test(line) || INSTALLATION.test(line)))

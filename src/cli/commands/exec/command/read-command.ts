@@ -9,7 +9,7 @@ import { wrappingOf } from '../../../../pipeline/shell/wrappers.ts';
 import { scriptPosition } from '../invocation.ts';
 import { certainIf, type Call, type Findings, type Named, type Word } from './findings.ts';
 import { PathFinder } from './path-finder.ts';
-import { ProgramFinder } from './program-finder.ts';
+import { ProgramFinder, type Chain } from './program-finder.ts';
 
 const KEYWORD = /^(?:[!{]|do|elif|else|if|then|until|while)$/;
 const ASSIGNMENT = /^\w+\+?=/;
@@ -34,6 +34,7 @@ export function readCommand(
     .map((text, position) => ({ text, position }))
     .filter(({ position }) => position !== scriptAt);
   const launch = launchOf(outer);
+  const resetsEnvironment = launch.resetBy !== undefined;
   // The shell in `ssh host sh -c SCRIPT` or `docker run …` has other files and programs.
   const [head, ...args] = launch.command;
   const isOwnScript = isShell || (head !== undefined && scriptPosition([head.text, '-c']) !== -1);
@@ -44,9 +45,9 @@ export function readCommand(
   const reader = new Reader(words, script, values);
   reader.readCommand(outer, false);
   if (!isOwnScript) reader.paths.doubtRest();
-  if (!isOwnScript || readsProfile) reader.programs.doubtRest();
+  if (!isOwnScript || readsProfile || resetsEnvironment) reader.programs.doubtRest();
   reader.script(script, scriptAt);
-  const certainty = certainIf(isOwnScript && !launch.resetsEnvironment);
+  const certainty = certainIf(isOwnScript && !resetsEnvironment);
   return {
     words,
     programs: reader.programs.found,
@@ -57,26 +58,22 @@ export function readCommand(
 }
 
 /** The words of a simple command, divided at its program. */
-interface Launch {
-  readonly wrappers: readonly Word[];
+interface Launch extends Chain {
   /** The assignments for the program, and the arguments of wrappers that may be files. */
   readonly settings: readonly Word[];
-  /** The program and its arguments. */
-  readonly command: readonly Word[];
-  readonly resetsEnvironment: boolean;
 }
 
 function launchOf(words: readonly Word[]): Launch {
   const [wrappers, settings]: [Word[], Word[]] = [[], []];
   let command = words;
-  let resetsEnvironment = false;
+  let resetBy: Word | undefined;
   for (;;) {
     const wrapping = wrappingOf(command.map(({ text }) => text));
-    if (wrapping === undefined) return { wrappers, settings, command, resetsEnvironment };
+    if (wrapping === undefined) return { wrappers, settings, command, resetBy };
     const own = command.slice(1, wrapping.programAt);
     wrappers.push(command[0]!);
     settings.push(...own.filter(({ text }) => wrapping.takesFiles ?? ASSIGNMENT.test(text)));
-    resetsEnvironment ||= wrapping.resetsEnvironment === true;
+    if (wrapping.resetsEnvironment === true) resetBy ??= command[0];
     command = command.slice(wrapping.programAt);
   }
 }
@@ -120,10 +117,10 @@ class Reader {
       .slice(0, start === -1 ? undefined : start)
       .filter(({ text }) => ASSIGNMENT.test(text));
     if (start === -1) return this.paths.assign(assignments);
-    const { wrappers, settings, command } = launchOf(words.slice(start));
+    const { wrappers, settings, command, resetBy } = launchOf(words.slice(start));
     const [head, ...args] = command as [Word, ...Word[]];
     const call = { program: programName(head.text), args: args.map(({ text }) => text) };
-    this.programs.readCommand(wrappers, command, isInScript);
+    this.programs.readCommand({ wrappers, command, resetBy }, isInScript);
     // The patterns of `case` match text, not files.
     if (head.text === 'case') return;
     this.paths.settings([...assignments, ...settings]);
