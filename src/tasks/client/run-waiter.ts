@@ -12,8 +12,6 @@ import type { RunReader } from './run-reader.ts';
 import { SharedStream, type Ending } from './shared-stream.ts';
 
 const OWN_STREAMS_MAX = 4;
-/** How long a stream reconnects. The reads that follow wait for a longer outage. */
-const STREAM_PATIENCE_MS = 1000;
 /** A run is polled at these intervals while it has no stream, for example at a node's limit. */
 const STREAMLESS_POLL_MS_MIN = 100;
 const STREAMLESS_POLL_MS_MAX = 2000;
@@ -68,7 +66,8 @@ export class RunWaiter {
   async #finalEvent({ id, isLarge }: AwaitedRun, signal: AbortSignal): Promise<Ending> {
     const path = `/api/v1/runs/${encodeURIComponent(id)}/events?final=${isLarge ? 'summary' : 'run'}`;
     const headers = () => ({ 'last-event-id': '0', prefer: 'events=final' });
-    const patience = { ms: STREAM_PATIENCE_MS };
+    // The caller polls before it reconnects, because a proxy may end every stream early.
+    const patience = { ms: 0 };
     let final: RunJson | undefined;
     // Reading to the end keeps the connection usable.
     for await (const { event, data } of this.#client.subscribe(path, { headers, patience, signal }))

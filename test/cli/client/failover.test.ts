@@ -13,6 +13,8 @@ import { Client, isOutcomeUnknown, isTransient } from '../../../src/client/clien
 import type { Endpoint } from '../../../src/client/connection/endpoints.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../../src/errors.ts';
+import { RunReader } from '../../../src/tasks/client/run-reader.ts';
+import { RunWaiter } from '../../../src/tasks/client/run-waiter.ts';
 import { SharedWork } from '../../../src/tasks/client/shared-work.ts';
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;
@@ -206,6 +208,19 @@ test('a shared upload ends only when all its callers have aborted', async () => 
   callers[1]!.abort();
   await Promise.all(ends);
   assert.equal(await work.join(async () => work.signal.aborted, undefined), false);
+});
+
+test('a wait polls the run if a proxy ends its event stream early', async (t) => {
+  const front = await serve(t, (request, response) => {
+    if (!request.url!.includes('/events'))
+      return says({ run: { phase: 'succeeded' } })(request, response);
+    // The second stream fails for good, so that a client that only reconnects does not hang.
+    response.writeHead(front.requests.length === 1 ? 200 : 404).end();
+  });
+  const client = clientOf(front);
+  const run = { id: 'run', name: 'name', isLarge: false };
+  const { phase } = await new RunWaiter(client, new RunReader(client)).wait(run, t.signal);
+  assert.deepEqual([phase, front.requests.length], ['succeeded', 2]);
 });
 
 test('a log announces each attempt once, although a reconnect repeats some', async (t) => {
