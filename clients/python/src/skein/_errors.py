@@ -76,6 +76,10 @@ class ApiError(SkeinError):
         return f"{text}\n{self.hint}" if self.hint else text
 
 
+class ProxyFailedError(ApiError, UnreachableError):
+    """A proxy has answered a write with an error of its own, so the outcome is unknown."""
+
+
 class InvalidPipelineError(ApiError):
     """The pipeline, its parameters or its function files are invalid."""
 

@@ -29,6 +29,7 @@ _PIPELINE_FILES = (
 _SUBMISSION_REQUESTS_MAX = 1000
 #: How often the files are uploaded again because the node that had them was lost.
 _LOSSES_MAX = 3
+_UNSENT = "The files could not be sent, so no run was started"
 
 
 def _json_value(value: Any) -> Any:
@@ -179,11 +180,14 @@ class Submission:
                 self._allowed(search.root)
                 self._local["source"] = search.upload(self._transport)
         except ApiError as error:
+            if isinstance(error, UnreachableError):
+                # The key is that of an upload, and no run was started.
+                raise ApiError(error.status, {"detail": _UNSENT}) from error
             # The next request finds out again what the node lacks.
             if error.code != "BLOB_NOT_FOUND":
                 raise
         except UnreachableError as error:
-            raise UnreachableError("The files could not be sent, so no run was started") from error
+            raise UnreachableError(_UNSENT) from error
         except OSError as error:
             raise LocalFileError(f"{error.filename} cannot be read: {error.strerror}") from error
 

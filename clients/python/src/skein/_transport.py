@@ -21,7 +21,14 @@ from typing import Any, TypeVar
 
 from ._endpoint_order import EndpointOrder
 from ._endpoints import Connection, Connector, Endpoint, endpoints_of_nodes
-from ._errors import ApiError, SkeinError, UnreachableError, UntrustedError, error_of_problem
+from ._errors import (
+    ApiError,
+    ProxyFailedError,
+    SkeinError,
+    UnreachableError,
+    UntrustedError,
+    error_of_problem,
+)
 from ._local import known_data_dirs
 
 _Answer = TypeVar("_Answer")
@@ -549,9 +556,12 @@ def _lasting_refusal(
     ]
     if not refusals or len(refusals) < len(reached):
         return None
-    if request_key is not None:
-        return _unreachable(failures, request_key)
     endpoint, error = refusals[0]
+    if request_key is not None:
+        detail = str(_unreachable(failures, request_key))
+        unknown = ProxyFailedError(error.status, {"detail": detail})
+        unknown.request_key = request_key
+        return unknown
     problem = {"detail": f"{endpoint}: {error}"}
     if error.status == 413:
         problem["hint"] = (

@@ -4,6 +4,7 @@ import hashlib
 import http.server
 import json
 import os
+import pickle
 import ssl
 import threading
 import unittest
@@ -136,6 +137,15 @@ class Faults(ClientTest):
             client.request("POST", "/x")
         with self.assertRaisesRegex(skein.UnreachableError, f"{url}.*504.*may have been applied"):
             client.request("POST", "/x")
+
+    def test_a_proxys_own_error_is_an_api_error_with_an_unknown_outcome(self):
+        url, requests = self.serve((500, b"<html>", 0))
+        with self.assertRaisesRegex(skein.ApiError, "500.*may have been applied") as caught:
+            skein.Client(url, discover=False, retry_for=0).request("POST", "/x")
+        error = pickle.loads(pickle.dumps(caught.exception))
+        self.assertIsInstance(error, skein.UnreachableError)
+        self.assertEqual(error.status, 500)
+        self.assertEqual(error.request_key, requests[0][1]["Idempotency-Key"])
 
     def test_a_request_beyond_the_rate_is_repeated_after_retry_after(self):
         url, _ = self.serve((429, b'{"code":"LIMIT_EXCEEDED","retryable":true}', 0), (200, b"1", 0))
