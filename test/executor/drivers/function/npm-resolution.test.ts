@@ -1,5 +1,6 @@
 /** Tests which files are bundled and which are sent, in cases that Node.js alone cannot judge. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
@@ -74,6 +75,48 @@ for (const [what, files] of Object.entries<Files>({
   test(`a suspected package works if it ${what} [full]`, async (t) => {
     const { compile, call } = project(t, { ...WORKSPACE, ...files });
     assert.deepEqual(await call(await compile()), { rate: 7 });
+  });
+
+for (const [what, files] of Object.entries<Files>({
+  'the names that it exports': {
+    'packages/prices/index.js': `${MENTION} export const rate = 7;`,
+    'steps.mjs': `import './setup.mjs'; import * as prices from 'prices';
+      export const look = async () => ({ names: Object.keys(prices), isSame: prices === await import('prices') });`,
+  },
+  'a default export that changes': {
+    'packages/prices/index.js': `${MENTION} let rate = 7; export { rate as default }; export const raise = () => ++rate;`,
+    'steps.mjs': `import './setup.mjs'; import * as prices from 'prices';
+      export const look = () => ({ names: Object.keys(prices), raised: prices.raise(), rate: prices.default });`,
+  },
+  'two imports at the same time': {
+    'packages/prices/index.js': `${MENTION} export * from './rate.js';`,
+    'late.mjs': "export { rate } from 'prices';",
+    'steps.mjs': `export const look = async () =>
+      ({ names: (await Promise.all([import('prices'), import('./late.mjs')])).map(Object.keys) });`,
+  },
+  'a computed path that it matches': {
+    'packages/prices/index.js': `${MENTION} export const all = [() => import('./rates/low.js'), () => import('./rates/high.js')];`,
+    'packages/prices/rates/low.js': 'export const rate = 7;',
+    'packages/prices/rates/high.js': 'globalThis.isHigh = true; export const rate = 19;',
+    'steps.mjs': `import * as prices from 'prices'; const load = (name) => import(\`./packages/prices/rates/\${name}.js\`);
+      export const look = async () => ({ names: [prices, await load('low')].map(Object.keys), isHigh: 'isHigh' in globalThis });`,
+  },
+}))
+  test(`an ES module that runs in its turn behaves as under Node.js with ${what} [full]`, async (t) => {
+    const { compile, call, directory } = project(t, {
+      ...WORKSPACE,
+      'setup.mjs': 'globalThis.isSetUp = true;',
+      ...files,
+    });
+    const code =
+      'import("./steps.mjs").then(async ({ look }) => console.log(JSON.stringify(await look())))';
+    const local = execFileSync(process.execPath, ['-e', code], {
+      cwd: directory,
+      encoding: 'utf8',
+    });
+    const spec = await compile(['steps.mjs#look']);
+    assert.deepEqual(spec.modules[0]!.npmPackages?.names, ['prices']);
+    assert.deepEqual(await call(spec), JSON.parse(local));
   });
 
 test('a file that is imported by its path does not run at submission [full]', async (t) => {

@@ -14,6 +14,8 @@ export interface Entry extends Import {
   readonly isBundledAsEsModule: boolean;
   /** Whether an ES module is loaded with `require`, so that it runs in its turn. */
   readonly isRequired?: boolean;
+  /** Whether that module has a default export. */
+  readonly hasDefault?: boolean;
 }
 
 export interface Division {

@@ -9,6 +9,8 @@ import { importKey, type Import } from './import-graph.ts';
 const NAMESPACE = 'skein-package';
 /** A module in this namespace presents a required file as an ES module. */
 const ESM_NAMESPACE = 'skein-esm-package';
+/** A module in this namespace requires a sent ES module, and has the exports that `import` would see. */
+const EXPORTS_NAMESPACE = 'skein-package-exports';
 const STAND_IN_ENDING = '?required';
 
 /** @param placeOf Returns where a file is at run time, as an absolute path or relative to the bundle. */
@@ -22,10 +24,14 @@ export function externalPlugin(
     // The bundler would take the stand-in for an ES module if it had the name of one.
     const standIn = /\.m[jt]s$/.test(file) ? file + STAND_IN_ENDING : file;
     if (kind === 'require-call') return { path: standIn, namespace: NAMESPACE };
-    if (isRequired === true) return { path: standIn, namespace: ESM_NAMESPACE };
+    if (isRequired === true) return { path: standIn, namespace: ESM_NAMESPACE, pluginData: entry };
     // The importer gets the same default export as from the package's build for bundlers.
     if (!isEsModule)
-      return { path: file, namespace: isBundledAsEsModule ? ESM_NAMESPACE : NAMESPACE };
+      return {
+        path: file,
+        namespace: isBundledAsEsModule ? ESM_NAMESPACE : NAMESPACE,
+        pluginData: entry,
+      };
     const url = path.isAbsolute(file) ? pathToFileURL(file).href : encodeURI(file);
     return { path: url, external: true };
   };
@@ -34,27 +40,31 @@ export function externalPlugin(
     entries.filter(({ isComputed }) => isComputed).map((each) => [each.target, each]),
   );
   const setup: Plugin['setup'] = (bundler) => {
-    bundler.onResolve({ filter: /.*/, namespace: NAMESPACE }, ({ path: file }) => ({
-      path: file,
-      external: true,
-    }));
+    for (const namespace of [NAMESPACE, EXPORTS_NAMESPACE])
+      bundler.onResolve({ filter: /.*/, namespace }, ({ path: file }) => ({
+        path: file,
+        external: true,
+      }));
     // Node.js finds only some named exports of a CommonJS file. Through this module, all work.
     bundler.onLoad({ filter: /.*/, namespace: NAMESPACE }, ({ path: file }) => ({
       contents: requiring(file.replace(STAND_IN_ENDING, '')),
     }));
-    bundler.onResolve({ filter: /.*/, namespace: ESM_NAMESPACE }, ({ path: file }) => ({
-      path: file,
-      namespace: NAMESPACE,
+    bundler.onLoad({ filter: /.*/, namespace: EXPORTS_NAMESPACE }, ({ path: file }) => ({
+      contents: forwardingExports(file.replace(STAND_IN_ENDING, '')),
     }));
-    bundler.onLoad({ filter: /.*/, namespace: ESM_NAMESPACE }, ({ path: file }) => ({
-      contents: reexporting(file),
+    bundler.onResolve({ filter: /.*/, namespace: ESM_NAMESPACE }, ({ path: file, pluginData }) => ({
+      path: file,
+      namespace: (pluginData as Entry).isEsModule ? EXPORTS_NAMESPACE : NAMESPACE,
+    }));
+    bundler.onLoad({ filter: /.*/, namespace: ESM_NAMESPACE }, ({ path: file, pluginData }) => ({
+      contents: reexporting(file, pluginData as Entry),
+      pluginData: pluginData as Entry,
     }));
     onImport(bundler, entries, load);
     if (matches.size === 0) return;
     bundler.onLoad({ filter: /.*/, namespace: 'file' }, ({ path: file }) => {
       const entry = matches.get(file);
-      const standIn = entry?.isEsModule === true ? reexporting : requiring;
-      return entry && { contents: standIn(file) };
+      return entry && { contents: entry.isEsModule ? reexporting(file, entry) : requiring(file) };
     });
     bundler.onResolve({ filter: /.*/ }, ({ importer }) => {
       const entry = matches.get(importer);
@@ -68,9 +78,20 @@ function requiring(file: string): string {
   return `module.exports = require(${JSON.stringify(file)});`;
 }
 
-function reexporting(file: string): string {
+/** `require` adds `__esModule` to the exports of an ES module, where `Object.keys` would list it. */
+function forwardingExports(file: string): string {
+  return `const all = require(${JSON.stringify(file)});
+    Object.defineProperty(exports, "__esModule", { value: true });
+    for (const name of Object.keys(all))
+      if (name !== "__esModule") Object.defineProperty(exports, name, { enumerable: true, get: () => all[name] });`;
+}
+
+function reexporting(file: string, { hasDefault }: Entry): string {
   const quoted = JSON.stringify(file);
-  return `export * from ${quoted}; import * as all from ${quoted}; export default all.default;`;
+  const named = `export * from ${quoted};`;
+  if (hasDefault === undefined)
+    return `${named} import * as all from ${quoted}; export default all.default;`;
+  return hasDefault ? `${named} export { default } from ${quoted};` : named;
 }
 
 /** Lets `resolve` decide each of these imports. */

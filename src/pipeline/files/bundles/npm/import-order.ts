@@ -27,6 +27,8 @@ export async function inImportOrder(
 ): Promise<Entry[]> {
   const before = whatRunsBefore(entries, graph);
   const overtakes = (entry: Entry): boolean => {
+    // The stand-in for a match of a computed path has an `import` statement.
+    if (isImportCall(entry)) return entry.isComputed === true;
     if (!isHoisted(entry) || !isScript(entry.target)) return false;
     // An importer that no `import` statement reaches runs later, or never.
     const earlier = before.get(importKey(entry)) ?? 'modules';
@@ -34,15 +36,44 @@ export async function inImportOrder(
     return keepsText ? earlier === 'setup' : earlier !== 'nothing';
   };
   const overtaking = new Set(entries.filter(overtakes));
+  const targets = new Set(Array.from(overtaking, ({ target }) => target));
+  // `require` fails on a module that an `import()` is still loading, so a late one allows none.
+  const isAnyLate = [...overtaking].some((entry) => !before.has(importKey(entry)));
+  for (const entry of entries.filter(isImportCall))
+    if (isAnyLate || targets.has(entry.target)) overtaking.add(entry);
   const files = [...new Set(Array.from(overtaking, ({ target }) => target))].filter(
     (file) => !REPLACES_NAMESPACE.test(readFileSync(file, 'utf8')),
   );
   const required = new Set(files);
   if (!(await probeRequiring(name, files)))
     for (const file of files) if (!(await probeRequiring(name, [file]))) required.delete(file);
-  return entries.map((entry) =>
-    overtaking.has(entry) && required.has(entry.target) ? { ...entry, isRequired: true } : entry,
+  const defaults = new Map<string, boolean | undefined>();
+  for (const file of required) defaults.set(file, await hasDefaultExport(file));
+  return entries.map((entry) => {
+    const hasDefault = overtaking.has(entry) ? defaults.get(entry.target) : undefined;
+    return hasDefault === undefined ? entry : { ...entry, isRequired: true, hasDefault };
+  });
+}
+
+/** Returns undefined if the bundler cannot parse the module, which then keeps its `import`. */
+async function hasDefaultExport(file: string): Promise<boolean | undefined> {
+  const { build } = await import('esbuild');
+  const built = await build({
+    entryPoints: [file],
+    format: 'esm',
+    write: false,
+    metafile: true,
+    logLevel: 'silent',
+    tsconfigRaw: {},
+  }).catch(() => undefined);
+  return (
+    built &&
+    Object.values(built.metafile.outputs).some(({ exports }) => exports.includes('default'))
   );
+}
+
+function isImportCall({ kind, isEsModule, target }: Import): boolean {
+  return kind === 'dynamic-import' && isEsModule && isScript(target);
 }
 
 function isHoisted({ kind, isEsModule }: Import): boolean {
