@@ -55,6 +55,7 @@ function checkout(t: TestContext, files: Files) {
 }
 
 const LINKED: Files = { 'app/node_modules/mailer': '-> app/mailer' };
+const UNNAMED = '{ "main": "dist/index.js" }';
 const PNPM_COPY = 'app/node_modules/.pnpm/mailer@file+mailer/node_modules/mailer';
 
 for (const [what, files] of Object.entries<Files>({
@@ -62,6 +63,21 @@ for (const [what, files] of Object.entries<Files>({
   'a copy that npm or Yarn has made': {
     'app/package.json': '{ "dependencies": { "mailer": "file:mailer" } }',
     ...within('app/node_modules/mailer', MAILER),
+  },
+  'a copy that has no name': {
+    'app/package.json': '{ "dependencies": { "mailer": "file:mailer" } }',
+    'app/mailer/package.json': UNNAMED,
+    ...within('app/node_modules/mailer', { ...MAILER, 'package.json': UNNAMED }),
+  },
+  'a package whose manifest has a script that names a credential': {
+    ...LINKED,
+    'app/mailer/package.json':
+      '{ "main": "dist/index.js", "scripts": { "deploy": "deploy --key ./account.json" } }',
+    'app/mailer/dist/index.js': `${LIST_FILES} exports.version = require('../package.json').version;`,
+  },
+  'a package that requires a credential in a comment': {
+    ...LINKED,
+    'app/mailer/dist/index.js': `${LIST_FILES} // With createRequire: require('../account.json')`,
   },
   'a copy that pnpm has injected': {
     'app/node_modules/mailer': `-> ${PNPM_COPY}`,
@@ -89,6 +105,11 @@ test(
   },
 );
 
+test('a .skeinignore cannot leave out the package.json [full]', { skip }, async (t) => {
+  const { sent } = checkout(t, { ...LINKED, 'app/mailer/.skeinignore': '*.json' });
+  assert.equal(await sent(), PUBLIC);
+});
+
 test('a credential that the code names is sent with a warning [full]', { skip }, async (t) => {
   const { sent, warnings } = checkout(t, {
     ...LINKED,
@@ -105,6 +126,8 @@ test(
     const { sent, warnings } = checkout(t, {
       ...LINKED,
       'app/mailer/assets': '-> outside',
+      'app/mailer/settings': '-> outside/production.env',
+      'outside/production.env': 'PASSWORD=1',
       'outside/logo.svg': '',
       'outside/deploy.pem': KEY,
     });

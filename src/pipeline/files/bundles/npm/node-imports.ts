@@ -14,6 +14,7 @@ import {
   type Request,
   type Resolution,
 } from './node-resolution.ts';
+import { withoutComments } from './without-comments.ts';
 
 /** The bundler does not follow a `require` that `createRequire` has made. */
 const REQUIRE_CALL = /\brequire\((["'])([^"'\\\n]+)\1\)/g;
@@ -103,7 +104,7 @@ export class NodeImports {
         if (file === this.#graph.entryPoint) return { contents: '' };
         getOrCreate(this.#imports, file, () => new Map<string, NodeImport>());
         if (isDownloaded(file)) return undefined;
-        return { contents: withRequiredImports(await readFile(file, 'utf8')), loader: 'default' };
+        return { contents: await withRequiredImports(file), loader: 'default' };
       });
     };
     await scan(files.map((file) => `import ${JSON.stringify(file)};`).join('\n'), {
@@ -143,9 +144,11 @@ function cachedLookUp(bundler: PluginBuild): LookUp {
   return lookUp;
 }
 
-function withRequiredImports(code: string): string {
+async function withRequiredImports(file: string): Promise<string> {
+  const code = await readFile(file, 'utf8');
   if (!code.includes('createRequire')) return code;
-  const specifiers = Array.from(code.matchAll(REQUIRE_CALL), (match) => REQUIRED + match[2]!);
+  const calls = (await withoutComments(code, file)).matchAll(REQUIRE_CALL);
+  const specifiers = Array.from(calls, (match) => REQUIRED + match[2]!);
   return [code, ...specifiers.map((each) => `import(${JSON.stringify(each)});`)].join('\n');
 }
 

@@ -1,6 +1,6 @@
 /** Recognises the files that usually hold a credential. No list finds them all. */
 import path from 'node:path';
-import { readStartSync } from '../../../../disk.ts';
+import { readStartSync, realpathSync } from '../../../../disk.ts';
 import { isScript, type PackageFile } from '../installed.ts';
 
 /** Templates such as `.env.example` have no real values. */
@@ -22,7 +22,9 @@ export function isTopSettingsFile(name: string): boolean {
 }
 
 export function looksLikeCredential({ name, source }: PackageFile): boolean {
-  if (CREDENTIAL_NAMES.some((pattern) => pattern.test(path.posix.basename(name)))) return true;
+  // A symlink may have a harmless name.
+  const names = [path.posix.basename(name), path.basename(realpathSync(source))];
+  if (CREDENTIAL_NAMES.some((pattern) => names.some((each) => pattern.test(each)))) return true;
   // Code that parses keys has their first line too.
   if (isScript(name) || name.endsWith('.map')) return false;
   return PRIVATE_KEY.test(Buffer.from(readStartSync(source, START_BYTES)).toString('latin1'));

@@ -1,8 +1,8 @@
 /** Finds out whether a package's code has the name of a file in a string. */
 import path from 'node:path';
-import type { Loader } from 'esbuild';
 import { readFile } from '../../../../disk.ts';
-import { filesOf, isScript, isTypeScript } from '../installed.ts';
+import { filesOf, isScript, manifestOf } from '../installed.ts';
+import { withoutComments } from '../without-comments.ts';
 
 /** Matches code that may run files which it does not import by name. */
 const LOADS_UNKNOWN_FILES =
@@ -26,21 +26,13 @@ export function namesFile(code: string, name: string): boolean {
 }
 
 async function codeOf(files: readonly string[]): Promise<string> {
-  const { transform } = await import('esbuild');
   const parts: string[] = [];
-  for (const file of files.filter((each) => isScript(each) || each.endsWith('.json'))) {
-    const text = await readFile(file, 'utf8');
-    const loader: Loader = isTypeScript(file) ? 'ts' : 'js';
-    const options = {
-      loader,
-      minifyWhitespace: true,
-      legalComments: 'none',
-      charset: 'utf8',
-    } as const;
-    const stripped = isScript(file)
-      ? await transform(text, options).catch(() => undefined)
-      : undefined;
-    parts.push(stripped?.code ?? text);
+  for (const file of files) {
+    if (isScript(file)) parts.push(await withoutComments(await readFile(file, 'utf8'), file));
+    // A package imports its manifest for the version, and runs none of the scripts in it.
+    else if (path.basename(file) === 'package.json')
+      parts.push(JSON.stringify({ ...manifestOf(path.dirname(file)), scripts: undefined }));
+    else if (file.endsWith('.json')) parts.push(await readFile(file, 'utf8'));
   }
   return parts.join('\n');
 }

@@ -3,7 +3,13 @@ import { homedir } from 'node:os';
 import path from 'node:path';
 import { existsSync } from '../../../../disk.ts';
 import { realOf } from '../../../../git/run-git.ts';
-import { ancestorsOf, isDownloaded, manifestOf } from '../installed.ts';
+import {
+  ancestorsOf,
+  isDownloaded,
+  manifestOf,
+  packageOnPath,
+  type Package,
+} from '../installed.ts';
 
 /** Matches a version that is a path, such as `file:../mailer`. */
 const LOCAL_VERSION = /^(?:file:(?:\/\/(?=\/))?|(?=\.\.?\/|~?\/))(.+)/;
@@ -12,7 +18,7 @@ const PNPM_COPY = /^(.*)[/\\]node_modules[/\\]\.pnpm[/\\](?:[^/\\]+@)?file\+([^/
 const TARBALL = /\.(?:tgz|tar|tar\.gz)(?:_|$)/;
 
 export class Origins {
-  /** The directories that are declared as dependencies, by their package's name. */
+  /** The directories that are declared as dependencies, by their package's name or else the dependency's. */
   readonly #declared = new Map<unknown, string>();
 
   /** @param places The manifests in and above these paths may declare local dependencies. */
@@ -21,17 +27,17 @@ export class Origins {
       [...places].flatMap(ancestorsOf).filter((each) => !isDownloaded(each)),
     );
     for (const project of projects)
-      for (const origin of localDependenciesOf(project)) {
-        this.#declared.set(manifestOf(origin).name, origin);
+      for (const { name, directory: origin } of localDependenciesOf(project)) {
+        this.#declared.set(manifestOf(origin).name ?? name, origin);
         projects.add(origin);
       }
-    this.#declared.delete(undefined);
   }
 
   /** Returns the directory in which the user edits a package, or undefined if it is a published one. */
   of(directory: string): string | undefined {
     if (!isDownloaded(directory)) return directory;
-    const declared = this.#declared.get(manifestOf(directory).name);
+    const installedAs = packageOnPath(path.join(directory, 'package.json'))?.name;
+    const declared = this.#declared.get(manifestOf(directory).name ?? installedAs);
     const [, project, encoded] = PNPM_COPY.exec(directory) ?? [];
     if (declared !== undefined || encoded === undefined || TARBALL.test(encoded)) return declared;
     // The name may end with peer dependencies. If pnpm has shortened it, the copy itself must do.
@@ -46,13 +52,15 @@ function isPackage(directory: string): boolean {
   return existsSync(path.join(directory, 'package.json'));
 }
 
-function localDependenciesOf(project: string): string[] {
+function localDependenciesOf(project: string): Package[] {
   const { dependencies, devDependencies, optionalDependencies, overrides, resolutions } =
     manifestOf(project);
   return [dependencies, devDependencies, optionalDependencies, overrides, resolutions]
-    .flatMap((versions) => Object.values(versions ?? {}))
-    .flatMap((version) => (typeof version === 'string' && LOCAL_VERSION.exec(version)?.[1]) || [])
-    .map((written) => path.resolve(project, written.replace(/^~(?=\/)/, homedir())))
-    .filter(isPackage)
-    .flatMap((origin) => realOf(origin) ?? []);
+    .flatMap((versions) => Object.entries(versions ?? {}))
+    .flatMap(([name, version]) => {
+      const written = typeof version === 'string' ? LOCAL_VERSION.exec(version)?.[1] : undefined;
+      if (written === undefined) return [];
+      const directory = realOf(path.resolve(project, written.replace(/^~(?=\/)/, homedir())));
+      return directory !== undefined && isPackage(directory) ? { name, directory } : [];
+    });
 }

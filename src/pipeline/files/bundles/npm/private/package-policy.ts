@@ -77,9 +77,16 @@ export class PackagePolicy {
     if (this.#rules.asksFor(name)) return 'send';
     // What the author of a published package excludes from `source` is still part of the package.
     if (this.#origin === undefined) return undefined;
-    if (this.#rules.ignoredBy(name, false, 'tracked') !== undefined) return 'omit';
+    if (this.#rules.ignoredBy(name, false, 'tracked') !== undefined)
+      return this.#isNeededManifest(name) ? 'send' : 'omit';
     const isAskedFor = directoriesAbove(name).some((each) => this.#rules.asksFor(`${each}/`));
     return isAskedFor ? 'send-directory' : undefined;
+  }
+
+  /** Node.js reads a package.json to resolve and load the code below it. */
+  #isNeededManifest(name: string): boolean {
+    const { dir, base } = path.posix.parse(name);
+    return base === 'package.json' && (dir === '' || this.#codePaths.has(dir));
   }
 
   async #isNamed(name: string): Promise<boolean> {
