@@ -88,6 +88,14 @@ for (const [what, files] of Object.entries<Files>({
     'steps.mjs': `import './setup.mjs'; import * as prices from 'prices';
       export const look = () => ({ names: Object.keys(prices), raised: prices.raise(), rate: prices.default });`,
   },
+  'a setting from an earlier module that also has exports': {
+    'packages/prices/index.js': `import fs from 'node:fs';
+      export const rate = process.env.RATE + fs.readFileSync(import.meta.dirname + '/unit.txt');`,
+    'packages/prices/unit.txt': '%',
+    'settings.mjs': "process.env.RATE = '7'; export const town = 'Lindau';",
+    'steps.mjs': `import { town } from './settings.mjs'; import { rate } from 'prices';
+      export const look = () => ({ town, rate });`,
+  },
   'two imports at the same time': {
     'packages/prices/index.js': `${MENTION} export * from './rate.js';`,
     'late.mjs': "export { rate } from 'prices';",

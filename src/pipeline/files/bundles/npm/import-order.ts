@@ -11,7 +11,11 @@ import { probeRequiring } from './probe.ts';
 /** With this export, `require` returns something other than the module's namespace. */
 const REPLACES_NAMESPACE = /\bas\s*["']module\.exports["']/;
 
-/** What runs before an import. `setup` is an import that binds no names, and so has an effect. */
+/** Matches code that sets environment variables or globals, which a package may read as it loads. */
+const CHANGES_GLOBALS =
+  /\bdotenv|\bloadEnvFile\b|\bassign\(process\.env\b|\b(?:process\.env|globalThis|global)(?:\.\w+|\[.+?\]) (?:\?\?|\|\|)?= /;
+
+/** What runs before an import. `setup` is an import that is known to have an effect. */
 type Before = 'nothing' | 'modules' | 'setup';
 
 /**
@@ -93,11 +97,16 @@ function whatRunsBefore(entries: readonly Entry[], graph: ImportGraph): Map<stri
       if (entry !== undefined) found.set(importKey(each), before);
       else if (!visited.has(each.target)) visit(each.target);
       if (before === 'setup' || (entry !== undefined && isHoisted(entry))) continue;
-      before = bindsNoNames(each) ? 'setup' : 'modules';
+      const isSetup = bindsNoNames(each) || changesGlobals(each.target, graph);
+      before = isSetup ? 'setup' : 'modules';
     }
   };
   if (entries.some(isHoisted)) visit(graph.entryPoint);
   return found;
+}
+
+function changesGlobals(file: string, graph: ImportGraph): boolean {
+  return !isDownloaded(file) && CHANGES_GLOBALS.test(graph.codeOf(file));
 }
 
 /** Only the user's own imports count, because a package sets up nothing for another. */
