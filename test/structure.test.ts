@@ -19,6 +19,7 @@ const layers = {
     'spec',
     'tables',
     'state',
+    'streams',
     'occasions',
     'retention',
     'history',

@@ -37,7 +37,8 @@ import { expiredApart } from '../scenarios/merged-runs/retention/expired-apart.t
 import { removedApart } from '../scenarios/merged-runs/retention/removed-apart.ts';
 import { keptApart } from '../scenarios/merged-runs/retention/kept-apart.ts';
 import { cacheAgeApart } from '../scenarios/merged-runs/cache/cache-age-apart.ts';
-import { streamKills, streamStalled } from '../scenarios/streams/streams.ts';
+import { streamKills } from '../scenarios/streams/stream-kills.ts';
+import { streamStalled } from '../scenarios/streams/stream-stalled.ts';
 import { lastingFiles } from '../scenarios/storage/lasting-files.ts';
 import { shutMidMerge } from '../scenarios/merges/shut-mid-merge.ts';
 import { twinsMoveOn } from '../scenarios/merges/twins-move-on.ts';

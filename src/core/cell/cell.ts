@@ -47,7 +47,7 @@ import { workerRules } from '../../features/http-workers/core/rules.ts';
 import { notificationRules } from '../../features/notifications/core/rules.ts';
 import { repositoryRules } from '../../features/repositories/core/rules.ts';
 import { triggerRules } from '../../features/triggers/core/rules.ts';
-import { streamRules } from './streams/rules.ts';
+import { streamRules } from './rules/streams/commands.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';

@@ -5,10 +5,10 @@
 import { openNeeds, specOf } from '../cell/state/accessors.ts';
 import { hasStoredFiles, isNeverRebuilt, presentHolders } from '../cell/state/files/copies.ts';
 import { filesOf } from '../cell/spec/files/files.ts';
+import { isDelivered } from '../cell/state/files/delivery.ts';
 import { listedFile } from '../cell/state/foreach.ts';
 import { readyAt } from '../cell/state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
-import { isDelivered } from '../cell/streams/marks.ts';
 import { worksInRounds } from '../cell/streams/receivers.ts';
 import { hasReachableWork } from '../cell/streams/round-plan.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';

@@ -3,7 +3,6 @@
  * refer to, and local file lists are read to find the files in them. If either step fails, the
  * result is an error for all blobs.
  */
-import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { BlobFile, Json } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -12,20 +11,15 @@ import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, type Flow } from '../flow.ts';
 import type { Blobs } from './blobs.ts';
+import type { UnrecordedBlob } from './copy-receiver.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { DIVERGED_AHEAD_MS, mergeNeeds, readNeeds, type Need, type NeedsAnswer } from './needs.ts';
 import { withoutRun } from './owners.ts';
 import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 import type { BlobUsage } from './eviction.ts';
-import { needsOfFiles } from './spent.ts';
 
 type NeedsQuery = 'blobNeeds' | 'blobOwners';
-
-export interface UnrecordedBlob extends BlobRef {
-  /** Set for a copy that this node has completed for another. */
-  readonly isCompleteCopy?: true;
-}
 
 export interface BlobUsageInit {
   readonly context: NodeContext;
@@ -221,4 +215,14 @@ function listGone(blobs: Blobs, cid: Cid, why: string): SkeinError {
 /** Returns how far this node's clock is ahead of the cell's log time; negative if it is behind. */
 function aheadOf({ now }: NeedsAnswer, wall: number): number {
   return now === 0 ? 0 : wall - now;
+}
+
+/** Returns a function that gives the need of the file at each position of a list. */
+function needsOfFiles({ spent, ...list }: Need): (position: number) => Need {
+  const needed = { ...list, tree: false };
+  if (spent === undefined) return () => needed;
+  const { lasting: _lasting, ...file } = needed;
+  const held = new Set(spent.held);
+  const delivered = { ...file, live: false, spent: { ...spent, held: [] } };
+  return (position) => (held.has(position) ? file : delivered);
 }

@@ -9,7 +9,6 @@ import { isSkeinError } from '../../errors.ts';
 import { isTransientError } from '../../ports/blobs.ts';
 import type { BlobMessage, KeptState } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
-import type { UnrecordedBlob } from './blob-usage.ts';
 import { GroupedReplies } from './grouped-replies.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 import type { Urgency } from './transfer/urgency.ts';
@@ -52,6 +51,11 @@ interface Keeping {
  * enough, because no more blobs than this are fetched at once.
  */
 const SUMMED_MAX = 128;
+
+export interface UnrecordedBlob extends BlobRef {
+  /** Set for a copy that this node has completed for another. */
+  readonly isCompleteCopy?: true;
+}
 
 export class CopyReceiver {
   readonly #context: NodeContext;

@@ -2,7 +2,6 @@
 import type { StreamedRoots } from '../../core/cell/streams/spent.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { Json } from '../../records/json.ts';
-import type { Need } from './needs.ts';
 
 export type Spent = {
   /** The time of the delivery. A later use may be for something that the log does not record yet. */
@@ -12,6 +11,14 @@ export type Spent = {
   /** Whether a finished run retains the files too, so that they go only when space is short. */
   readonly isRetained: boolean;
 };
+
+/** The fields of a `Need` that matter here. */
+interface NeedFacts {
+  readonly live: boolean;
+  readonly tree: boolean;
+  readonly removed?: true;
+  readonly spent?: Spent;
+}
 
 const NOTHING_SPENT: ReadonlyMap<Cid, Spent> = new Map();
 
@@ -37,7 +44,7 @@ export function addSpent(
 }
 
 /** Returns what is spent of a blob that two owners refer to. */
-export function mergeSpent(a: Need, b: Need): Spent | undefined {
+export function mergeSpent(a: NeedFacts, b: NeedFacts): Spent | undefined {
   if (a.spent !== undefined && b.spent !== undefined)
     return {
       at: Math.max(a.spent.at, b.spent.at),
@@ -48,16 +55,6 @@ export function mergeSpent(a: Need, b: Need): Spent | undefined {
   // A reference to a list as a plain blob does not concern the files in it.
   if (spent === undefined || (tree && !other.tree) || other.removed === true) return spent;
   return other.live ? undefined : { ...spent, isRetained: true };
-}
-
-/** Returns a function that gives the need of the file at each position of a list. */
-export function needsOfFiles({ spent, ...list }: Need): (position: number) => Need {
-  const needed = { ...list, tree: false };
-  if (spent === undefined) return () => needed;
-  const { lasting: _lasting, ...file } = needed;
-  const held = new Set(spent.held);
-  const delivered = { ...file, live: false, spent: { ...spent, held: [] } };
-  return (position) => (held.has(position) ? file : delivered);
 }
 
 export function readSpent(value: Json | undefined): Spent | undefined {

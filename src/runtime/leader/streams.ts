@@ -8,7 +8,7 @@ import { findRun, sessionOf, specOf } from '../../core/cell/state/accessors.ts';
 import { sessionFits } from '../../core/cell/state/scheduling/node-capacity.ts';
 import { isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import { canStream, hasReceiver, streamedOutputs } from '../../core/cell/streams/receivers.ts';
-import { hasDueWork } from '../../core/cell/streams/rules.ts';
+import { hasDueWork } from '../../core/cell/rules/streams/commands.ts';
 import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import type { Duty, Holds, KeepaliveFields, KeepaliveReceiver } from './duties/duty.ts';
 import type { Leadership } from './duties/leadership.ts';

@@ -1,7 +1,5 @@
 /** Serves the client of a run that may stream. See src/core/cell/streams/DESIGN.md. */
 import type { CommandOf } from '../../core/cell/spec/commands.ts';
-import { supports } from '../../core/cell/spec/level.ts';
-import { clusterSlots } from '../../core/cell/streams/window.ts';
 import { SkeinError } from '../../errors.ts';
 import type { BlobCapacity } from '../blobs/housekeeper.ts';
 import { ClusterClient } from '../client/cluster-client.ts';
@@ -19,12 +17,13 @@ export function deliveriesApi(client: ClusterClient, runtime: NodeRuntime) {
   return {
     /** Returns how much this node could store, or undefined if the cluster's runs cannot stream. */
     async streamingCapacity(wantedBytes: number): Promise<StreamingCapacity | undefined> {
-      const state = runtime.host.replica?.state;
-      if (state === undefined || !supports(state.level, 'streams')) return undefined;
+      // Without an answer the batch is sent whole, and its submission reports the problem.
+      const slots = await client.read('streamingSlots', null).catch(() => null);
+      if (slots === null) return undefined;
       const capacity = await new Promise<BlobCapacity>((done) =>
         run(runtime.housekeeper.capacity(wantedBytes), { done }),
       );
-      return { ...capacity, slots: clusterSlots(state) };
+      return { ...capacity, slots };
     },
 
     async delivery(id: string): Promise<DeliveryView> {

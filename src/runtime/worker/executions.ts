@@ -42,6 +42,8 @@ import { sentence } from '../../core/cell/spec/sentences.ts';
 import { SHARE_LOST } from './share-guard.ts';
 import { PROGRAM_MISSING } from './preparation/programs.ts';
 
+const ROUND_SLOT_REST_MS = 2000;
+
 /**
  * The minimum time for which a node condition, such as exhausted resources, is shown. It applies
  * even if the back-off ends sooner.
@@ -147,6 +149,8 @@ export class Executions {
   /** Claims whose run specification has not arrived yet. */
   readonly #waitingForSpec = new Map<Fence, Assigned>();
   #cpuUsed = 0;
+  /** The monotonic time before which the node offers no extra slot for a round. */
+  #roundSlotFrom = -Infinity;
   #isIdleReportDue = false;
   readonly #rest = new Backoff();
   /**
@@ -205,7 +209,8 @@ export class Executions {
   /** Returns the number of slots that this node currently offers. */
   slotsOffered(now: number): number {
     const slots = this.#ordinarySlots(now);
-    if (this.stopping || this.#init.hooks.takesRounds?.() !== true) return slots;
+    if (this.stopping || now < this.#roundSlotFrom || this.#init.hooks.takesRounds?.() !== true)
+      return slots;
     return Math.max(
       slots,
       Math.min(Math.floor(this.#cpuUsed) + 1, this.#init.context.capabilities.slots),
@@ -215,6 +220,12 @@ export class Executions {
   /** Lets the node take work again, because it has freed disk space. */
   spaceFreed(): void {
     this.#rest.endForSpace();
+  }
+
+  /** The leader has used the slot for other work, so the round cannot start yet. */
+  #withdrawRoundSlot(): void {
+    this.#roundSlotFrom = this.#init.context.now() + ROUND_SLOT_REST_MS;
+    this.#init.changed();
   }
 
   #ordinarySlots(now: number): number {
@@ -509,8 +520,10 @@ export class Executions {
       this.#init.hooks.takesRounds?.() === true &&
       this.#cpuUsed >= this.#ordinarySlots(this.#init.context.now()) &&
       cpu > 0;
-    if (item.round === undefined && (isClosed || !this.#init.hooks.hasRoom()))
+    if (item.round === undefined && (isClosed || !this.#init.hooks.hasRoom())) {
+      if (isClosed) this.#withdrawRoundSlot();
       return this.#decline([claimOf(item)], false);
+    }
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
     if (exclusive && !this.#init.lease.mayAccept()) return this.#decline([claimOf(item)], false);
     const allowed = module.secrets?.filter((name) => secretDenial(spec, name) === undefined);

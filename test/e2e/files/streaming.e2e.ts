@@ -108,7 +108,7 @@ scenario(
         await desk.run('skein runs download latest --out again', 1),
         /results of 30 items were saved in the directory/,
       );
-      assert.match(await desk.run('skein runs rerun latest', 2), /skein exec --resume/);
+      assert.match(await desk.run('skein runs rerun latest', 6), /skein exec --resume/);
     });
 
     await step('directories are items too', async () => {

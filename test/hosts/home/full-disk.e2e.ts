@@ -16,19 +16,30 @@ for (const [title, diskMib, command] of [
   ['a batch that fits on its node', 88, 'skein exec --local'],
   ['a private node on the same disk', 130, 'mkdir tmp; TMPDIR=$PWD/tmp skein exec --local'],
 ] as const)
-  test(`editing in place needs no second copy, with ${title}`, { skip: homeProblem, timeout: TEST_MS_MAX }, async (t) => {
-    let library = '';
-    t.after(() => run('umount', ['--lazy', library]));
-    const { desk } = await makeHome((cleanup) => t.after(cleanup), {}, ({ root, user, uid }) => {
-      if (user !== 'ada') return;
-      library = join(root, 'opt/library');
-      mkdirSync(library, { recursive: true });
-      run('mount', ['-t', 'tmpfs', '-o', `size=${diskMib * MIB},uid=${uid}`, 'none', library]);
-    });
-    const films = NAMES.map(() => randomBytes(2 * MIB));
-    for (const [at, name] of NAMES.entries()) writeFileSync(join(library, name), films[at]!);
-    if (command === 'skein exec') await desk.start('skein --slots 2 --blob-quota 48MiB');
-    await desk.run(`cd /opt/library; ${command} --shell 'printf x >> {}' ::: *.mkv`);
-    for (const [at, name] of NAMES.entries())
-      assert.ok(readFileSync(join(library, name)).equals(Buffer.concat([films[at]!, Buffer.from('x')])), name);
-  });
+  test(
+    `editing in place needs no second copy, with ${title}`,
+    { skip: homeProblem, timeout: TEST_MS_MAX },
+    async (t) => {
+      let library = '';
+      t.after(() => run('umount', ['--lazy', library]));
+      const { desk } = await makeHome(
+        (cleanup) => t.after(cleanup),
+        {},
+        ({ root, user, uid }) => {
+          if (user !== 'ada') return;
+          library = join(root, 'opt/library');
+          mkdirSync(library, { recursive: true });
+          run('mount', ['-t', 'tmpfs', '-o', `size=${diskMib * MIB},uid=${uid}`, 'none', library]);
+        },
+      );
+      const films = NAMES.map(() => randomBytes(2 * MIB));
+      for (const [at, name] of NAMES.entries()) writeFileSync(join(library, name), films[at]!);
+      if (command === 'skein exec') await desk.start('skein --slots 2 --blob-quota 48MiB');
+      await desk.run(`cd /opt/library; ${command} --shell 'printf x >> {}' ::: *.mkv`);
+      for (const [at, name] of NAMES.entries())
+        assert.ok(
+          readFileSync(join(library, name)).equals(Buffer.concat([films[at]!, Buffer.from('x')])),
+          name,
+        );
+    },
+  );

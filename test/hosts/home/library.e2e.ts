@@ -38,8 +38,8 @@ async function killOnTheWay(library: FilmLibrary): Promise<HomeHost> {
     await home.ready();
     const { leaderId } = await home.desk.api.call('GET /api/v1/status');
     const { nodes } = await home.desk.api.call('GET /api/v1/nodes');
-    return home.hosts.find(
-      ({ name }) => nodes.find(({ nodeId }) => nodeId === leaderId)!.name.startsWith(name),
+    return home.hosts.find(({ name }) =>
+      nodes.find(({ nodeId }) => nodeId === leaderId)!.name.startsWith(name),
     )!;
   };
   const restartAt = async (

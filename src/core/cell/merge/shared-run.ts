@@ -40,7 +40,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import { keepDelivery } from '../streams/marks.ts';
+import { doubtPublication, keepDelivery } from '../streams/marks.ts';
 import { ancestorsOf, ancestorsOfAll, isApproval, waitsOf } from '../waits/status.ts';
 import { warnOfDiscardedItems, warnOfLeftOutNodes } from './discarded-items.ts';
 import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
@@ -225,6 +225,7 @@ export function keepResults(
     warnOfUsedResult(state, own.modules[at]!, other, used.get(at));
     for (const [module, theirs] of pairs(own, other, at)) {
       keepDelivery(state, module, theirs);
+      doubtPublication(state, module);
       noteIfRanTwice(state, module, theirs);
       warnIfSkipHidesFailure(state, module, theirs);
       mergeHistory(state, module, theirs);

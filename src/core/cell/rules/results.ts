@@ -10,7 +10,7 @@ import { supports } from '../spec/level.ts';
 import { isForWorkers, liveFences, sessionOf, specOf } from '../state/accessors.ts';
 import { worksInRounds } from '../streams/receivers.ts';
 import { readRoundReport, ROUND_OUTPUT, type RoundReport } from '../streams/round-report.ts';
-import { endRound } from '../streams/round-result.ts';
+import { endRound } from './streams/round-result.ts';
 import {
   declineClaim,
   failAttempt,

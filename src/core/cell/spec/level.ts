@@ -152,7 +152,8 @@
  *      `resultDoubtful` in a result's remark.
  *    - The table `nodes` keeps the last known `tools` of each node.
  *    - Runs have `delivers` and `streams`, outcomes have a `delivery`, uploads have `windows`, and
- *      assignments have a `round`. The commands `stream` and `delivered`, and the query `delivery`.
+ *      assignments have a `round`. The commands `stream` and `delivered`, and the queries `delivery` and
+ *      `streamingSlots`.
  *      Keepalives have `shortage`, and their replies have `streams`.
  */
 export const LEVEL = 9;

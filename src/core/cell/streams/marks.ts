@@ -5,25 +5,10 @@
 import { own } from '../../lib/own.ts';
 import type { DeliveryMark, Outcome } from '../spec/run-types.ts';
 import { specOf } from '../state/accessors.ts';
+import { isDelivered, isSpent, isUnchecked } from '../state/files/delivery.ts';
 import { editModule } from '../state/mutate.ts';
-import type { CellState, ModuleRecord } from '../state/state.ts';
+import { isFinal, isRunFinal, type CellState, type ModuleRecord } from '../state/state.ts';
 import { streamedOutputs } from './receivers.ts';
-
-/** Whether the cluster may have dropped the files of an output. */
-export function isSpent({ delivery }: Pick<Outcome, 'delivery'>, output: string): boolean {
-  return delivery?.outputs.includes(output) === true;
-}
-
-/** Whether an output was published by an earlier run, and this one has yet to find it there. */
-export function isUnchecked({ delivery }: Outcome, output: string): boolean {
-  return delivery?.unchecked.includes(output) === true;
-}
-
-/** Whether a receiver has every file of an item, so that its run never needs them again. */
-export function isDelivered({ outcome }: ModuleRecord): boolean {
-  if (outcome?.delivery === undefined || outcome.delivery.unchecked.length > 0) return false;
-  return Object.keys(outcome.files ?? {}).every((output) => isSpent(outcome, output));
-}
 
 /** Records that the receiver of these outputs of an item has them. */
 export function markDelivered(
@@ -53,6 +38,26 @@ export function keepDelivery(state: CellState, item: ModuleRecord, theirs: Modul
   const hasNoFiles = other.delivery.outputs.length === 0 && outcome.files === undefined;
   if (outputs.length > 0 || (hasNoFiles && outcome.delivery === undefined))
     markDelivered(state, item, outputs);
+}
+
+/**
+ * Has a round check the published files of an item again after a merge, because a round on the
+ * other side may have written another result over them.
+ */
+export function doubtPublication(state: CellState, item: ModuleRecord): void {
+  const delivery = item.outcome?.delivery;
+  if (delivery === undefined || item.run.summary || isRunFinal(item.run.phase)) return;
+  const doubtful = streamedOutputs(item.run.spec)
+    .filter(
+      ({ producer, publisher }) =>
+        producer === item.template && !isFinal(item.run.modules[publisher]!.phase),
+    )
+    .map(({ output }) => output);
+  const unchecked = delivery.outputs.filter(
+    (output) => doubtful.includes(output) || delivery.unchecked.includes(output),
+  );
+  if (unchecked.length > delivery.unchecked.length)
+    setDelivery(state, item, { ...delivery, unchecked });
 }
 
 function setDelivery(state: CellState, item: ModuleRecord, delivery: DeliveryMark): void {

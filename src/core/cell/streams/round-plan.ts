@@ -1,11 +1,11 @@
 /** Chooses the items of a publisher's next round. Only the leader runs this. */
 import type { NodeId } from '../../lib/ids.ts';
 import { own } from '../../lib/own.ts';
+import { isSpent, isUnchecked } from '../state/files/delivery.ts';
 import { producersOf } from '../state/foreach.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
 import { restPhase } from '../state/waves.ts';
 import { ROUND_OUTPUTS_MAX, roundBytesMax } from './limits.ts';
-import { isSpent, isUnchecked } from './marks.ts';
 import { outputsOfPublisher } from './receivers.ts';
 import type { RoundTask } from './round-report.ts';
 import { isUnreachable } from './window.ts';

@@ -7,9 +7,9 @@ import { own } from '../../lib/own.ts';
 import { blobsOf, filesOfParam, type BlobRef } from '../spec/files/files.ts';
 import { execRowOf } from '../spec/lists/exec-rows.ts';
 import { submittedRows } from '../spec/lists/rows.ts';
+import { isDelivered } from '../state/files/delivery.ts';
 import { uploadOf, uploadTimeOf } from '../state/requests/uploads.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { isDelivered } from './marks.ts';
 
 export interface SpentRoot extends BlobRef {
   /** The log time since which the files are spent. */

@@ -8,6 +8,7 @@ import { own } from '../../lib/own.ts';
 import { totalSize } from '../../lib/total-size.ts';
 import { blobsOfOutcome } from '../spec/files/files.ts';
 import { presentHolders } from '../state/files/copies.ts';
+import { isSpent, isUnchecked } from '../state/files/delivery.ts';
 import { undelivered } from '../state/module-filter.ts';
 import { uploadOf } from '../state/requests/uploads.ts';
 import {
@@ -18,7 +19,6 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import { windowBytes } from './limits.ts';
-import { isSpent, isUnchecked } from './marks.ts';
 import { streamedOutputs, type StreamedOutput } from './receivers.ts';
 
 /** The finished items of a run whose files still take up space in the cluster. */

@@ -4,7 +4,8 @@
  * the round trips to the thread pool.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { isSkeinError } from '../../../errors.ts';
+import { sizeText } from '../../../core/text/size.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
 import { PACK_HEAD_BYTES, packedBytes } from '../../../protocol/blobs/pack-codec.ts';
@@ -119,7 +120,12 @@ export async function sendResumably(node: BlobClient, file: string): Promise<Nam
   } catch (error) {
     if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
     // The node knows only how much of the file it has received.
-    throw new SkeinError(error.code, `${file} has ${sizeText(source.size)}, and the node has ${error.message}`, error.data, { cause: error });
+    throw new SkeinError(
+      error.code,
+      `${file} has ${sizeText(source.size)}, and the node has ${error.message}`,
+      error.data,
+      { cause: error },
+    );
   } finally {
     await source.close();
   }

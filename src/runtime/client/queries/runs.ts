@@ -1,4 +1,5 @@
 /** The queries about runs and their modules. */
+import { supports } from '../../../core/cell/spec/level.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import type { RunPhase, RunSpec } from '../../../core/cell/spec/types.ts';
 import { runsNewestFirst } from '../../../core/cell/state/accessors.ts';
@@ -8,6 +9,7 @@ import {
   type RunRecord,
   isRunFinal,
 } from '../../../core/cell/state/state.ts';
+import { clusterSlots } from '../../../core/cell/streams/window.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
 import { explainCache } from '../../../core/plan/explain/cache.ts';
@@ -113,6 +115,9 @@ export const runQueries = {
     { since: 'retention' },
   ),
   delivery: runQuery(deliveryView),
+  streamingSlots: query(nothing, (state) =>
+    supports(state.level, 'streams') ? clusterSlots(state) : null,
+  ),
   hasRequestKey: query(fields({ key: text }), (state, { key }) => state.requests.has(key)),
   runBlobs: runQuery((_, run) => [...new Set(Array.from(blobRefs(run), ({ cid }) => cid))]),
   modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),

@@ -47,11 +47,16 @@ export class LocalSpace {
    * would otherwise take all the space before any of them could replace a file and free some. An
    * error does not keep the other entries from being tried.
    */
-  async inPortions<T>(entries: readonly T[], sizeOf: (entry: T) => number, save: (portion: T[]) => Promise<void>): Promise<void> {
+  async inPortions<T>(
+    entries: readonly T[],
+    sizeOf: (entry: T) => number,
+    save: (portion: T[]) => Promise<void>,
+  ): Promise<void> {
     const errors: unknown[] = [];
-    for (let next = 0; next < entries.length; ) {
+    for (let next = 0; next < entries.length;) {
       const needed = sizeOf(entries[next]!);
-      while (this.#downloads.size > 0 && needed > 0 && needed > this.#unclaimed()) await Promise.race(this.#downloads);
+      while (this.#downloads.size > 0 && needed > 0 && needed > this.#unclaimed())
+        await Promise.race(this.#downloads);
       const portion = [entries[next++]!];
       const bytesMax = Math.max(needed, this.#unclaimed() / 2);
       let bytes = needed;

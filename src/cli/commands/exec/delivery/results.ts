@@ -295,7 +295,9 @@ export class Delivery {
       if (this.#init.batch.ended.has(task.number)) continue;
       await this.#deliver([finished], isFinal, false).catch((error: unknown) => {
         if (!isLost(error)) throw error;
-        this.#lost.push(`the results of ${nameOf(task)} cannot be downloaded: ${errorMessage(error)}`);
+        this.#lost.push(
+          `the results of ${nameOf(task)} cannot be downloaded: ${errorMessage(error)}`,
+        );
       });
     }
   }
@@ -315,7 +317,7 @@ export class Delivery {
     for (const each of postponed) this.#postponed.set(each.finished.name, each);
     const isFirstAttempt = isEarly && !group.some(({ name }) => this.#repeated.has(name));
     const filesOf = ({ changes }: Listed) => changes.flatMap(({ file }) => file ?? []);
-    await this.#space.inPortions(ready, (each) => totalSize(filesOf(each)), async (portion) => {
+    await this.#space.inPortions(ready, spaceFor, async (portion) => {
       const files = portion.flatMap(filesOf);
       const stdouts = portion.flatMap(({ finished }) => stdoutOf(finished) ?? []);
       await Promise.all([
@@ -492,4 +494,9 @@ function asidePath(remote: string): string {
 
 function isLost(error: unknown): boolean {
   return isSkeinError(error, 'BLOB_NOT_FOUND') || isSkeinError(error, 'BLOB_INVALID');
+}
+
+/** An original that cannot be linked is copied. */
+function spaceFor({ changes }: Listed): number {
+  return totalSize(changes.flatMap(({ file, original }) => [file ?? [], original ?? []].flat()));
 }

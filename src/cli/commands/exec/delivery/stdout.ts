@@ -238,7 +238,10 @@ function readOutputs(
 /** Whether the output is stored with the batch's journal. */
 export function isSpooled(batch: Batch, ref: StdoutRef): boolean {
   const { journal, spooled } = batch;
-  return journal?.hasSpooled((spooled.get(ref.cid) ?? Infinity) + ref.size) === true || isKept(batch, ref);
+  return (
+    journal?.hasSpooled((spooled.get(ref.cid) ?? Infinity) + ref.size) === true ||
+    isKept(batch, ref)
+  );
 }
 
 function isKept({ journal }: Batch, ref: StdoutRef): boolean {

@@ -197,7 +197,12 @@ export class BatchStream {
       const phase = item.hasSucceeded ? 'succeeded' : 'failed';
       const obstacle = delivery.offerAgain({ name: item.name, phase, files: undefined });
       if (obstacle instanceof Error)
-        this.#sayOnce('results', /ENOSPC|EDQUOT/.test(obstacle.message) ? 'waiting: this disk is full, so no more results can be saved; the batch continues when there is space' : `waiting: a result cannot be saved: ${obstacle.message}`);
+        this.#sayOnce(
+          'results',
+          /ENOSPC|EDQUOT/.test(obstacle.message)
+            ? 'waiting: this disk is full, so no more results can be saved; the batch continues when there is space'
+            : `waiting: a result cannot be saved: ${obstacle.message}`,
+        );
       return obstacle === 'postponed' ? 'stuck' : 'saving';
     }
     // After a merge has overruled the item's result, the end of the command reports that.

@@ -12,7 +12,7 @@ import { editRun, setOutcome } from '../../state/mutate.ts';
 import { runsOfKey } from '../../state/requests/duplicates.ts';
 import type { CellState } from '../../state/state.ts';
 import { arrivalOf, uploadOf } from '../../state/requests/uploads.ts';
-import { streamEvent } from '../../streams/rules.ts';
+import { streamEvent } from '../streams/commands.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { endModule, maybeEndRun } from '../finish.ts';

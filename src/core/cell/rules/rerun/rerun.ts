@@ -6,6 +6,7 @@ import { repeatProblem } from '../../../../features/triggers/core/occasions/stan
 import type { CommandOf } from '../../spec/commands.ts';
 import { supports } from '../../spec/level.ts';
 import { hasStoredFiles } from '../../state/files/copies.ts';
+import { isDelivered } from '../../state/files/delivery.ts';
 import { storedLength } from '../../state/files/execution-log.ts';
 import { assert } from '../../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../../lib/ids.ts';
@@ -14,7 +15,7 @@ import { wholeBytes } from '../../../lib/patched-bytes.ts';
 import { inheritedPins, mixedUsers } from '../../images/pins.ts';
 import { specOf } from '../../state/accessors.ts';
 import { needsDecision, SUCCESS } from '../../state/conditions.ts';
-import { isDelivered, withInheritedDelivery } from '../../streams/marks.ts';
+import { withInheritedDelivery } from '../../streams/marks.ts';
 import { isUnreusable } from '../partitions/foreign-results.ts';
 import { valuesBytes } from '../summary.ts';
 import { appendItems, countItems, itemsOf, producersOf } from '../../state/foreach.ts';

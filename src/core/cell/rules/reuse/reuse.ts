@@ -5,7 +5,7 @@ import { supports } from '../../spec/level.ts';
 import { findRun, openNeeds, specOf } from '../../state/accessors.ts';
 import { otherThanPinned, recordUse } from '../../images/pins.ts';
 import { withInheritedDelivery } from '../../streams/marks.ts';
-import { startStreaming } from '../../streams/rules.ts';
+import { startStreaming } from '../streams/commands.ts';
 import { byPosition, cacheHits, giveKey, isCached, isCurrent, type CacheHit } from './cache.ts';
 import { hasStoredFiles, presentHolders } from '../../state/files/copies.ts';
 import { endModule, maybeEndRun } from '../finish.ts';

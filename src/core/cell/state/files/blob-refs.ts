@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../../lib/ids.ts';
 import { isWorkerHolder } from '../../../lib/worker-ids.ts';
-import { isSpent } from '../../streams/marks.ts';
+import { isSpent } from './delivery.ts';
 import { blobsOfLog } from './execution-log.ts';
 import {
   blobsOf,

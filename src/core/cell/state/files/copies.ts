@@ -6,7 +6,6 @@
 import type { NodeId } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import type { Outcome } from '../../spec/run-types.ts';
-import { isDelivered } from '../../streams/marks.ts';
 import { specOf } from '../accessors.ts';
 import { blobsOfOutcome, filesOf } from '../../spec/files/files.ts';
 import { supports } from '../../spec/level.ts';
@@ -14,6 +13,7 @@ import { HOLDERS_MAX, NAME_LENGTH_MAX, UNABLE_MAX } from '../../spec/limits.ts';
 import { editModule } from '../mutate.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord } from '../state.ts';
 import type { LostItem, ModuleSpec, ResultItem, RunSpec } from '../../spec/types.ts';
+import { isDelivered } from './delivery.ts';
 
 /**
  * The number of copies required for a run's final artifacts and for the outputs of effectful

@@ -1,23 +1,24 @@
-/** The commands `stream` and `delivered`. See DESIGN.md. */
-import { failList, maybeEndRun, moduleEvent } from '../rules/finish.ts';
-import { isEnding } from '../rules/run-deadline.ts';
-import type { CommandOf } from '../spec/commands.ts';
-import type { CellEvent } from '../spec/events.ts';
-import { supports } from '../spec/level.ts';
-import { ok, rejected, type Applied } from '../spec/reply.ts';
-import { sentence } from '../spec/sentences.ts';
-import { moduleName } from '../state/accessors.ts';
-import { editRun, setPhase } from '../state/mutate.ts';
-import { countOf, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { roundBytesMin } from './limits.ts';
-import { isDelivered, markDelivered } from './marks.ts';
+/** The commands `stream` and `delivered`. See ../../streams/DESIGN.md. */
+import { isDelivered } from '../../state/files/delivery.ts';
+import { failList, maybeEndRun, moduleEvent } from '../finish.ts';
+import { isEnding } from '../run-deadline.ts';
+import type { CommandOf } from '../../spec/commands.ts';
+import type { CellEvent } from '../../spec/events.ts';
+import { supports } from '../../spec/level.ts';
+import { ok, rejected, type Applied } from '../../spec/reply.ts';
+import { sentence } from '../../spec/sentences.ts';
+import { moduleName } from '../../state/accessors.ts';
+import { editRun, setPhase } from '../../state/mutate.ts';
+import { countOf, type CellState, type ModuleRecord, type RunRecord } from '../../state/state.ts';
+import { roundBytesMin } from '../../streams/limits.ts';
+import { markDelivered } from '../../streams/marks.ts';
 import {
   canStream,
   outputsOfPublisher,
   streamedOutputs,
   type StreamedOutput,
-} from './receivers.ts';
-import { backlogOf, fillsWindow, hasUncheckedOutputs } from './window.ts';
+} from '../../streams/receivers.ts';
+import { backlogOf, fillsWindow, hasUncheckedOutputs } from '../../streams/window.ts';
 
 export const streamRules = { stream, delivered };
 

@@ -1,21 +1,23 @@
 /** Applies the report of a publisher's round. */
-import { mutant } from '../../lib/mutants.ts';
-import { own } from '../../lib/own.ts';
-import { moduleEvent } from '../rules/finish.ts';
-import { invalidateOne, invalidateProblem } from '../rules/invalidate.ts';
-import { forgetResult } from '../rules/reuse/cache.ts';
-import type { CellEvent } from '../spec/events.ts';
-import { sentence } from '../spec/sentences.ts';
-import { moduleName } from '../state/accessors.ts';
-import { producersOf } from '../state/foreach.ts';
-import { editModule, editRun, setNote, setPhase } from '../state/mutate.ts';
-import { isRunFinal, type CellState, type ModuleRecord } from '../state/state.ts';
-import { restPhase } from '../state/waves.ts';
-import { SHARE_FULL_WAIT_MS } from './limits.ts';
-import { isUnchecked, markDelivered } from './marks.ts';
-import { outputsOfPublisher } from './receivers.ts';
-import type { ReportedOutput, RoundReport } from './round-report.ts';
-import { streamEvent } from './rules.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { own } from '../../../lib/own.ts';
+import { isUnchecked } from '../../state/files/delivery.ts';
+import { hasUncheckedOutputs } from '../../streams/window.ts';
+import { moduleEvent } from '../finish.ts';
+import { invalidateOne, invalidateProblem } from '../invalidate.ts';
+import { forgetResult } from '../reuse/cache.ts';
+import type { CellEvent } from '../../spec/events.ts';
+import { sentence } from '../../spec/sentences.ts';
+import { moduleName } from '../../state/accessors.ts';
+import { producersOf } from '../../state/foreach.ts';
+import { editModule, editRun, setNote, setPhase } from '../../state/mutate.ts';
+import { isRunFinal, type CellState, type ModuleRecord } from '../../state/state.ts';
+import { restPhase } from '../../state/waves.ts';
+import { SHARE_FULL_WAIT_MS } from '../../streams/limits.ts';
+import { markDelivered } from '../../streams/marks.ts';
+import { outputsOfPublisher } from '../../streams/receivers.ts';
+import type { ReportedOutput, RoundReport } from '../../streams/round-report.ts';
+import { streamEvent } from './commands.ts';
 
 /**
  * Marks what a round has published, and runs the items again whose spent files the share lacks. The
@@ -38,7 +40,8 @@ export function endRound(
         if (item.phase === 'succeeded') markDelivered(state, item, [output]);
   events.push(streamEvent(state, run));
   const isComplete = report.isLast && report.missing.length === 0 && !report.isShareFull;
-  if (isComplete && restPhase(publisher) === 'ready') return true;
+  const isChecked = !hasUncheckedOutputs(state, run, outputsOfPublisher(publisher));
+  if (isComplete && isChecked && restPhase(publisher) === 'ready') return true;
   awaitNextRound(state, publisher, report, events);
   const missing = itemsNamed(publisher, report.missing).filter(([item, output]) =>
     isUnchecked(item.outcome!, output),
@@ -60,7 +63,12 @@ function awaitNextRound(
     inputsMissed: 0,
     notBefore: isShareFull ? state.now + SHARE_FULL_WAIT_MS : 0,
   });
-  setPhase(state, publisher, restPhase(publisher), sentence(isShareFull ? 'shareFull' : 'roundEnded'));
+  setPhase(
+    state,
+    publisher,
+    restPhase(publisher),
+    sentence(isShareFull ? 'shareFull' : 'roundEnded'),
+  );
   events.push(moduleEvent(state, publisher));
 }
 
