@@ -1,7 +1,7 @@
 /** A client like `skein exec`, which sends a batch through a window and confirms what it has saved. */
 import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { ItemWindow } from '../../../src/runtime/blobs/item-window.ts';
 import { deliveryView } from '../../../src/runtime/client/views/delivery.ts';
@@ -77,7 +77,8 @@ export class BatchClient implements SimReceiver {
 
   canResend(cid: Cid): boolean {
     const position = this.#inputs.findIndex((input) => input.cid === cid);
-    return position >= this.#end || this.saved.has(position);
+    const hasEnded = this.run !== undefined && isRunFinal(this.run.phase);
+    return position !== -1 && (position >= this.#end || this.saved.has(position) || hasEnded);
   }
 
   /** The run as the client's node knows it. */

@@ -101,7 +101,12 @@ export function playLibrary(scene: Scene, faults: readonly Fault[]): void {
     );
     return {
       run,
-      encoded: scene.executionsOf(key).filter(({ name }) => name.startsWith('encode')).length,
+      encoded: new Set(
+        scene
+          .executionsOf(key)
+          .map(({ name }) => name)
+          .filter((name) => name !== 'publish'),
+      ).size,
     };
   };
   scene.demand('S201', !night(2, []).run.streams, 'a run that fits has streamed');

@@ -28,6 +28,7 @@ const deliverySchema = z
   .strictObject({
     streams: z.boolean(),
     slots: count.meta({ description: 'The number of slots in the cluster' }),
+    running: count.meta({ description: "The number of the run's modules that have a slot" }),
     awaiting: z.array(z.strictObject({ name: z.string(), ...item })).meta({
       description: 'The items that have ended and are not confirmed. Empty unless the run streams',
     }),

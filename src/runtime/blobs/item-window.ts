@@ -59,6 +59,22 @@ export class ItemWindow {
     }
   }
 
+  /** Gives up the last items, as far as they exceed the limits. Their files are then spent. */
+  shrink({ capacityBytes }: WindowLimits): void {
+    for (const at of [...this.#held].sort((a, b) => b - a).slice(0, -1)) {
+      if (this.#heldBytes <= capacityBytes / 2 || this.#stuck.has(at)) return;
+      this.#held.delete(at);
+      this.#unsent.delete(at);
+      this.#heldBytes -= this.#items[at]!.bytes;
+      this.#end = at;
+    }
+  }
+
+  /** The size of the files that should be on the node. */
+  get sentBytes(): number {
+    return this.sent.reduce((sum, at) => sum + this.#items[at]!.bytes, 0);
+  }
+
   /** The items whose files must be uploaded, in order. */
   get unsent(): number[] {
     return [...this.#unsent].sort((a, b) => a - b);

@@ -34,6 +34,7 @@ for (const [title, diskMib, command] of [
       );
       const films = NAMES.map(() => randomBytes(2 * MIB));
       for (const [at, name] of NAMES.entries()) writeFileSync(join(library, name), films[at]!);
+      run('chown', ['-R', `--reference=${library}`, library]);
       if (command === 'skein exec') await desk.start('skein --slots 2 --blob-quota 48MiB');
       await desk.run(`cd /opt/library; ${command} --shell 'printf x >> {}' ::: *.mkv`);
       for (const [at, name] of NAMES.entries())

@@ -73,3 +73,15 @@ test('the report counts within each module, and goes back for files that were lo
     [1, 0],
   );
 });
+
+test('the window gives up its last items when the node has less space, but keeps one', () => {
+  const window = windowOf(100, GIB);
+  window.admit(AMPLE);
+  for (const at of window.unsent) window.arrive(at);
+  window.shrink({ slots: 2, capacityBytes: 6 * GIB });
+  assert.deepEqual(window.report(), [{ module: 0, end: 3, arrived: 3, failed: [] }]);
+  window.shrink({ slots: 2, capacityBytes: 0 });
+  assert.equal(window.sentBytes, GIB);
+  window.admit(AMPLE);
+  assert.deepEqual(window.unsent, [1, 2, 3, 4, 5]);
+});

@@ -85,6 +85,16 @@ export class WindowSender {
     this.#news.resolve();
   }
 
+  get sentBytes(): number {
+    return this.#window.sentBytes;
+  }
+
+  /** Call this if the limits have become lower. */
+  shrink(): void {
+    this.#window.shrink(this.#init.limits());
+    this.#news.resolve();
+  }
+
   /** Continues until `stop`, because the reports also show that the client is there. */
   async send(): Promise<void> {
     try {

@@ -1,13 +1,15 @@
 /** What the client that receives a run's results needs to know. See core/cell/streams/DESIGN.md. */
 import { ITEMS_PER_ENTRY_MAX } from '../../../core/cell/spec/limits.ts';
 import { moduleName } from '../../../core/cell/state/accessors.ts';
-import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import { countOf, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import { awaitingClient, clusterSlots } from '../../../core/cell/streams/window.ts';
 
 export interface DeliveryView {
   readonly streams: boolean;
   /** The number of slots in the cluster. */
   readonly slots: number;
+  /** The number of the run's modules that have a slot. */
+  readonly running: number;
   /** The items that have ended, and that the client has not confirmed. Empty unless the run streams. */
   readonly awaiting: readonly AwaitingItem[];
 }
@@ -24,6 +26,7 @@ export function deliveryView(state: CellState, run: RunRecord): DeliveryView {
   return {
     streams: run.streams,
     slots: clusterSlots(state),
+    running: countOf(run, 'claimed'),
     awaiting: awaiting.map((item) => ({
       name: moduleName(item),
       module: item.index,

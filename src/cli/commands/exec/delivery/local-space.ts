@@ -55,7 +55,7 @@ export class LocalSpace {
     const errors: unknown[] = [];
     for (let next = 0; next < entries.length;) {
       const needed = sizeOf(entries[next]!);
-      while (this.#downloads.size > 0 && needed > 0 && needed > this.#unclaimed())
+      while (this.#downloads.size > 0 && needed > Math.max(0, this.#unclaimed()))
         await Promise.race(this.#downloads);
       const portion = [entries[next++]!];
       const bytesMax = Math.max(needed, this.#unclaimed() / 2);

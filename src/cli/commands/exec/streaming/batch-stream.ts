@@ -22,6 +22,9 @@ const CHECK_MS = 2000;
 /** The same while some results are on their way, and the least time between two confirmations. */
 const BUSY_CHECK_MS = 200;
 const CONFIRMATION_GAP_MS = 25;
+/** The node's capacity is measured again after the run has stood still for this long, and otherwise this often. */
+const STALL_MS = 3000;
+const REVIEW_MS = 30_000;
 
 export interface BatchStreamInit extends BatchReceiver {
   readonly stdout: OrderedStdout;
@@ -43,6 +46,8 @@ export class BatchStream {
   /** It is set once the run streams. */
   #inputs: { readonly files: BatchFiles; readonly sender: WindowSender } | undefined;
   #isNodeFull = false;
+  #busyAt = performance.now();
+  #reviewedAt = performance.now();
   #following: Promise<void> = Promise.resolve();
   #news = Promise.withResolvers<void>();
 
@@ -160,11 +165,14 @@ export class BatchStream {
   async #check(run: string): Promise<number> {
     const { client, batch, delivery } = this.#init;
     const { signal } = this.#stop;
-    const { streams, slots, awaiting } = await client.call('GET /api/v1/runs/{run}/delivery', {
-      run,
-      signal,
-      isOptional: true,
-    });
+    const { streams, slots, running, awaiting } = await client.call(
+      'GET /api/v1/runs/{run}/delivery',
+      {
+        run,
+        signal,
+        isOptional: true,
+      },
+    );
     this.#capacity = { ...this.#capacity, slots };
     if (!streams && !this.#isNodeFull && this.#inputs === undefined) return CHECK_MS;
     if (this.#inputs === undefined) await this.#startStreaming();
@@ -185,7 +193,25 @@ export class BatchStream {
     // An item without files has no position, but also makes the cluster run further items.
     const positionOf = ({ name }: AwaitingItem): number => files.positions.get(name) ?? -1;
     sender.update(this.#unreported.splice(0).map(positionOf), new Set(stuck.map(positionOf)));
+    await this.#reviewCapacity(sender, running === 0 && saved.length === 0);
     return unsaved.length > 0 ? BUSY_CHECK_MS : CHECK_MS;
+  }
+
+  /**
+   * Follows the space that the node has for inputs. If the run stands still, they may be what fills
+   * the disk, so the window shrinks.
+   */
+  async #reviewCapacity(sender: WindowSender, isIdle: boolean): Promise<void> {
+    const now = performance.now();
+    if (!isIdle) this.#busyAt = now;
+    const isStalled = now - Math.max(this.#busyAt, this.#reviewedAt) >= STALL_MS;
+    if (!isStalled && now - this.#reviewedAt < REVIEW_MS) return;
+    this.#reviewedAt = now;
+    const capacity = await askCapacity(this.#init.client, this.#capacity.bytes);
+    const bytes = sender.sentBytes + (capacity?.bytes ?? 0);
+    if (capacity === undefined || (bytes < this.#capacity.bytes && !isStalled)) return;
+    this.#capacity = { ...capacity, bytes };
+    if (isStalled) sender.shrink();
   }
 
   /** Tries again to save an item. It is stuck if that needs other items to end first. */
