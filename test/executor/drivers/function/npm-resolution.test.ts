@@ -93,17 +93,17 @@ for (const [what, files] of Object.entries<Files>({
       export const rate = process.env.RATE + fs.readFileSync(import.meta.dirname + '/unit.txt');`,
     'packages/prices/unit.txt': '%',
     'settings.mjs': "process.env.RATE = '7'; export const town = 'Lindau';",
-    'steps.mjs': `import { town } from './settings.mjs'; import { rate } from 'prices';
+    'steps.mjs': `import { town } from "./settings.mjs"; import { rate } from 'prices';
       export const look = () => ({ town, rate });`,
   },
   'two imports at the same time': {
-    'packages/prices/index.js': `${MENTION} export * from './rate.js';`,
+    'packages/prices/index.js': `${MENTION} export * from "./rate.js";`,
     'late.mjs': "export { rate } from 'prices';",
     'steps.mjs': `export const look = async () =>
-      ({ names: (await Promise.all([import('prices'), import('./late.mjs')])).map(Object.keys) });`,
+      ({ names: (await Promise.all([import('prices'), import("./late.mjs")])).map(Object.keys) });`,
   },
   'a computed path that it matches': {
-    'packages/prices/index.js': `${MENTION} export const all = [() => import('./rates/low.js'), () => import('./rates/high.js')];`,
+    'packages/prices/index.js': `${MENTION} export const all = [() => import("./rates/low.js"), () => import("./rates/high.js")];`,
     'packages/prices/rates/low.js': 'export const rate = 7;',
     'packages/prices/rates/high.js': 'globalThis.isHigh = true; export const rate = 19;',
     'steps.mjs': `import * as prices from 'prices'; const load = (name) => import(\`./packages/prices/rates/\${name}.js\`);
