@@ -26,5 +26,5 @@ export interface ChosenPackages {
   /** The platform that those functions need. */
   readonly native: NativePlatform | undefined;
   /** What the user must know before the files are uploaded. */
-  readonly warnings: readonly string[];
+  readonly warnings?: readonly string[];
 }

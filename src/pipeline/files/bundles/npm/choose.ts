@@ -9,6 +9,7 @@ import { inImportOrder } from './import-order.ts';
 import { layOut } from './layout.ts';
 import { worksAsFiles } from './loadable.ts';
 import { isAddon, nativeFiles, platformOf } from './native.ts';
+import type { BundlerLayout } from './package-layout.ts';
 import { probeBundled, probeInstalled } from './probe.ts';
 import { tyingPrograms, unrestrictedWarnings } from './programs.ts';
 import type { Survey, Suspect } from './survey.ts';
@@ -28,6 +29,7 @@ interface Verdict extends Suspect, Finding {
 }
 
 export interface Choice extends ChosenPackages {
+  readonly layout: BundlerLayout;
   readonly entries: readonly Entry[];
 }
 

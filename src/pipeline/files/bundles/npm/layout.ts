@@ -13,20 +13,17 @@ import { readFileSync } from '../../../disk.ts';
 import { NPM_BYTES_MAX, NPM_FILES_MAX } from '../../../limits.ts';
 import { isDownloaded, type Package, type PackageFile } from './installed.ts';
 import { MirroredTree } from './mirrored-tree.ts';
-import type { PackageLayout } from './package-layout.ts';
+import type { BundlerLayout, PackageLayout } from './package-layout.ts';
 import { FileSelection } from './private/file-selection.ts';
 import type { SentFiles } from './sent-files.ts';
 import type { Survey } from './survey.ts';
 
 const FILES_PER_TURN = 100;
 
-interface Placement extends Pick<PackageLayout, 'links'> {
-  /** The path of each package, by its directory on this machine. */
-  readonly places: ReadonlyMap<string, string>;
-}
+type Placement = Pick<PackageLayout, 'places' | 'links'>;
 
 /** @throws SkeinError REQUEST_TOO_LARGE, and file-system errors. */
-export async function layOut(sent: SentFiles, survey: Survey): Promise<PackageLayout> {
+export async function layOut(sent: SentFiles, survey: Survey): Promise<BundlerLayout> {
   const tree = new MirroredTree(sent);
   const { places, links } = placePackages(sent, tree);
   const placeIn = (owner: string | undefined, file: string): string =>
@@ -55,6 +52,7 @@ export async function layOut(sent: SentFiles, survey: Survey): Promise<PackageLa
   for (const source of tree.looseFiles)
     await add(tree.placeOf(source), await selection.loose(source));
   return {
+    places,
     placeOf: (file) => placeIn(sent.ownerOf(file), file),
     files: [...files.values()],
     links,
