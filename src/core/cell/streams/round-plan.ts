@@ -27,7 +27,7 @@ interface Candidate extends PlannedItem {
 }
 
 /**
- * @param lost The items whose files are gone for good.
+ * @param lost The items whose files are permanently lost.
  * @param lacksSpace Whether the round's node has reported that.
  */
 export function planRound(

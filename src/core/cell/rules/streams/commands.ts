@@ -26,7 +26,7 @@ export function streamEvent(state: CellState, run: RunRecord): CellEvent {
   return { type: 'streamed', run: run.number, runId: run.runId, at: state.now };
 }
 
-/** Makes a run stream for good. */
+/** Makes a run stream until it ends. */
 export function startStreaming(state: CellState, run: RunRecord, events: CellEvent[]): void {
   if (run.streams) return;
   editRun(state, run).streams = true;
