@@ -278,6 +278,8 @@ export const runRest = struct({
   watched: added(8, flag, drop('it does not affect how the run executes')),
   /** Whether the submitter saves each item's results as it ends, and confirms that if the run streams. */
   delivers: added(9, flag, drop('the run then keeps all of its files')),
+  /** The digest of a job's task and `debounce` key. The job replaces delayed ones that have the same. */
+  debounce: added(9, name, refuse('`debounce`')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -22,7 +22,8 @@ export function checkScope({ name, limits }: Identity, { role, scoped }: Require
 
 /**
  * Checks the start of a trigger. A parameter can choose a command, an image or a condition, so the
- * token must name each one that it sets. A ref chooses the whole pipeline.
+ * token must name each one that it sets. A ref chooses the whole pipeline. The options of a job count
+ * as parameters, because they can take any lock or cancel another caller's job.
  * @throws SkeinError UNAUTHORISED
  */
 export function checkStart(
@@ -30,6 +31,7 @@ export function checkStart(
   trigger: Pick<TriggerView, 'name' | 'sameName'>,
   params: object = {},
   ref?: string,
+  options: object = {},
 ): void {
   const scope = limits?.scope;
   if (scope === undefined) return;
@@ -43,6 +45,11 @@ export function checkStart(
   if (ref !== undefined)
     throw new SkeinError('UNAUTHORISED', `The token ${name} may start only the default branch`, {
       hint: 'Omit --ref, or ask an administrator for a runner token without a scope.',
+    });
+  const option = Object.keys(options).find((one) => !scope.params.includes(one));
+  if (option !== undefined)
+    throw new SkeinError('UNAUTHORISED', `The token ${name} may not set \`${option}\``, {
+      hint: `Ask an administrator for a token with \`--param ${option}\`.`,
     });
   const param = Object.keys(params).find((one) => !scope.params.includes(one));
   if (param !== undefined)

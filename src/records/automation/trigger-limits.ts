@@ -14,8 +14,10 @@ export const FIRED_SPEC_LENGTH_MAX = 1024 * 1024;
 export const COMPILE_MS_MAX = 3_600_000;
 /** Time for which a trigger retries a run that it cannot compile, as when a share is down. @limit triggers */
 export const COMPILE_RETRY_MS_MAX = 5 * 60_000;
-/** Unfinished runs of one trigger. @limit triggers */
+/** Unfinished runs of one trigger, apart from manual ones that may overlap. @limit triggers */
 export const LIVE_RUNS_PER_TRIGGER_MAX = 100;
+/** Unfinished runs in the cluster at which those manual runs are refused, so that schedules can still start. @limit triggers */
+export const JOB_BACKLOG_MAX = 9000;
 /** Runs of one trigger that are held after a restore. Beyond it, files wait. @limit triggers */
 export const HELD_RUNS_PER_TRIGGER_MAX = 1000;
 /** Runs, and separately skipped occasions, in the history of a trigger. @limit triggers */

@@ -2,7 +2,7 @@
 import { DURATION_MS_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { added, choice, flag, struct, text, textMap, values, whole, type Infer } from '../shape.ts';
-import { added as addedToSpec, refuse } from '../spec-field.ts';
+import { added as addedToSpec, drop, refuse } from '../spec-field.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
   ANSWER_VALUES_MAX,
@@ -33,6 +33,8 @@ export const wait = struct({
     values(text(AUDIT_TEXT_LENGTH_MAX, 1), APPROVERS_MAX),
     refuse('`approvers`'),
   ),
+  /** Whether this is the `delay` of a job, which counts from its submission and which a rerun skips. */
+  isDelay: addedToSpec(9, flag, drop('the job then has an ordinary wait')),
 });
 export type Wait = Infer<typeof wait>;
 

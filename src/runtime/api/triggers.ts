@@ -110,6 +110,12 @@ export interface TriggerView extends TriggerSummary {
   readonly history: readonly TriggerOccasion[];
 }
 
+/** What is needed to start a trigger. Its size does not grow with the trigger's backlog. */
+export type TriggerToStart = Pick<
+  TriggerView,
+  keyof TriggerValue | 'name' | 'id' | 'version' | 'sameName'
+>;
+
 export interface PutTriggerOptions extends WriteOptions {
   /** Selects one of several triggers with this name. */
   readonly id?: string;
@@ -201,6 +207,8 @@ export interface TriggerApi {
   /** Lists all triggers, sorted by name. */
   list(options?: ReadOptions): Promise<TriggerSummary[]>;
   get(trigger: string, options?: ReadOptions): Promise<TriggerView>;
+  /** Works like `get`, but leaves out the trigger's runs and history. */
+  getToStart?(trigger: string): Promise<TriggerToStart>;
   /** Skips all occasions except manual ones until `resume` is called. */
   pause(
     trigger: string,

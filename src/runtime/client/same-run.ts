@@ -12,6 +12,8 @@ import { changed } from '../../records/level.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
 import { decodeServices, encodeServices } from '../../records/stored-services.ts';
 import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
+import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
+import { filesOfParam } from '../../core/cell/spec/files/files.ts';
 
 /** Matches `shell: bash` in the text of a YAML or JSON pipeline. */
 const SHELL_BASH = /\bshell["']?\s*:\s*["']?bash\b/;
@@ -27,6 +29,8 @@ export function* isSameRun(
   stored: RunSpec,
   slice: Slice,
 ): Generator<undefined, boolean> {
+  const [job, storedJob] = [jobIdentityOf(asked), jobIdentityOf(stored)];
+  if (job !== undefined && storedJob !== undefined) return job === storedJob;
   if (!hasSameNumberTypes(asked, stored)) return false;
   if (yield* isEqual(asked, stored, slice)) return true;
   // Up to level 5, a shell's `#!` line was stored as it is today under `shell: bash`. If the text is
@@ -36,6 +40,21 @@ export function* isSameRun(
   const earlier = withCommands(stored, hasSameText ? asWritten : asWrittenIfIgnored);
   const later = withCommands(asked, hasSameText ? asWritten : asWrittenIfShellLine);
   return yield* isEqual(later, earlier, slice);
+}
+
+/**
+ * Describes a run of a task by its file's name, its own name and its input. The code is left out,
+ * because a deployment may come between two deliveries of one request.
+ */
+function jobIdentityOf(spec: RunSpec): string | undefined {
+  const task = submittedTaskOf(spec);
+  if (task === undefined) return undefined;
+  const source = task.foreach?.source;
+  const input =
+    source?.type === 'list'
+      ? source.values
+      : (filesOfParam(spec.params, 'input')?.cid ?? spec.params['input'] ?? 'undefined');
+  return JSON.stringify([task.action.sourceName, task.name, input]);
 }
 
 /**

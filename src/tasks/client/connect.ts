@@ -18,12 +18,14 @@ import { checkOptions } from './options.ts';
 import type { Submitter, Work } from './submitter.ts';
 import type {
   ConnectOptions,
+  JobOptions,
   PipelineResult,
   Run,
   RunOptions,
   SubmitOptions,
   TaskClient,
 } from './types.ts';
+import { jobFields, jobOptionNames } from '../../pipeline/jobs/job-fields.ts';
 
 /**
  * An aborted call waits this long for the cancellation, because its program may exit at once. After
@@ -45,10 +47,14 @@ class ClusterClient {
     this.#connection = connection;
   }
 
-  async run(task: AnyTask, input?: unknown, options: RunOptions = {}): Promise<unknown> {
-    checkOptions('run', options, ['key', 'signal']);
+  async run(
+    task: AnyTask,
+    input?: unknown,
+    options: RunOptions & JobOptions = {},
+  ): Promise<unknown> {
+    checkOptions('run', options, ['key', 'signal', ...jobOptionNames]);
     const { name } = definitionOf(task);
-    const work: Work = { kind: 'task', task, input: copyOf(input, 'input') };
+    const work = jobOf(task, input, options);
     return this.#runToEnd(work, { kind: 'task', name }, options);
   }
 
@@ -68,13 +74,10 @@ class ClusterClient {
     );
   }
 
-  async submit(task: AnyTask, input?: unknown, options: SubmitOptions = {}): Promise<Run<unknown>> {
-    checkOptions('submit', options, ['key']);
+  async submit(task: AnyTask, input?: unknown, options: JobOptions = {}): Promise<Run<unknown>> {
+    checkOptions('submit', options, ['key', ...jobOptionNames]);
     const { name } = definitionOf(task);
-    const { runId } = await this.#submit(
-      { kind: 'task', task, input: copyOf(input, 'input') },
-      options,
-    );
+    const { runId } = await this.#submit(jobOf(task, input, options), options);
     return new ClusterRun(this.#connection, runId, { kind: 'task', name });
   }
 
@@ -91,10 +94,13 @@ class ClusterClient {
     return new ClusterRun(this.#connection, runId, { kind: 'file' });
   }
 
-  async trigger(name: string, input?: unknown, options: SubmitOptions = {}): Promise<Run<unknown>> {
-    checkOptions('trigger', options, ['key']);
+  async trigger(name: string, input?: unknown, options: JobOptions = {}): Promise<Run<unknown>> {
+    checkOptions('trigger', options, ['key', ...jobOptionNames]);
     checkText(name, 'the name of the trigger');
-    const body = input === undefined ? {} : { params: inputParams(input) };
+    const body = {
+      ...(input !== undefined && { params: inputParams(input) }),
+      ...jobFields(options),
+    };
     const { runId } = await this.#connection.start(options.key, (requestKey) =>
       this.#connection.client.call('POST /api/v1/triggers/{trigger}:run', {
         trigger: name,
@@ -156,6 +162,10 @@ class ClusterClient {
       return { ...accepted, sentAt };
     });
   }
+}
+
+function jobOf(task: AnyTask, input: unknown, options: JobOptions): Work {
+  return { kind: 'task', task, input: copyOf(input, 'input'), options: jobFields(options) };
 }
 
 /** A submission may wait for its turn, and must not see what the caller changes meanwhile. */

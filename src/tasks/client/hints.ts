@@ -6,7 +6,8 @@ import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 const CLIENT_HINTS: Partial<Record<ErrorCode, string>> = {
   API_UNREACHABLE:
     'Start a node with `npx skein` in another terminal, or name one with connect({ api }) or SKEIN_API. `runLocally` needs no node.',
-  REQUEST_KEY_USED: 'Use a new `key` if the input or the code has changed.',
+  REQUEST_KEY_USED:
+    'This `key` belongs to another task, pipeline or input. Use a new one only for new work.',
   RUN_NOT_FOUND:
     'Use the `id` of the run, not its `key`. `skein runs history` lists the runs that have expired.',
   OPTION_INVALID: '',

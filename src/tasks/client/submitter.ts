@@ -21,12 +21,19 @@ import { warnProcess } from '../../terminal/process-warning.ts';
 import { TaskCompiler } from '../compile.ts';
 import type { AnyTask } from '../types.ts';
 import { SharedWork } from './shared-work.ts';
+import type { JobFields } from '../../pipeline/jobs/job-fields.ts';
+import { withJobOptions } from '../../pipeline/jobs/with-job-options.ts';
 
 /** The node that received a run's files may fail before the submission, so they are sent again. */
 const ATTEMPTS_MAX = 3;
 
 export type Work =
-  | { readonly kind: 'task'; readonly task: AnyTask; readonly input: unknown }
+  | {
+      readonly kind: 'task';
+      readonly task: AnyTask;
+      readonly input: unknown;
+      readonly options: JobFields;
+    }
   | { readonly kind: 'map'; readonly task: AnyTask; readonly inputs: readonly unknown[] }
   | { readonly kind: 'file'; readonly file: string; readonly params: object };
 
@@ -57,10 +64,12 @@ export class Submitter {
     }
   }
 
-  #compile(work: Work): Promise<RunSpec> {
+  async #compile(work: Work): Promise<RunSpec> {
     switch (work.kind) {
-      case 'task':
-        return this.#compiler.run(work.task, work.input);
+      case 'task': {
+        const spec = await this.#compiler.run(work.task, work.input);
+        return withJobOptions(spec, work.options, { name: spec.name, now: Date.now() });
+      }
       case 'map':
         return this.#compiler.map(work.task, work.inputs);
       case 'file':

@@ -15,12 +15,24 @@ export interface ConnectOptions {
   readonly ca?: string | Uint8Array | undefined;
 }
 
-/** The options of `submit`, `submitFile` and `trigger`. */
+/** The options of every method that starts a run. */
 export interface SubmitOptions {
   /**
    * Makes a repeated submission return the first run. It has up to 120 letters, digits and `._:-`.
    */
   readonly key?: string | undefined;
+}
+
+/** The options of `submit`, `run` and `trigger`. */
+export interface JobOptions extends SubmitOptions {
+  /** Starts the job after a duration such as `'2h'`, or at a time. It holds no slot until then. */
+  readonly delay?: string | Date | undefined;
+  /** A key. The job cancels those of the same task and key whose `delay` has not ended. It needs `delay`. */
+  readonly debounce?: string | undefined;
+  /** The name of a lock that the task holds while it runs. All tasks in the cluster share the names. */
+  readonly mutex?: string | undefined;
+  /** Starts the task only while fewer than `max` tasks in the cluster run with this `key`. */
+  readonly limit?: { readonly key: string; readonly max: number } | undefined;
 }
 
 /** The options of `run` and `map`. */
@@ -57,7 +69,7 @@ export type PipelineResult = Record<string, Record<string, unknown>>;
  */
 export interface TaskClient {
   /** Runs a task with all that it needs, and returns its result. */
-  run<I, R>(task: Task<I, R>, ...rest: InputAnd<NoInfer<I>, RunOptions>): Promise<R>;
+  run<I, R>(task: Task<I, R>, ...rest: InputAnd<NoInfer<I>, RunOptions & JobOptions>): Promise<R>;
   /**
    * Runs a task for each input, and returns the results in order. This takes one run, or one for
    * each input if the task has dependencies or a condition. If a call fails, the `TaskError` has its
@@ -65,7 +77,7 @@ export interface TaskClient {
    */
   map<I, R>(task: Task<I, R>, inputs: readonly NoInfer<I>[], options?: RunOptions): Promise<R[]>;
   /** Starts a task, and returns once the cluster has stored the run. */
-  submit<I, R>(task: Task<I, R>, ...rest: InputAnd<NoInfer<I>, SubmitOptions>): Promise<Run<R>>;
+  submit<I, R>(task: Task<I, R>, ...rest: InputAnd<NoInfer<I>, JobOptions>): Promise<Run<R>>;
   /** Starts a pipeline file with these parameters. Paths are relative to the working directory. */
   submitFile(
     file: string,
@@ -75,7 +87,7 @@ export interface TaskClient {
   /** Starts a task that `skein trigger add` has registered. `T` is the type of that task. */
   trigger<T extends Task<never, unknown> = Task<unknown, unknown>>(
     name: string,
-    ...rest: InputAnd<InputOf<T>, SubmitOptions>
+    ...rest: InputAnd<InputOf<T>, JobOptions>
   ): Promise<Run<ResultOf<T>>>;
   /** Returns an existing run. `T` is the type of its task. */
   attach<T extends Task<never, unknown>>(id: string): Run<ResultOf<T>>;

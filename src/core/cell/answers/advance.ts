@@ -17,7 +17,7 @@ import {
   endsAt,
   isApproval,
   isOpen,
-  mayDecide,
+  mayEndHere,
   mayOpen,
   timesOutAt,
   waitOf,
@@ -51,7 +51,7 @@ function takeEarlierAnswer(state: CellState, module: ModuleRecord, events: CellE
 
 /** Whether the `waits` command ends this wait at the log time `now`. */
 export function mayEnd(state: CellState, module: ModuleRecord, now: number): boolean {
-  return isOpen(module) && endsAt(module) <= now && mayDecide(state, module.run);
+  return isOpen(module) && endsAt(module) <= now && mayEndHere(state, module);
 }
 
 /** Opens a wait. This starts its run, which from then on holds its concurrency group. */

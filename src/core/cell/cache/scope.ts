@@ -67,6 +67,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'policy',
   'origin',
   'concurrency',
+  'debounce',
   'deadlineMs',
   'resumes',
   'paths',

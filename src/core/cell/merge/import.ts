@@ -74,6 +74,7 @@ import { importsFrom, trackSource } from './source-cell.ts';
 import { fateOf } from './fate.ts';
 import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
+import { debounceAfterMerge } from '../rules/requests/debounce.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 
@@ -124,7 +125,8 @@ function unpack(
   const what = reader.text();
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
-  if (what === 'terms' && supports(state.level, 'termHistory')) return takeTerms(state, reader);
+  if (what === 'terms' && supports(state.level, 'termHistory'))
+    return takeTerms(state, reader, events);
   if (what === 'tables' && supports(state.level, 'tables'))
     takeTables(state, command.cell, reader, events);
   else if (what === 'run') {
@@ -140,12 +142,13 @@ function unpack(
  * The terms certify that all other chunks have arrived. That is only certain within one term of this
  * cell, because a node that is restored from an image forgets chunks and is then elected again.
  */
-function takeTerms(state: CellState, reader: EncodedReader): Reply {
+function takeTerms(state: CellState, reader: EncodedReader, events: CellEvent[]): Reply {
   const [terms, firstTerm] = [readTermHistory(reader.list()), reader.count()];
   const own = state.lineage.terms.find(({ cell }) => cell === state.cellId);
   if (own?.starts.at(-1)?.term !== firstTerm && !mutant(state.hooks, 'import-unchecked'))
     return refuse('RUN_NOT_FOUND', 'the cluster has held an election since the merge began');
   mergeTermHistory(state.lineage.terms, terms, state.cellId);
+  debounceAfterMerge(state, events);
   return ok;
 }
 

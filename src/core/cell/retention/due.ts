@@ -1,7 +1,7 @@
 /**
  * Selects the finished runs to remove: first those that their settings no longer retain, then as
  * many as the bounds of the state require. A bound takes the oldest run of the series that holds
- * most, so a frequent trigger cannot push out a rare one.
+ * most, so a frequent trigger cannot push out a rare one. Within a series, failures go last.
  */
 import { stateLimits, type StateLimit } from '../../../records/retention.ts';
 import { Heap } from '../../lib/collections/heap.ts';
@@ -104,32 +104,64 @@ function freshLargeRuns(
 }
 
 interface Holder {
-  /** The runs of one series, newest first. */
+  /** The runs of one series. The last one is evicted first. */
   readonly runs: RankedRun[];
   weight: number;
 }
 
-/** Takes the oldest run of the largest series until the excess is gone, and returns what is left. */
+/**
+ * Orders the runs of a series, which are given oldest first. Its failures are spared while they hold
+ * less than half of it. Beyond that, they would evict each new result before its client could read it.
+ */
+function evictionOrder(runs: readonly RankedRun[], limit: StateLimit): RankedRun[] {
+  const failed = holderOf(
+    runs.filter(({ run }) => run.phase === 'failed'),
+    limit,
+  );
+  const others = holderOf(
+    runs.filter(({ run }) => run.phase !== 'failed'),
+    limit,
+  );
+  return runs.map(() => {
+    if (others.runs.length === 0) return takeNext(failed, limit);
+    if (failed.runs.length === 0 || others.weight > failed.weight) return takeNext(others, limit);
+    return takeNext(nextFinishedAt(failed) <= nextFinishedAt(others) ? failed : others, limit);
+  });
+}
+
+function holderOf(runs: readonly RankedRun[], limit: StateLimit): Holder {
+  return { runs: runs.toReversed(), weight: loadOf(runs.map(({ run }) => run))[limit] };
+}
+
+function nextFinishedAt({ runs }: Holder): number {
+  return runs.at(-1)!.run.finishedAt;
+}
+
+function takeNext(holder: Holder, limit: StateLimit): RankedRun {
+  const next = holder.runs.pop()!;
+  holder.weight -= weightOf(next.run, limit);
+  return next;
+}
+
+/** Takes the next run of the largest series until the excess is gone, and returns what is left. */
 function* fromLargestSeries(
   runs: readonly RankedRun[],
   limit: StateLimit,
   excess: number,
 ): Generator<RankedRun, number> {
   if (excess <= 0) return excess;
-  const oldestAt = (holder: Holder): number => holder.runs.at(-1)!.run.finishedAt;
   const holders = new Heap<Holder>(
-    (a, b) => (b.weight - a.weight || oldestAt(a) - oldestAt(b)) < 0,
+    (a, b) => (b.weight - a.weight || nextFinishedAt(a) - nextFinishedAt(b)) < 0,
   );
   for (const own of Map.groupBy(runs, ({ series }) => series).values())
-    holders.push({ runs: own.toReversed(), weight: loadOf(own.map(({ run }) => run))[limit] });
+    holders.push(holderOf(evictionOrder(own, limit), limit));
   let left = excess;
   while (left > 0) {
     const holder = holders.pop();
     if (holder === undefined || holder.weight === 0) break;
-    const oldest = holder.runs.pop()!;
-    yield oldest;
-    left -= weightOf(oldest.run, limit);
-    holder.weight -= weightOf(oldest.run, limit);
+    const next = takeNext(holder, limit);
+    yield next;
+    left -= weightOf(next.run, limit);
     if (holder.runs.length > 0) holders.push(holder);
   }
   return left;

@@ -80,6 +80,8 @@ import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/su
 import { weightOf } from '../retention/load.ts';
 import { blockingNeed, lackingItems } from '../state/lists/same-row.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
+import { unindexLiveRun } from '../state/scheduling/live-runs.ts';
+import { isDelayed } from '../waits/status.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -746,6 +748,7 @@ function endRun(
 ): void {
   const writable = editRun(state, run);
   writable.phase = phase;
+  unindexLiveRun(state, run);
   writable.finishedAt = state.now;
   writable.reason = clip(reason, REASON_LENGTH_MAX);
   Object.assign(writable, { paused: null, pauses: null, legacyKeyPrefix: '', turn: 0 });
@@ -828,6 +831,7 @@ function cancelNote(reason: string): string {
 /** Whether a run has had its turn, so that its clean-up modules may start. */
 export function mayCleanUp(state: CellState, run: RunRecord): boolean {
   const isHeldBack =
+    isDelayed(run) ||
     (run.startedAt === 0 && state.held.has(run.number)) ||
     (isHeldByRestore(state, run) && !mutant(state.hooks, 'restored-run-cleans-up'));
   return !isHeldBack && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;

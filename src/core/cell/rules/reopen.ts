@@ -33,6 +33,7 @@ import { unlistFinished } from './retention.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
 import { wasBlocked } from '../state/lists/same-row.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
+import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
 export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | undefined {
@@ -122,6 +123,7 @@ export function reopenRun(
 /** Makes a finished run live, with everything that is derived from its full spec. */
 function restoreSpec(state: CellState, run: RunRecord, spec: RunSpec): void {
   unlistFinished(state, run);
+  indexLiveRun(state, run);
   state.liveModules += run.modules.length;
   const fresh = newRun(originOf(state, run.number), run.number, spec, run.requestKey, 0, 0);
   for (const [at, expansion] of run.expansions) {

@@ -63,6 +63,8 @@ import { recordRepeat, withOccasion } from '../../../features/triggers/core/occa
 import { repeatProblem } from '../../../features/triggers/core/occasions/stand-ins.ts';
 import { runsOnEveryNode } from '../spec/lists/foreach-spec.ts';
 import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
+import { indexLiveRun } from '../state/scheduling/live-runs.ts';
+import { replaceDelayed } from './requests/debounce.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -201,6 +203,7 @@ export function submit(
     editRun(state, run).earlierRuns = earlierRunsOf(state, requestKey);
   state.runs.set(run.number, run);
   indexRun(state, run);
+  indexLiveRun(state, run);
   if (supports(state.level, 'tables')) reclaimId(state, run.number);
   const writable = editRun(state, run);
   writable.turn = lastTurn(state, run);
@@ -229,6 +232,7 @@ export function submit(
   ];
   joinGroup(state, run);
   if (replaces) replaceOthers(state, run, events);
+  replaceDelayed(state, run, events);
   expandFirst(state, run, events);
   if (supports(state.level, 'mergeFacts')) recordRerun(state, run, events, kindOf(command));
   // An interrupted merge may have brought a cancel or a pause without its run.

@@ -85,6 +85,7 @@ import { weightOf } from '../retention/load.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { opaqueLength } from '../../lib/values/output-values.ts';
 import { VALUE_LENGTH_PER_STEP } from '../../lib/values/opaque-json.ts';
+import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 
 /** Reading or deriving one run, and one module of it, costs this many `Slice` steps. */
 const RUN_STEPS = 200;
@@ -776,6 +777,7 @@ function* deriveRun(state: CellState, run: RunRecord, slice: Slice): Generator<u
     throw damaged(`run ${run.number} is ${run.phase} with ${openModules(run)} open modules`);
   if (final) return;
   state.liveModules += run.modules.length;
+  indexLiveRun(state, run);
   joinGroup(state, run);
 }
 

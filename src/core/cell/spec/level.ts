@@ -391,6 +391,10 @@ export const featureLevels = {
   displacedIds: 9,
   /** The command of `skein exec` runs under the user's umask. */
   execUmask: 9,
+  /** Manual runs that may overlap do not fill their trigger, and members answer `triggerToStart`. */
+  jobBacklog: 9,
+  /** The stored specs of failed runs are evicted after the others. */
+  failedSpecsLast: 9,
   /** A repeated item of `skein exec` does not find its half-written results on a share. */
   shareResults: 9,
   /** The table `nodes` keeps tools, so that the cached results of offline nodes are found. */

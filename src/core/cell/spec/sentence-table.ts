@@ -192,6 +192,7 @@ export const notes = {
 export const reasons = {
   cancelled: { stored: 'cancelled' },
   replaced: { stored: 'replaced by run {run} of group {group}' },
+  debounced: { stored: 'replaced by run {run}, which has the same `debounce` key' },
   approvalReplaced: { stored: 'a newer run asks for the approval of this pull request' },
   commitOvertaken: {
     stored:

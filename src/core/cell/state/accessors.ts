@@ -8,6 +8,7 @@ import {
   type ModuleRecord,
   type RunRecord,
   type SessionRecord,
+  type RunLabel,
 } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { WORKER_SESSION } from '../../lib/worker-ids.ts';
@@ -16,6 +17,12 @@ import { WORKER_SESSION } from '../../lib/worker-ids.ts';
 export function* runsNewestFirst(state: CellState): Generator<RunRecord> {
   const numbers = [...state.runs.keys()];
   for (let i = numbers.length - 1; i >= 0; i--) yield state.runs.get(numbers[i]!)!;
+}
+
+/** Returns the unfinished runs that have a label, oldest first. */
+export function liveRunsWith({ liveByLabel, runs }: CellState, label: RunLabel): RunRecord[] {
+  const numbers = [...(liveByLabel.get(label) ?? [])].sort((a, b) => a - b);
+  return numbers.map((number) => runs.get(number)!);
 }
 
 /**

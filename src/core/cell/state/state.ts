@@ -632,6 +632,8 @@ export interface CellState {
   readonly runs: Map<RunNumber, RunRecord>;
   /** Derived: the numbers of the runs that have each request key, in ascending order. */
   readonly runsByKey: Map<string, readonly RunNumber[]>;
+  /** Derived: the numbers of the unfinished runs that have each label (`scheduling/live-runs.ts`). */
+  readonly liveByLabel: Map<RunLabel, Set<RunNumber>>;
   /** Derived: the runs that may start nothing, each with its duplicate that is further. */
   readonly held: Map<RunNumber, RunNumber>;
   /** Derived: while any run is held, the request keys of the runs that the current entry has edited. */
@@ -764,6 +766,7 @@ export function createCell(hooks: CellHooks): CellState {
     nodeNames: new Map(),
     runs: new Map(),
     runsByKey: new Map(),
+    liveByLabel: new Map(),
     held: new Map(),
     editedKeys: new Set(),
     merging: null,
@@ -835,3 +838,6 @@ export interface Waves {
 export type Writes = Map<string, Reply>;
 
 export type Writable<T> = { -readonly [K in keyof T]: T[K] };
+
+/** Names the runs of a trigger, those of them that wait for earlier ones, or those with a `debounce` digest. */
+export type RunLabel = `${'trigger' | 'queued' | 'debounce'} ${string}`;

@@ -6,6 +6,8 @@ import { mutant } from '../../lib/mutants.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
 import { isInTransit } from './lineage/lineage.ts';
+import { liveRunsWith } from './accessors.ts';
+import { supports } from '../spec/level.ts';
 
 /** HTTP clients cannot put a slash into a request key, so these keys are never theirs. */
 const PREFIX = 'trigger/';
@@ -81,11 +83,14 @@ export function refOf({ spec }: RunRecord): string | undefined {
   return spec.occasion?.build?.revision.ref;
 }
 
-function unfinishedRunsOf({ runs }: CellState, id: string): RunRecord[] {
-  const live: RunRecord[] = [];
-  for (const run of runs.values())
-    if (!isRunFinal(run.phase) && triggerIdOf(run) === id) live.push(run);
-  return live.sort((a, b) => a.number - b.number);
+function unfinishedRunsOf(state: CellState, id: string): RunRecord[] {
+  return liveRunsWith(state, `trigger ${id}`);
+}
+
+/** Whether a run counts towards its trigger's limit. A backlog of jobs must not stop its webhooks. */
+export function fillsTrigger({ level }: CellState, run: RunRecord): boolean {
+  const isJob = run.spec.trigger?.kind === 'manual' && !isQueued(run) && refOf(run) === undefined;
+  return !isJob || !supports(level, 'jobBacklog');
 }
 
 /** The run that each queued run was last found to wait for, which saves a scan per claim. */
@@ -118,7 +123,7 @@ export function queuedBehind(state: CellState, run: RunRecord): RunRecord | unde
 /** Emits `runTurn` for the queued runs that the end of a run has unblocked. */
 export function announceQueued(state: CellState, ended: RunRecord, events: CellEvent[]): void {
   const id = triggerIdOf(ended);
-  if (id === '') return;
+  if (!state.liveByLabel.has(`queued ${id}`)) return;
   for (const run of liveRunsOf(state, id))
     if (
       isQueued(run) &&

@@ -47,6 +47,19 @@ export function isApproval(module: ModuleRecord): boolean {
   return waitOf(module)?.kind === 'approval';
 }
 
+export function isDelay(module: ModuleRecord): boolean {
+  return waitOf(module)?.isDelay === true;
+}
+
+/** Returns the module for a job's `delay`, unless that has ended. */
+export function pendingDelayOf(run: RunRecord): ModuleRecord | undefined {
+  return waitsOf(run).find((module) => isDelay(module) && !isFinal(module.phase));
+}
+
+export function isDelayed(run: RunRecord): boolean {
+  return pendingDelayOf(run) !== undefined;
+}
+
 /** Returns the positions of a module's direct and indirect dependencies. */
 export function ancestorsOf(module: ModuleRecord): ReadonlySet<number> {
   return ancestorsOfAll([module]);
@@ -101,10 +114,16 @@ export function mayDecide(state: CellState, run: RunRecord): boolean {
   return yieldProblem(state, run) === '' && !hasExclusiveDivergedCell(state);
 }
 
+/** Like `mayDecide`, but a delay has only one outcome, so any cell that may run its job may end it. */
+export function mayEndHere(state: CellState, module: ModuleRecord): boolean {
+  return isDelay(module) ? yieldProblem(state, module.run) === '' : mayDecide(state, module.run);
+}
+
 /** Returns the log time at which an open wait elapses, or Infinity. */
 export function elapsesAt(module: ModuleRecord): number {
   const { kind, durationMs } = waitOf(module)!;
-  return kind === 'duration' ? module.startedAt + durationMs : Infinity;
+  if (kind !== 'duration') return Infinity;
+  return (isDelay(module) ? module.run.submittedAt : module.startedAt) + durationMs;
 }
 
 /** Returns the log time at which an open wait times out, or Infinity. */

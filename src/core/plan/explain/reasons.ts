@@ -45,7 +45,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { awaitsCancelledRun } from '../../cell/state/requests/facts.ts';
 import { queuedBehind } from '../../cell/state/trigger-runs.ts';
-import { isOpen, mayDecide } from '../../cell/waits/status.ts';
+import { isOpen, mayEndHere } from '../../cell/waits/status.ts';
 import { runWaitText, waitText } from './waits.ts';
 import { MILLI } from '../../cell/spec/matching.ts';
 import { chargeOf, isOverSlotLimit } from '../../cell/state/users/slots.ts';
@@ -68,7 +68,7 @@ export function waitReasons(
   now: number,
   isRejectedBy?: (node: NodeId) => boolean,
 ): Reason[] {
-  const apart = mayDecide(state, module.run) ? [] : apartReasons(state, module, now, isRejectedBy);
+  const apart = mayEndHere(state, module) ? [] : apartReasons(state, module, now, isRejectedBy);
   if (isOpen(module)) return [{ code: 'wait', text: waitText(module) }, ...apart];
   const held = [...waitingReasons(state, module, now), ...apart];
   if (held.length > 0) return held;

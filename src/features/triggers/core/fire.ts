@@ -11,6 +11,7 @@ import {
   LIVE_RUNS_PER_TRIGGER_MAX,
   OCCASION_LENGTH_MAX,
   TRIGGER_TIME_MAX,
+  JOB_BACKLOG_MAX,
 } from '../../../records/automation/trigger-limits.ts';
 import type { Occasion, SkipReason, Subject } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
@@ -49,6 +50,7 @@ import {
   liveRunsOf,
   occasionKey,
   refOf,
+  fillsTrigger,
 } from '../../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { holdReason, heldUntil } from './holds.ts';
@@ -307,14 +309,23 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
   // A held run is not skipped and replaces nothing. It waits for the others once it is resumed.
   const isAlone = isBackfill || held !== undefined || (build?.role ?? 'pipeline') !== 'pipeline';
-  const live = isAlone ? [] : liveRunsOf(state, row.id);
+  const isJob =
+    kind === 'manual' && overlap === 'allow' && !build && supports(state.level, 'jobBacklog');
+  if (isJob && state.runs.size - state.finished.size >= JOB_BACKLOG_MAX)
+    return skip(state, command, 'refused', {
+      detail: `the cluster has ${JOB_BACKLOG_MAX} unfinished runs; try again when some have finished`,
+    });
+  const live = isAlone || isJob ? [] : liveRunsOf(state, row.id);
   const earlier = live.find((run) => overlaps(command, run) && !isInTransit(state, run.number));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
     return skip(state, command, 'overlap', { run: earlier.runId });
   const replaceable = live
     .filter((run) => overlaps(command, run) && cancelledFor(run) === undefined)
     .filter((run) => isPushBuild(build) || !isProtectedPush(state, run));
-  const staying = overlap === 'replace' ? live.length - replaceable.length : live.length;
+  const staying =
+    overlap === 'replace'
+      ? live.length - replaceable.length
+      : live.filter((run) => fillsTrigger(state, run)).length;
   const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
   if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
   if (withheld !== undefined)

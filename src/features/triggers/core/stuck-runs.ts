@@ -6,7 +6,12 @@ import {
 import type { Occasion, TriggerSettings } from '../../../records/automation/trigger.ts';
 import { liveClaims, moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
-import { isHeldByRestore, isQueued, refOf } from '../../../core/cell/state/trigger-runs.ts';
+import {
+  isHeldByRestore,
+  isQueued,
+  refOf,
+  fillsTrigger,
+} from '../../../core/cell/state/trigger-runs.ts';
 import { isApproval, openWaitsOf } from '../../../core/cell/waits/status.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 
@@ -42,12 +47,15 @@ export function whyStuck(
       ? 'its runs wait, because the queue has been paused for over an hour; run `skein queue resume`'
       : undefined;
   return (
-    whyHeldUp({ ...trigger, runs }, first, now) ?? whyIdle(first, now) ?? whyEndless(runs, now)
+    whyHeldUp(state, { ...trigger, runs }, first, now) ??
+    whyIdle(first, now) ??
+    whyEndless(runs, now)
   );
 }
 
 /** Says why later times, deliveries or files wait for the oldest run, or are skipped for it. */
 function whyHeldUp(
+  state: CellState,
   { on, history, runs }: RunsOfTrigger,
   first: RunRecord,
   now: number,
@@ -60,9 +68,9 @@ function whyHeldUp(
   const hasSkipped = history.some(
     ({ outcome, run }) => outcome === 'overlap' && run === first.runId,
   );
+  const isFull = runs.filter((run) => fillsTrigger(state, run)).length >= LIVE_RUNS_PER_TRIGGER_MAX;
   // Files are not skipped. They stay in their directory, where the cluster does not see them.
-  const holdsFiles =
-    on.files !== undefined && (on.overlap === 'skip' || runs.length >= LIVE_RUNS_PER_TRIGGER_MAX);
+  const holdsFiles = on.files !== undefined && (on.overlap === 'skip' || isFull);
   if (queued.length === 0 && !hasSkipped && !holdsFiles) return undefined;
   const { shortId } = first;
   const approval = openWaitsOf(first).find(isApproval);

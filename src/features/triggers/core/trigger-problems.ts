@@ -19,6 +19,7 @@ import {
   isBackfilled,
   isHeldByRestore,
   triggerIdOf,
+  fillsTrigger,
 } from '../../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { openAlertsOf } from './alerts.ts';
@@ -195,7 +196,8 @@ function blocked({ state, row, on, history, runs }: Subject): Problem | undefine
   );
   const runsMax = (last?.kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
   const hasQueue = on.repository !== undefined && repositoryStateOf(state, row).queue.length > 0;
-  if ((last?.outcome !== 'full' && !hasQueue) || live.length < runsMax) return undefined;
+  const counted = live.filter((run) => fillsTrigger(state, run));
+  if ((last?.outcome !== 'full' && !hasQueue) || counted.length < runsMax) return undefined;
   return problem(
     'blocked',
     `it starts no runs, because it has reached its limit of ${runsMax} unfinished ones`,

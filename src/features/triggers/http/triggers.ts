@@ -14,7 +14,7 @@ import { triggerSettings, type TriggerSettings } from '../../../records/automati
 import { schemaOf } from '../../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { NodeApi, ReadOptions } from '../../../runtime/api.ts';
-import { fireTrigger, triggersOf, withStoredPipeline } from '../io/fire-trigger.ts';
+import { fireTrigger, triggersOf, withStoredPipeline, triggerToStart } from '../io/fire-trigger.ts';
 import { callerOf } from '../../../http/auth/guard.ts';
 import { checkNoSlotLimit, checkStart } from '../../../http/auth/token-scope.ts';
 import { authoredView, textOfRun } from '../../../io/submissions/run-origin.ts';
@@ -31,6 +31,8 @@ import {
 } from './trigger-views.ts';
 import { plainParamsOf } from '../../../http/server/json-body.ts';
 import { operation } from '../../../http/server/operation.ts';
+import { jobFields } from '../../../pipeline/jobs/job-fields.ts';
+import { checkTakesOptions } from '../../../pipeline/jobs/with-job-options.ts';
 
 const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
 
@@ -120,6 +122,16 @@ const runBodySchema = z
       .meta({ description: 'The branch, tag or `pull/NUMBER` of a followed repository' }),
     expectedVersion: z.string().min(1).max(64).exactOptional().meta({
       description: 'The `version` that the trigger must have when the run starts',
+    }),
+    delay: z.string().max(64).exactOptional().meta({
+      description: 'Starts a task after a duration such as `2h`, or at an ISO 8601 time',
+    }),
+    debounce: z.string().exactOptional().meta({
+      description: 'Cancels the jobs of this task and key whose `delay` has not ended',
+    }),
+    mutex: z.string().exactOptional().meta({ description: 'A lock that the task holds' }),
+    limit: z.strictObject({ key: z.string(), max: z.int() }).exactOptional().meta({
+      description: 'Starts the task only while fewer than `max` modules hold `key`',
     }),
   })
   .nullish()
@@ -219,12 +231,14 @@ export const triggerOperations = [
     status: 202,
     handle: async ({ api, blobs, secretOf }, { params, body, request, write, reply }) => {
       const triggers = triggersOf(api);
-      const trigger = await triggers.get(params.trigger);
-      checkStart(callerOf(request), trigger, body?.params, body?.ref);
+      const trigger = await triggerToStart(triggers, params.trigger);
+      const options = jobFields(body ?? {});
+      checkStart(callerOf(request), trigger, body?.params, body?.ref, options);
+      checkTakesOptions(trigger.spec, options);
       const { requestKey = randomUUID(), isAbandoned } = write;
       const occasion = { kind: 'manual', id: requestKey } as const;
       const by = callerOf(request).actor;
-      const { expectedVersion, ref, ...changes } = body ?? {};
+      const { expectedVersion, ref, params: given = {} } = body ?? {};
       if (ref !== undefined && trigger.on.repository === undefined)
         throw new SkeinError('REQUEST_INVALID', `trigger ${trigger.name} follows no repository`, {
           hint: 'Omit --ref.',
@@ -234,7 +248,7 @@ export const triggerOperations = [
             trigger: trigger.id,
             ...(expectedVersion && { version: expectedVersion }),
             ...(ref && { ref }),
-            params: paramsAsText(changes.params ?? {}),
+            params: paramsAsText(given),
             requestKey,
             by,
             isAbandoned,
@@ -244,7 +258,7 @@ export const triggerOperations = [
             blobs,
             trigger,
             { occasion, by, isAbandoned, expectedVersion },
-            { ...changes, plainParams: plainParamsOf(request), secretOf },
+            { params: given, options, plainParams: plainParamsOf(request), secretOf },
           );
       if (answer.outcome === 'skipped')
         throw new SkeinError(

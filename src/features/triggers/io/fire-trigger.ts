@@ -2,16 +2,13 @@
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
-import type {
-  FireAnswer,
-  FireRequest,
-  NodeApi,
-  TriggerApi,
-  TriggerView,
-} from '../../../runtime/api.ts';
+import type { FireAnswer, FireRequest, NodeApi, TriggerApi } from '../../../runtime/api.ts';
 import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { recompile, type Changes } from './recompile.ts';
+import type { TriggerToStart } from '../../../runtime/api/triggers.ts';
+import { withJobOptions } from '../../../pipeline/jobs/with-job-options.ts';
+import type { JobFields } from '../../../pipeline/jobs/job-fields.ts';
 
 /** How often an occasion is compiled again because the trigger was updated meanwhile. */
 const RETRIES_MAX = 2;
@@ -24,6 +21,7 @@ interface Request extends Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned'> {
 interface Occasional extends Omit<Changes, 'fetch'>, Pick<RunSpec, 'job'> {
   /** Reads the credentials for a remote `source`. */
   readonly secretOf?: SecretReader | undefined;
+  readonly options?: JobFields;
 }
 
 export function triggersOf({ triggers }: NodeApi): TriggerApi {
@@ -31,11 +29,15 @@ export function triggersOf({ triggers }: NodeApi): TriggerApi {
   throw new SkeinError('REQUEST_INVALID', 'This node does not provide triggers', { status: 501 });
 }
 
+export function triggerToStart(triggers: TriggerApi, trigger: string): Promise<TriggerToStart> {
+  return triggers.getToStart?.(trigger) ?? triggers.get(trigger);
+}
+
 /**
  * Returns a trigger whose `spec` is a real pipeline.
  * @throws SkeinError REQUEST_INVALID if it follows a repository, and so has only a stand-in.
  */
-export function withStoredPipeline(trigger: TriggerView): TriggerView {
+export function withStoredPipeline<T extends TriggerToStart>(trigger: T): T {
   const { repository } = trigger.on;
   if (repository === undefined) return trigger;
   throw new SkeinError(
@@ -54,9 +56,9 @@ export function withStoredPipeline(trigger: TriggerView): TriggerView {
 export async function fireTrigger(
   triggers: TriggerApi,
   blobs: NodeBlobs,
-  first: TriggerView,
+  first: TriggerToStart,
   { expectedVersion, ...request }: Request,
-  { secretOf, ...changes }: Occasional = {},
+  { secretOf, options = {}, ...changes }: Occasional = {},
 ): Promise<FireAnswer> {
   for (let trigger = first, retries = 0; ; retries++) {
     const { name, id, version, spec, placeholders = [] } = withStoredPipeline(trigger);
@@ -73,12 +75,13 @@ export async function fireTrigger(
       credentials:
         secret === undefined ? undefined : await secretOf?.(secret, { name, id, version }),
     });
-    const run = isChanged ? await recompile(trigger, { ...changes, fetch }, blobs) : spec;
+    const compiled = isChanged ? await recompile(trigger, { ...changes, fetch }, blobs) : spec;
+    const run = withJobOptions(compiled, options, { name, now: Date.now() });
     const answer = await triggers.fire({
       ...request,
       trigger: { name, id },
       version,
-      ...(job === undefined ? isChanged && { spec: run } : { spec: { ...run, job } }),
+      ...(job === undefined ? run !== spec && { spec: run } : { spec: { ...run, job } }),
     });
     if (answer.outcome !== 'skipped' || answer.reason !== 'changed' || retries === RETRIES_MAX)
       return answer;

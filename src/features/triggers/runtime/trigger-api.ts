@@ -32,6 +32,7 @@ import type {
   TriggerApi,
   TriggerDefinition,
   TriggerSummary,
+  TriggerToStart,
   TriggerView,
 } from '../../../runtime/api/triggers.ts';
 import { gatherSubmitted } from '../../../runtime/blobs/submitted.ts';
@@ -112,6 +113,11 @@ export class RuntimeTriggerApi implements TriggerApi {
 
   async get(trigger: string, { consistency = 'strong' }: ReadOptions = {}): Promise<TriggerView> {
     return onlyOne(trigger, await this.#client.read('trigger', trigger, { consistency }));
+  }
+
+  async getToStart(trigger: string): Promise<TriggerToStart> {
+    if (!supports(this.#runtime.cellLevel, 'jobBacklog')) return this.get(trigger);
+    return onlyOne(trigger, await this.#client.read('triggerToStart', trigger, STRONG));
   }
 
   pause(
@@ -282,7 +288,7 @@ function withWatcher(definition: TriggerDefinition, node: string): TriggerDefini
   return { ...definition, on: { ...on, files: { ...on.files, node: on.files.node || node } } };
 }
 
-function onlyOne(trigger: string, found: readonly TriggerView[]): TriggerView {
+function onlyOne<T extends TriggerToStart>(trigger: string, found: readonly T[]): T {
   const quoted = JSON.stringify(trigger.slice(0, NAME_LENGTH_MAX));
   if (found.length === 1) return found[0]!;
   if (found.length === 0)

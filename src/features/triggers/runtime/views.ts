@@ -1,18 +1,18 @@
-/** Answers the queries `triggers` and `trigger`. */
+/** Answers the queries `triggers`, `trigger` and `triggerToStart`. */
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
-import { findRun } from '../../../core/cell/state/accessors.ts';
+import { findRun, liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
-import { isBackfilled, occasionKey, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
+import { isBackfilled, occasionKey } from '../../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { decodeValue } from '../../../core/cell/tables/values.ts';
 import { progressOf } from '../core/occasions/progress.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
-import type { RunId } from '../../../core/lib/ids.ts';
 import type { Occasion, SkipReason } from '../../../records/automation/trigger.ts';
 import type {
   TriggerOccasion,
   TriggerSummary,
+  TriggerToStart,
   TriggerView,
 } from '../../../runtime/api/triggers.ts';
 import { repositoryView } from '../../repositories/runtime/views.ts';
@@ -54,38 +54,50 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
 
 export function listTriggers(state: CellState): TriggerSummary[] {
   const { rows } = state.tables.triggers;
-  const live = liveRuns(state);
   return [...rows.keys()]
     .sort()
-    .flatMap((name) => rows.get(name)!.map((row) => summaryOf(state, name, row, live)));
+    .flatMap((name) => rows.get(name)!.map((row) => summaryOf(state, name, row)));
 }
 
 /** Returns the triggers with a name, or else the one with this ID. */
-export function findTriggers(state: CellState, wanted: string): TriggerView[] {
+function findRows(state: CellState, wanted: string): { name: string; row: Row }[] {
   const { rows } = state.tables.triggers;
-  const found =
+  return (
     rows.get(wanted)?.map((row) => ({ name: wanted, row })) ??
     [...rows].flatMap(([name, all]) =>
       all.filter(({ id }) => id === wanted).map((row) => ({ name, row })),
-    );
-  const live = liveRuns(state);
-  return found.map(({ name, row }) => ({
-    ...summaryOf(state, name, row, live),
+    )
+  );
+}
+
+export function findTriggers(state: CellState, wanted: string): TriggerView[] {
+  return findRows(state, wanted).map(({ name, row }) => ({
+    ...summaryOf(state, name, row),
     spec: decodeStoredRun(triggerValueOf(row.versions[0]).spec)!,
     history: progressOf(state, row.id).history.map((entry) => occasionView(state, row, entry)),
   }));
 }
 
-type LiveRuns = ReadonlyMap<string, readonly { readonly runId: RunId }[]>;
-
-function liveRuns({ runs }: CellState): LiveRuns {
-  return Map.groupBy(
-    [...runs.values()].filter((run) => !isRunFinal(run.phase) && !isBackfilled(run)),
-    triggerIdOf,
-  );
+export function findTriggersToStart(state: CellState, wanted: string): TriggerToStart[] {
+  return findRows(state, wanted).map(({ name, row }) => {
+    const [version] = row.versions;
+    const value = triggerValueOf(version);
+    return {
+      ...value,
+      name,
+      id: row.id,
+      version: version.id,
+      sameName: othersNamed(state, name, row),
+      spec: decodeStoredRun(value.spec)!,
+    };
+  });
 }
 
-function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): TriggerSummary {
+function othersNamed({ tables }: CellState, name: string, row: Row): string[] {
+  return tables.triggers.rows.get(name)!.flatMap(({ id }) => (id === row.id ? [] : id));
+}
+
+function summaryOf(state: CellState, name: string, row: Row): TriggerSummary {
   const [version, ...conflicts] = row.versions;
   const { spec: _spec, ...value } = triggerValueOf(version);
   const { firedUpTo, history, succeededAt } = progressOf(state, row.id);
@@ -102,13 +114,15 @@ function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): Tr
       ? { ...decodeValue('triggerPauses', pause.versions[0].value)!, at: pause.at }
       : null,
     conflicts: conflicts.map((one) => ({ version: one.id, by: triggerValueOf(one).by })),
-    sameName: state.tables.triggers.rows.get(name)!.flatMap(({ id }) => (id === row.id ? [] : id)),
+    sameName: othersNamed(state, name, row),
     firedUpTo,
     lastFired: view(history.find(({ outcome }) => outcome === 'fired')),
     last: view(history[0]),
     ...(succeededAt !== undefined && { succeededAt }),
     ...(value.on.schedule.length > 0 && pause === undefined && failingView(state, row, history)),
-    liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
+    liveRuns: liveRunsWith(state, `trigger ${row.id}`)
+      .filter((run) => !isBackfilled(run))
+      .map(({ runId }) => runId),
     ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
     ...(value.on.repository && { repository: repositoryView(state, row) }),
     ...problemView(state, row.id),

@@ -1,6 +1,6 @@
 /** Answers the queries of the nodes that watch directories, and describes them for a trigger's view. */
 import type { CellState } from '../../../core/cell/state/state.ts';
-import { holdCapacity, liveRunsOf } from '../../../core/cell/state/trigger-runs.ts';
+import { holdCapacity, liveRunsOf, fillsTrigger } from '../../../core/cell/state/trigger-runs.ts';
 import { isTriggerPaused, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { hasSeen, seenCount } from '../core/seen-files.ts';
 import { fileTriggers, watcherProblemOf, watchersOf } from '../core/watchers.ts';
@@ -70,11 +70,10 @@ export function fileAdmission(
   const count = seenCount(state, row.id);
   const { overlap } = triggerValueOf(row.versions[0]).on;
   const liveMax = overlap === 'skip' ? 1 : LIVE_RUNS_PER_TRIGGER_MAX;
-  const free = Math.min(
-    liveMax - liveRunsOf(state, row.id).length,
-    SEEN_FILES_MAX - count,
-    holdCapacity(state, row.id),
+  const live = liveRunsOf(state, row.id).filter(
+    (run) => overlap === 'skip' || fillsTrigger(state, run),
   );
+  const free = Math.min(liveMax - live.length, SEEN_FILES_MAX - count, holdCapacity(state, row.id));
   const capacity = isTriggerPaused(state, row.id) ? 0 : Math.max(0, free);
   return { seen, seenCount: count, capacity };
 }

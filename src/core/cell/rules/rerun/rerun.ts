@@ -49,6 +49,7 @@ import { isSkippedOffline } from '../../state/lists/node-lists.ts';
 import { ancestorsOfAll } from '../../waits/status.ts';
 import { hasRowCondition } from '../../spec/lists/rows.ts';
 import { lackingNeed } from '../../state/lists/same-row.ts';
+import { changed } from '../../../../records/level.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -182,10 +183,12 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
     oneCopy: _oneCopy,
     watched: _watched,
     delivers: _delivers,
+    debounce: _debounce,
     ...same
   } = spec;
   const rest = {
     ...same,
+    modules: changed(spec.modules, withoutDelay),
     ...(command.keepFailed === true && { keepFailed: true }),
     ...(command.noCache === true && { noCache: true }),
   };
@@ -205,6 +208,13 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
     ...(ignored.length > 0 && { ignored }),
   };
   return { ...rest, resumes: { run: resumes.run, modules: [], stale } };
+}
+
+/** The module stays, because a rerun pairs its modules with the earlier ones by position. */
+function withoutDelay(module: ModuleSpec): ModuleSpec {
+  const { wait } = module;
+  if (wait?.isDelay !== true) return module;
+  return { ...module, durationMs: 0, wait: { ...wait, durationMs: 0 } };
 }
 
 interface Earlier {

@@ -6,6 +6,7 @@ import { assert } from '../../../lib/assert.ts';
 import { SOURCE_BYTES_MAX, SOURCES_BYTES_MAX } from '../../spec/limits.ts';
 import { editRun } from '../mutate.ts';
 import type { CellState, RunRecord } from '../state.ts';
+import { supports } from '../../spec/level.ts';
 
 /**
  * Stores a finishing run's full spec, and evicts the oldest specs if needed. Call it before the
@@ -17,24 +18,37 @@ export function keepSource(state: CellState, run: RunRecord, spec = run.spec): v
   editRun(state, run).source = source;
   addSource(state, run);
   while (state.sourceBytes > SOURCES_BYTES_MAX) {
-    const oldest = oldestOf(state);
+    const oldest = nextEvicted(state);
     dropSource(state, oldest);
     editRun(state, oldest).source = null;
   }
 }
 
 /**
- * Returns the earliest finished run that has a stored spec. The lower run number breaks ties. All
- * stored specs are scanned, because imported runs arrive in any order.
+ * Returns the earliest finished run that has a stored spec. Failed runs are the ones that users
+ * rerun, so they are spared while they take less than half of the budget. All stored specs are
+ * scanned, because imported runs arrive in any order.
  */
-function oldestOf({ sources }: CellState): RunRecord {
-  let oldest: RunRecord | undefined;
+function nextEvicted({ sources, level }: CellState): RunRecord {
+  let failed: RunRecord | undefined;
+  let other: RunRecord | undefined;
+  let failedBytes = 0;
   for (const run of sources.values()) {
-    const by = oldest === undefined ? -1 : run.finishedAt - oldest.finishedAt;
-    if (by < 0 || (by === 0 && run.number < oldest!.number)) oldest = run;
+    if (run.phase === 'failed') {
+      failed = earlierOf(run, failed);
+      failedBytes += run.source?.length ?? 0;
+    } else other = earlierOf(run, other);
   }
+  const isSpared = supports(level, 'failedSpecsLast') && failedBytes < SOURCES_BYTES_MAX / 2;
+  const oldest = failed === undefined || isSpared ? other : earlierOf(failed, other);
   assert(oldest !== undefined, 'stored specs must exist while their size is over the limit');
   return oldest;
+}
+
+/** The lower run number breaks ties. */
+function earlierOf(run: RunRecord, other: RunRecord | undefined): RunRecord {
+  if (other === undefined) return run;
+  return (run.finishedAt - other.finishedAt || run.number - other.number) < 0 ? run : other;
 }
 
 export function addSource(state: CellState, run: RunRecord): void {

@@ -1,0 +1,67 @@
+/** The options of a job, as a request carries them. Every bundle of tasks includes this file. */
+import { optionError } from '../../errors.ts';
+import { NAME_LENGTH_MAX, PARALLEL_MAX } from '../../records/limits.ts';
+import { DURATION_FORM, parseDuration } from '../text/units.ts';
+
+export const jobOptionNames = ['delay', 'debounce', 'mutex', 'limit'] as const;
+
+const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
+
+export interface JobFields {
+  /** A duration, or an ISO 8601 time with its offset. */
+  readonly delay?: string;
+  readonly debounce?: string;
+  readonly mutex?: string;
+  readonly limit?: { readonly key: string; readonly max: number };
+}
+
+/**
+ * Checks and copies the options of a job, and leaves out any others.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function jobFields(options: Partial<Record<keyof JobFields, unknown>>): JobFields {
+  const { delay, debounce, mutex, limit } = options;
+  if (debounce !== undefined && delay === undefined)
+    throw optionError(
+      'debounce',
+      "`debounce` is a key and needs a `delay`, as in { debounce: 'page-7', delay: '30s' }",
+    );
+  return {
+    ...(delay !== undefined && { delay: checkedDelay(delay) }),
+    ...(debounce !== undefined && { debounce: checkedName('debounce', debounce) }),
+    ...(mutex !== undefined && { mutex: checkedName('mutex', mutex) }),
+    ...(limit !== undefined && { limit: checkedLimit(limit) }),
+  };
+}
+
+function checkedDelay(delay: unknown): string {
+  const text: unknown = delay instanceof Date ? delay.toJSON() : delay;
+  if (typeof text === 'string' && (parseDuration(text) !== undefined || isTime(text))) return text;
+  if (typeof delay === 'number')
+    throw optionError('delay', `\`delay\` needs a unit, as in '${delay}ms' or '${delay}s'`);
+  throw optionError('delay', `\`delay\` must be a valid Date, or ${DURATION_FORM}`);
+}
+
+function isTime(text: string): boolean {
+  return ISO_TIME.test(text) && !Number.isNaN(Date.parse(text));
+}
+
+function checkedName(option: string, name: unknown): string {
+  const isLine = typeof name === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(name);
+  if (isLine && name.length <= NAME_LENGTH_MAX) return name;
+  throw optionError(
+    option,
+    `\`${option}\` must be a string of 1 to ${NAME_LENGTH_MAX} characters on one line`,
+  );
+}
+
+function checkedLimit(limit: unknown): NonNullable<JobFields['limit']> {
+  const { key, max, ...others } = (limit ?? {}) as Record<string, unknown>;
+  const isCount = typeof max === 'number' && Number.isInteger(max) && max >= 1;
+  if (isCount && max <= PARALLEL_MAX && Object.keys(others).length === 0)
+    return { key: checkedName('limit.key', key), max };
+  throw optionError(
+    'limit',
+    `\`limit\` must be { key, max }, where max is the number of jobs that run at once, from 1 to ${PARALLEL_MAX}`,
+  );
+}

@@ -1,0 +1,97 @@
+/** Applies the options of a job to its compiled run: in the client for `submit`, in a node for `trigger`. */
+import { anyRequires } from '../../core/cell/spec/matching.ts';
+import { modulePolicy } from '../../core/cell/spec/policy.ts';
+import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
+import type { Limit, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
+import { Hasher } from '../../core/lib/hash.ts';
+import { formatDuration } from '../../core/text/duration.ts';
+import { optionError } from '../../errors.ts';
+import { JOB_DELAY_MS_MAX } from '../limits.ts';
+import { parseDuration } from '../text/units.ts';
+import type { JobFields } from './job-fields.ts';
+
+/** No task has a space in its name. */
+const DELAY_MODULE = 'job delay';
+
+interface Start {
+  /** The name of the trigger or the task. A `debounce` key applies within it. */
+  readonly name: string;
+  readonly now: number;
+}
+
+/**
+ * @returns The same object if there are no options.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function withJobOptions(spec: RunSpec, options: JobFields, { name, now }: Start): RunSpec {
+  if (Object.keys(options).length === 0) return spec;
+  checkTakesOptions(spec, options);
+  const task = submittedTaskOf(spec)!;
+  const { delay, debounce, mutex, limit } = options;
+  const limits = [mutex === undefined ? [] : { key: mutex, max: 1 }, limit ?? []].flat();
+  const modules = spec.modules.map((one) => (one === task ? withLimits(task, limits) : one));
+  return {
+    ...spec,
+    modules: delay === undefined ? modules : delayed(modules, delayMsOf(spec, delay, now)),
+    ...(debounce !== undefined && {
+      debounce: new Hasher().text(task.action.sourceName).text(name).text(debounce).hex(),
+    }),
+  };
+}
+
+/** @throws SkeinError OPTION_INVALID if there are options, but the run is not that of a task */
+export function checkTakesOptions(spec: RunSpec, options: JobFields): void {
+  const [option] = Object.keys(options);
+  if (option === undefined || submittedTaskOf(spec) !== undefined) return;
+  throw optionError(
+    option,
+    `\`${option}\` is an option of tasks, but ${spec.name} is a pipeline; use \`wait\`, \`mutex\` or \`limit\` in its file`,
+  );
+}
+
+/** A job can tighten a limit of its task, but not loosen it. */
+function withLimits(task: ModuleSpec, added: readonly Limit[]): ModuleSpec {
+  if (added.length === 0) return task;
+  const policy = modulePolicy(task);
+  const maxByKey = new Map<string, number>();
+  for (const { key, max } of [...policy.limits, ...added])
+    maxByKey.set(key, Math.min(max, maxByKey.get(key) ?? max));
+  const limits = Array.from(maxByKey, ([key, max]) => ({ key, max }));
+  return { ...task, policy: { ...policy, limits } };
+}
+
+function delayMsOf({ deadlineMs = Infinity }: RunSpec, delay: string, now: number): number {
+  const ms = parseDuration(delay) ?? Math.max(0, Date.parse(delay) - now);
+  if (ms > JOB_DELAY_MS_MAX)
+    throw optionError(
+      'delay',
+      `\`delay\` is ${formatDuration(ms)}, but the limit is ${formatDuration(JOB_DELAY_MS_MAX)}; keep later jobs in your database, and start them from a schedule`,
+    );
+  if (ms >= deadlineMs)
+    throw optionError(
+      'delay',
+      `\`delay\` is ${formatDuration(ms)}, so the job would miss its \`deadline\` of ${formatDuration(deadlineMs)}, which includes the delay`,
+    );
+  return ms;
+}
+
+/** Appends a wait, and makes the first modules come after it. */
+function delayed(modules: readonly ModuleSpec[], durationMs: number): ModuleSpec[] {
+  const after = [modules.length];
+  const wait: ModuleSpec = {
+    name: DELAY_MODULE,
+    needs: [],
+    action: { type: 'run', command: 'false' },
+    env: {},
+    requires: { ...anyRequires, cpu: 0 },
+    timeoutMs: 0,
+    retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
+    effectful: false,
+    durationMs,
+    wait: { kind: 'duration', event: '', durationMs, message: '', isDelay: true },
+  };
+  return [
+    ...modules.map((one) => (one.needs.length === 0 ? { ...one, needs: after, after } : one)),
+    wait,
+  ];
+}
