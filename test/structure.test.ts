@@ -45,7 +45,7 @@ const layers = {
       ' ',
     ),
   'src/pipeline':
-    'text shell expressions params fields git files python reusable check print tables compile placement'.split(
+    'text shell expressions params fields git files python reusable check print tables compile placement jobs'.split(
       ' ',
     ),
 };

@@ -20,6 +20,11 @@ import { installedPlugins } from './files/bundles/npm/installed-plugins.ts';
 
 /** @throws SkeinError PIPELINE_INVALID, BUNDLE_FAILED */
 export async function importPipelineScript(file: string): Promise<DefinedPipeline> {
+  return findDefinition(await importScript(file), file);
+}
+
+/** Returns the exports of a file. */
+export async function importScript(file: string): Promise<Record<string, unknown>> {
   const absolute = path.resolve(file);
   if (!(await isFile(absolute))) refuseFile(file, 'no such file');
   const code = await bundleScript(absolute);
@@ -27,10 +32,7 @@ export async function importPipelineScript(file: string): Promise<DefinedPipelin
   try {
     const target = path.join(folder, 'pipeline.mjs');
     await writeFile(target, code);
-    return await findDefinition(
-      (await importMapped(target, file)) as Record<string, unknown>,
-      file,
-    );
+    return (await importMapped(target, file)) as Record<string, unknown>;
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
@@ -163,7 +165,7 @@ async function findDefinition(
   if (tasks.length > 0)
     refuseFile(
       file,
-      `the file does not say which task to run; add \`export default NAME\` with one of ${tasks.join(', ')}`,
+      `the file does not say which task to run; add \`export default NAME\` with one of ${tasks.join(', ')}, or write ${path.basename(file)}#NAME. \`skein trigger add --all\` adds every task`,
     );
   const names = Object.keys(exports);
   const hint = names.length === 0 ? 'the file exports nothing' : `it exports ${names.join(', ')}`;

@@ -18,6 +18,7 @@ import { readText, readValue, type InputEntry, type InputNode } from './text/inp
 import { NOWHERE, Problems, refuseFile } from './text/problems.ts';
 import { WorkLimit } from './work-limit.ts';
 import { baseDirectory, currentBoundary, readFile, stat } from './disk.ts';
+import { exportedTask, parseTaskPath } from './exported-tasks.ts';
 
 export interface PipelineText {
   /** The pipeline in YAML or JSON. */
@@ -115,6 +116,9 @@ interface Place {
 }
 
 async function loadFile(name: string): Promise<Pipeline> {
+  const named = currentBoundary() === undefined ? parseTaskPath(name) : undefined;
+  if (named !== undefined && !(await isFile(name)))
+    return loadPipeline((await exportedTask(named.file, named.task)).pipeline);
   const file = await findFile(name);
   const place = { file, directory: path.dirname(path.resolve(baseDirectory(), file)) };
   if (scriptPattern.test(file) && currentBoundary() !== undefined)

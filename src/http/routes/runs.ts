@@ -33,6 +33,9 @@ import { notImplemented } from '../server/problem.ts';
 import { hasSameModules, outdatedRun } from '../../io/submissions/share-reruns.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
 import { withRun } from '../views/lazy-reads.ts';
+import { withLimitsOf } from '../../pipeline/jobs/with-job-options.ts';
+import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 
 const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })
@@ -138,12 +141,11 @@ export const runOperations = [
           services,
         ),
       );
-      if (
-        outdated &&
-        !hasSameModules(outdated.spec, 'bytes' in spec ? decodeSpec(spec.bytes) : spec)
-      )
-        throw outdated.refusal;
-      return accepted(reply, await services.api.submit(spec, submission));
+      const decoded = (): RunSpec => ('bytes' in spec ? decodeSpec(spec.bytes) : spec);
+      if (outdated && !hasSameModules(outdated.spec, decoded())) throw outdated.refusal;
+      const task = submittedTaskOf(outdated?.spec ?? (await services.api.spec(run)));
+      const again = task === undefined ? spec : withLimitsOf(task, decoded());
+      return accepted(reply, await services.api.submit(again, submission));
     },
   }),
   operation('DELETE /api/v1/runs/{run}', {

@@ -49,6 +49,15 @@ export function checkTakesOptions(spec: RunSpec, options: JobFields): void {
   );
 }
 
+/** Gives a job that was compiled again the `mutex` and `limit` of the one that it repeats. */
+export function withLimitsOf(earlier: ModuleSpec, spec: RunSpec): RunSpec {
+  const { limits } = modulePolicy(earlier);
+  const modules = spec.modules.map((one) =>
+    one.name === earlier.name ? withLimits(one, limits) : one,
+  );
+  return { ...spec, modules };
+}
+
 /** A job can tighten a limit of its task, but not loosen it. */
 function withLimits(task: ModuleSpec, added: readonly Limit[]): ModuleSpec {
   if (added.length === 0) return task;

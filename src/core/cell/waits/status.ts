@@ -51,13 +51,15 @@ export function isDelay(module: ModuleRecord): boolean {
   return waitOf(module)?.isDelay === true;
 }
 
-/** Returns the module for a job's `delay`, unless that has ended. */
-export function pendingDelayOf(run: RunRecord): ModuleRecord | undefined {
-  return waitsOf(run).find((module) => isDelay(module) && !isFinal(module.phase));
+/** Whether a run is a job whose `delay` has not ended. */
+export function isDelayed(run: RunRecord): boolean {
+  return waitsOf(run).some((module) => isDelay(module) && !isFinal(module.phase));
 }
 
-export function isDelayed(run: RunRecord): boolean {
-  return pendingDelayOf(run) !== undefined;
+/** Returns the log time at which a job's `delay` ends, or 0 if it has none. */
+export function dueAt(run: RunRecord): number {
+  const delay = waitsOf(run).find(isDelay);
+  return delay === undefined ? 0 : elapsesAt(delay);
 }
 
 /** Returns the positions of a module's direct and indirect dependencies. */

@@ -31,6 +31,9 @@ interface CopyRecord {
   readonly pipeline: string;
   /** The absolute path of the pipeline file. */
   readonly file: string;
+  /** The task in that file, unless the trigger was added as its default export. */
+  readonly task: string | undefined;
+  readonly isOneOfAll: boolean | undefined;
   /** The options of `trigger add`, unless they cannot be repeated. */
   readonly options: string | undefined;
   /** The working directory of `trigger add`, if it had parameters, which may be relative paths. */
@@ -38,7 +41,9 @@ interface CopyRecord {
   readonly copies: readonly CopiedFile[];
 }
 
-type AddFlags = ParamFlags & {
+export type AddFlags = ParamFlags & {
+  readonly name?: string | undefined;
+  readonly all?: boolean | undefined;
   readonly id?: string | undefined;
   readonly skipUnplaceable?: boolean | undefined;
 };
@@ -80,6 +85,7 @@ export class CopiedFiles {
     { origin, modules }: Pipeline,
     trigger: TriggerJson,
     flags: AddFlags,
+    exported?: { readonly file: string; readonly task: string },
   ): Promise<string> {
     const file = resolve(io.cwd, origin.file);
     const functions = modules.flatMap(({ action }) =>
@@ -96,7 +102,9 @@ export class CopiedFiles {
     const record: CopyRecord = {
       version: trigger.version,
       pipeline: trigger.pipeline,
-      file,
+      file: resolve(io.cwd, exported?.file ?? file),
+      task: exported?.task,
+      isOneOfAll: flags.all,
       options: optionsOf(trigger, flags),
       directory: paramOptionsOf(flags) === '' ? undefined : io.cwd,
       copies,
@@ -136,11 +144,15 @@ export function localOrigin(
 ): { file: string; triggerUpdate?: string } | undefined {
   const record = currentRecord(io, trigger);
   if (record === undefined) return undefined;
-  const file = relative(io.cwd, record.file);
+  const file = relative(io.cwd, pipelinePath(record));
   const params = paramOptionsOf(flags);
   if (record.options === undefined || params === undefined) return { file };
   const run = `skein trigger run ${shellQuote(trigger.name)}${params}`;
   return { file, triggerUpdate: `${addCommand(io, trigger, record)} && ${run}` };
+}
+
+function pipelinePath({ file, task }: CopyRecord): string {
+  return task === undefined ? file : `${file}#${task}`;
 }
 
 function currentRecord(io: CliIo, trigger: TriggerSummaryJson): CopyRecord | undefined {
@@ -172,6 +184,7 @@ function optionsOf({ name, pipeline }: TriggerJson, flags: AddFlags): string | u
   if (params === undefined) return undefined;
   return [
     name === pipeline ? '' : ` --name ${shellQuote(name)}`,
+    flags.all === true ? ' --all' : '',
     flags.id === undefined ? '' : ` --id ${shellQuote(flags.id)}`,
     flags.skipUnplaceable === true ? ' --skip-unplaceable' : '',
     params,
@@ -188,7 +201,8 @@ function paramOptionsOf({ param = [], paramsFile }: ParamFlags): string | undefi
 }
 
 function addCommand({ cwd }: CliIo, { name }: TriggerSummaryJson, record: CopyRecord): string {
-  const { pipeline, file, options, directory = cwd } = record;
+  const { pipeline, options, directory = cwd } = record;
+  const file = record.isOneOfAll === true ? record.file : pipelinePath(record);
   if (options === undefined) return updateTriggerCommand(name, pipeline, relative(cwd, file));
   const add = `skein trigger add ${shellQuoteFile(relative(directory, file))}${options}`;
   return directory === cwd ? add : `(cd ${shellQuoteFile(relative(cwd, directory))} && ${add})`;

@@ -109,7 +109,8 @@ function paramNotes(before: TriggerJson, after: TriggerJson): string[] {
 
 function earlierRunNotes(before: TriggerJson, { on, liveRuns }: TriggerJson): string[] {
   if (on.repository !== undefined) return [];
-  const runs = liveRuns.filter((run) => before.liveRuns.includes(run));
+  const earlier = new Set(before.liveRuns);
+  const runs = liveRuns.filter((run) => earlier.has(run));
   const ids = runs.map((run) => parseRunId(run).short);
   const overlap = on.overlap === 'default' && on.schedule.length > 0 ? 'skip' : on.overlap;
   if (ids.length === 0 || (overlap !== 'skip' && overlap !== 'queue')) return [];

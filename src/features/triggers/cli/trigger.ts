@@ -1,26 +1,15 @@
 /** `skein trigger`: manages schedules and other triggers. The compiler is imported on demand. */
-import { resolve } from 'node:path';
-import {
-  PIPELINE_ARGUMENT,
-  loadSource,
-  pipelineSource,
-  printDetached,
-} from '../../../cli/commands/run.ts';
-import { sendSpec } from '../../../client/submission/post-run.ts';
+import { PIPELINE_ARGUMENT, printDetached } from '../../../cli/commands/run.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
-import { SkeinError, isSkeinError } from '../../../errors.ts';
+import { SkeinError, usageError } from '../../../errors.ts';
 import type { TriggerJson } from '../http/trigger-views.ts';
-import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import type { Client } from '../../../client/client.ts';
 import { checkLogs, followOptionsOf, followRun } from '../../../cli/client/following/follow.ts';
 import { line, type CliIo } from '../../../cli/io.ts';
 import { oneLine } from '../../../cli/output/format.ts';
 import { isHumanReadable } from '../../../cli/output/output.ts';
-import { unplaceableWarnings } from '../../../cli/output/unplaceable-lines.ts';
 import { givenParams } from '../../../cli/params.ts';
 import { backfillCommand, latestBackfillText } from './backfill.ts';
-import { changeNotes, nameTaken, outcomeText, triggerBefore } from './trigger-changes.ts';
 import {
   addRepository,
   fetchingWriter,
@@ -30,10 +19,9 @@ import {
 import { describeTrigger, nextSentence, skipSentence, triggerColumns } from './trigger-text.ts';
 import { defineCommand } from '../../../cli/command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../../cli/options.ts';
-import { olderNodeWarnings } from '../../../cli/client/submission/older-nodes.ts';
 import { uploading } from '../../../cli/client/submission/uploading.ts';
 import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
-import { CopiedFiles, localOrigin, warnOfEdits } from './copied-files.ts';
+import { localOrigin, warnOfEdits } from './copied-files.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 const SCHEDULE_HELP =
@@ -52,11 +40,13 @@ const add = defineCommand({
   examples: [
     ['Register a pipeline', 'skein trigger add backup.yaml'],
     ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
+    ['Deploy all tasks of a file', 'skein trigger add jobs.ts --all'],
     ['Follow a repository', 'skein trigger add --repo https://github.com/team/app.git'],
   ],
   options: {
     '--name <name>':
       "Set the trigger's name; the default is that of the pipeline or the repository",
+    '--all': 'Add each task that a TypeScript file exports, under its own name',
     '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
     '--skip-unplaceable':
       'Skip the modules and matrix items that no node of the cluster can run now, instead of waiting',
@@ -65,56 +55,16 @@ const add = defineCommand({
     ...writeOptions,
   },
   async run(session, file) {
+    if (file === undefined && session.flags.all === true)
+      throw usageError(
+        '--all needs a file of tasks',
+        'For example: skein trigger add jobs.ts --all',
+      );
     if (file === undefined) return addRepository(session);
-    const { io, client, write, flags, print } = session;
-    refuseRepositoryOptions(flags);
-    const pipeline = await loadSource(io, await pipelineSource(io, file, flags));
-    const { name = pipeline.name, id } = flags;
-    checkTriggerName(name);
-    const given = await givenParams(flags, io);
-    const [{ compileRegistration }, { runWarnings }, { reviewRegistration }] = await Promise.all([
-      import('../../../pipeline/compile/registration.ts'),
-      import('../../../pipeline/check/warnings.ts'),
-      import('./review-registration.ts'),
-    ]);
-    const before = await triggerBefore(client, name, id);
-    if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
-    const doubts: string[] = [];
-    const copied = new CopiedFiles();
-    const compiled = await uploading(io, client, (place, meter) =>
-      compileRegistration(pipeline, given, {
-        place: copied.watching(place),
-        directory: io.cwd,
-        onSource: (progress) => meter.source(progress),
-        onDoubt: (doubt) => void doubts.push(doubt),
-      }),
-    );
-    const registration = await reviewRegistration(client, compiled, {
-      name,
-      isSkipping: flags.skipUnplaceable === true,
-      warn: (warning) => line(io.stderr, `warning: ${oneLine(warning)}`),
-    });
-    for (const warning of unplaceableWarnings(registration.spec)) line(io.stderr, warning);
-    doubts.push(...(await olderNodeWarnings(client, registration.spec)));
-    for (const doubt of runWarnings(registration.spec, doubts))
-      line(io.stderr, `warning: ${doubt}`);
-    const path =
-      file === '-'
-        ? undefined
-        : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
-    const added = await sendSpec(registration.spec, (spec) => {
-      const body = { name, id, ...registration, spec };
-      return write('POST /api/v1/triggers', { body: { ...body, path } }).catch((error: unknown) => {
-        // An older node does not record the path.
-        if (!isSkeinError(error) || !/Unrecognized key.*"path"/.test(error.message)) throw error;
-        return write('POST /api/v1/triggers', { body });
-      });
-    });
-    const lines = [`${outcomeText(before, added)}. ${nextSentence(added)}`];
-    if (file !== '-') lines.push(await copied.save(io, pipeline, added, flags));
-    print(added, name, lines.join('\n'));
-    for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
-    await warnOfDayRule(io, added);
+    refuseRepositoryOptions(session.flags);
+    const { addAllTasks, addFile } = await import('./add-file.ts');
+    const added = await (session.flags.all === true ? addAllTasks : addFile)(session, file);
+    for (const trigger of added) await warnOfDayRule(session.io, trigger);
   },
 });
 

@@ -12,7 +12,7 @@ import {
   refOf,
   fillsTrigger,
 } from '../../../core/cell/state/trigger-runs.ts';
-import { isApproval, openWaitsOf } from '../../../core/cell/waits/status.ts';
+import { isApproval, openWaitsOf, dueAt } from '../../../core/cell/waits/status.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 
 /** Time for which a pause, an approval or a slow run may hold up a trigger. @limit triggers */
@@ -86,7 +86,8 @@ function whyHeldUp(
 
 /** A run that a user has paused, or that is at a `wait` module, is idle on purpose. */
 function whyIdle(run: RunRecord, now: number): string | undefined {
-  if (now - run.submittedAt < STUCK_RUN_AGE_MS || !isIdle(run)) return undefined;
+  if (now - Math.max(run.submittedAt, dueAt(run)) < STUCK_RUN_AGE_MS || !isIdle(run))
+    return undefined;
   if (run.paused !== null || openWaitsOf(run).length > 0) return undefined;
   return `run ${run.shortId} is over a day old, and none of its modules is running; see \`skein runs view ${run.shortId}\``;
 }
@@ -94,11 +95,11 @@ function whyIdle(run: RunRecord, now: number): string | undefined {
 /** Nothing ends a module that hangs without a timeout, and with `overlap: allow` nothing waits for it. */
 function whyEndless(runs: readonly RunRecord[], now: number): string | undefined {
   const run = runs.find(
-    ({ startedAt, spec, modules }) =>
-      startedAt !== 0 &&
-      now - startedAt >= STUCK_RUN_AGE_MS &&
-      spec.deadlineMs === undefined &&
-      modules.some((module) => module.phase === 'claimed' && specOf(module).timeoutMs === 0),
+    (one) =>
+      one.startedAt !== 0 &&
+      now - Math.max(one.startedAt, dueAt(one)) >= STUCK_RUN_AGE_MS &&
+      one.spec.deadlineMs === undefined &&
+      one.modules.some((module) => module.phase === 'claimed' && specOf(module).timeoutMs === 0),
   );
   if (run === undefined) return undefined;
   return `run ${run.shortId} has been running for over a day without a time limit; see \`skein runs view ${run.shortId}\`, and set a \`timeout\` or a \`deadline\` if it may take that long`;

@@ -1,0 +1,133 @@
+/** `skein trigger add FILE`, for one pipeline or for all tasks of a file. This file has the compiler. */
+import { resolve } from 'node:path';
+import { olderNodeWarnings } from '../../../cli/client/submission/older-nodes.ts';
+import { uploading } from '../../../cli/client/submission/uploading.ts';
+import type { Session } from '../../../cli/command.ts';
+import { loadSource, pipelineSource } from '../../../cli/commands/run.ts';
+import { line } from '../../../cli/io.ts';
+import type { writeOptions } from '../../../cli/options.ts';
+import { oneLine } from '../../../cli/output/format.ts';
+import { unplaceableWarnings } from '../../../cli/output/unplaceable-lines.ts';
+import { givenParams } from '../../../cli/params.ts';
+import { sendSpec } from '../../../client/submission/post-run.ts';
+import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { isSkeinError, usageError } from '../../../errors.ts';
+import { runWarnings } from '../../../pipeline/check/warnings.ts';
+import { compileRegistration, type Registration } from '../../../pipeline/compile/registration.ts';
+import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
+import { exportedTasks, parseTaskPath } from '../../../pipeline/exported-tasks.ts';
+import { loadPipeline } from '../../../pipeline/load.ts';
+import type { Pipeline } from '../../../pipeline/model.ts';
+import type { TriggerJson } from '../http/trigger-views.ts';
+import { CopiedFiles, type AddFlags } from './copied-files.ts';
+import { reviewRegistration } from './review-registration.ts';
+import { changeNotes, nameTaken, outcomeText, triggerBefore } from './trigger-changes.ts';
+import { nextSentence } from './trigger-text.ts';
+
+type AddSession = Session<typeof writeOptions> & { readonly flags: AddFlags };
+
+/** A trigger that is compiled and whose files are uploaded. */
+interface Prepared {
+  readonly name: string;
+  readonly pipeline: Pipeline;
+  readonly before: TriggerJson | undefined;
+  readonly registration: Registration;
+  readonly copied: CopiedFiles;
+}
+
+export async function addFile(session: AddSession, file: string): Promise<TriggerJson[]> {
+  const { io, flags, print } = session;
+  const pipeline = await loadSource(io, await pipelineSource(io, file, flags));
+  const prepared = await prepare(session, pipeline);
+  const { name, before, copied } = prepared;
+  const added = await register(session, prepared, file);
+  const lines = [`${outcomeText(before, added)}. ${nextSentence(added)}`];
+  if (file !== '-') lines.push(await copied.save(io, pipeline, added, flags, parseTaskPath(file)));
+  print(added, name, lines.join('\n'));
+  for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
+  return [added];
+}
+
+/** Compiles every task before it registers any, so that a mistake in one deploys nothing. */
+export async function addAllTasks(session: AddSession, file: string): Promise<TriggerJson[]> {
+  const { io, flags, print } = session;
+  if (
+    (flags.name ?? flags.id ?? flags.param ?? flags.paramsFile ?? parseTaskPath(file)) !== undefined
+  )
+    throw usageError(
+      '--all cannot be combined with #TASK, --name, --id or parameters',
+      'To add one task with its own settings, run `skein trigger add FILE#TASK` without --all.',
+    );
+  const all: Prepared[] = [];
+  for (const { name, pipeline, losesEvents } of await exportedTasks(resolve(io.cwd, file))) {
+    if (losesEvents)
+      line(io.stderr, `warning: \`on\` does not start ${name}, which is not the default export`);
+    all.push(await prepare(session, await loadPipeline(pipeline)));
+  }
+  // New tasks go first, because the new code of the others may start them.
+  all.sort((a, b) => Number(a.before !== undefined) - Number(b.before !== undefined));
+  const triggers: TriggerJson[] = [];
+  const lines: string[] = [];
+  for (const prepared of all) {
+    const { name, pipeline, before, copied } = prepared;
+    const added = await register(session, prepared, file).catch((error: unknown) => {
+      const done = triggers.map((trigger) => trigger.name).join(', ') || 'none';
+      line(io.stderr, `The deployment stopped at ${name}. Deployed so far: ${done}.`);
+      throw error;
+    });
+    triggers.push(added);
+    const next = pipeline.on === undefined ? '' : ` ${nextSentence(added)}`;
+    lines.push(`${outcomeText(before, added)}.${next}`);
+    await copied.save(io, pipeline, added, flags, { file, task: name });
+    for (const note of before ? changeNotes(before, added) : [])
+      line(io.stderr, `${name}: ${note}`);
+  }
+  print({ triggers }, triggers.map(({ name }) => name).join('\n'), lines.join('\n'));
+  return triggers;
+}
+
+async function prepare({ io, client, flags }: AddSession, pipeline: Pipeline): Promise<Prepared> {
+  const { name = pipeline.name, id } = flags;
+  checkTriggerName(name);
+  const given = await givenParams(flags, io);
+  const before = await triggerBefore(client, name, id);
+  if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
+  const doubts: string[] = [];
+  const copied = new CopiedFiles();
+  const compiled = await uploading(io, client, (place, meter) =>
+    compileRegistration(pipeline, given, {
+      place: copied.watching(place),
+      directory: io.cwd,
+      onSource: (progress) => meter.source(progress),
+      onDoubt: (doubt) => void doubts.push(doubt),
+    }),
+  );
+  const registration = await reviewRegistration(client, compiled, {
+    name,
+    isSkipping: flags.skipUnplaceable === true,
+    warn: (warning) => line(io.stderr, `warning: ${oneLine(warning)}`),
+  });
+  for (const warning of unplaceableWarnings(registration.spec)) line(io.stderr, warning);
+  doubts.push(...(await olderNodeWarnings(client, registration.spec)));
+  for (const doubt of runWarnings(registration.spec, doubts)) line(io.stderr, `warning: ${doubt}`);
+  return { name, pipeline, before, registration, copied };
+}
+
+function register(
+  { io, write, flags: { id } }: AddSession,
+  { name, pipeline, registration }: Prepared,
+  file: string,
+): Promise<TriggerJson> {
+  const path =
+    file === '-'
+      ? undefined
+      : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
+  return sendSpec(registration.spec, (spec) => {
+    const body = { name, id, ...registration, spec };
+    return write('POST /api/v1/triggers', { body: { ...body, path } }).catch((error: unknown) => {
+      // An older node does not record the path.
+      if (!isSkeinError(error) || !/Unrecognized key.*"path"/.test(error.message)) throw error;
+      return write('POST /api/v1/triggers', { body });
+    });
+  });
+}
