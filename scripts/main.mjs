@@ -169,6 +169,7 @@ async function bundle() {
     plugins: [ownEsbuild],
     metafile: true,
   });
+  hideLazyImport();
   // A module may wait for the supervisor to start, so it shares no chunks with the node.
   const supervisor = await build({
     ...options,
@@ -208,6 +209,17 @@ async function bundle() {
     path.join(dist, 'index.js'),
     "import './supported.js';\nexport * from './library.js';\n",
   );
+}
+
+/**
+ * Keeps webpack and Turbopack from following the import in `src/tasks/load-lazy-parts.ts`. esbuild
+ * would remove the comment from the source.
+ */
+function hideLazyImport() {
+  const file = path.join(dist, 'tasks.js');
+  const parts = readFileSync(file, 'utf8').split(/import\(\s*(?=pathToFileURL)/);
+  if (parts.length !== 2) throw new Error(`${file} must have exactly one computed import`);
+  writeFileSync(file, parts.join('import(/* webpackIgnore: true */'));
 }
 
 /**

@@ -52,6 +52,7 @@ import { nobodyLooks } from '../scenarios/automation/nobody-looks.ts';
 import { notifiedApart } from '../scenarios/automation/notified-apart.ts';
 import { pinsApart } from '../scenarios/merged-runs/environments/pins-apart.ts';
 import { gpusApart } from '../scenarios/merged-runs/environments/gpus-apart.ts';
+import { childJobs } from '../scenarios/automation/child-jobs.ts';
 import { secretLimitsApart } from '../scenarios/automation/secret-limits-apart.ts';
 import { secretsApart } from '../scenarios/automation/secrets-apart.ts';
 import { idleCluster } from '../scenarios/membership/idle-cluster.ts';
@@ -170,6 +171,7 @@ export const cellDrills = {
   resumeApart,
   secretsApart,
   secretLimitsApart,
+  childJobs,
   pinsApart,
   gpusApart,
   crashingModule,

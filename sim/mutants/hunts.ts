@@ -290,6 +290,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'missing-secret-accepted', invariants: ['S66'], drill: 'secretsApart', seed: '1' },
   { mutant: 'removed-secret-returns', invariants: ['S67'], drill: 'secretsApart', seed: '1' },
   { mutant: 'reseal-counts-as-write', invariants: ['S68'], drill: 'secretsApart', seed: '1' },
+  { mutant: 'final-failure-retried', invariants: ['S230'], drill: 'childJobs', seed: '1' },
   { mutant: 'runner-trigger-trusted', invariants: ['S165'], drill: 'secretLimitsApart', seed: '1' },
   {
     mutant: 'claimed-trigger-trusted',

@@ -17,6 +17,7 @@ import {
   behaviourText,
   behaviourOf,
   listOutput,
+  FINAL_ATTEMPT_VARIABLE,
   MEMORY_VARIABLE,
   inputsSumOf,
   sumOf,
@@ -438,7 +439,7 @@ export class SimExecutor implements Executor {
   }
 
   #finish(running: Running, isGood: boolean): void {
-    const { spec, memory = 0 } = running.execution;
+    const { spec, attempt, memory = 0 } = running.execution;
     const isStarved = memory < Number(spec.env[MEMORY_VARIABLE] ?? 0);
     const ok = isGood && !isStarved;
     if (!this.#end(running, 'finished', ok && !hasUnstorableOutput(spec))) return;
@@ -470,6 +471,7 @@ export class SimExecutor implements Executor {
       values: ok ? heldValues(values) : failedValues(running.execution.fence),
       error,
       exitCode: ok ? 0 : 1,
+      ...(!ok && spec.env[FINAL_ATTEMPT_VARIABLE] === String(attempt) && { isFinal: true }),
       ...(Object.keys(files).length > 0 ? { files } : {}),
       ...(ok && spec.cache === true ? { unread: sum % (ALL_UNREAD + 1) } : {}),
       ...(text === '' ? this.#leaveLog(running) : { tail: text.slice(-TAIL_LENGTH_MAX) }),

@@ -78,6 +78,7 @@ import { pinsApart } from './merged-runs/environments/pins-apart.ts';
 import { gpusApart } from './merged-runs/environments/gpus-apart.ts';
 import { everyNode } from './scheduling/every-node.ts';
 import { everyNodeApart } from './merged-runs/foreach/every-node-apart.ts';
+import { childJobs } from './automation/child-jobs.ts';
 import { secretLimitsApart } from './automation/secret-limits-apart.ts';
 import { secretsApart } from './automation/secrets-apart.ts';
 import { namedNodeApart } from './scheduling/named-node-apart.ts';
@@ -253,6 +254,7 @@ export const scenarios: readonly Scenario[] = [
   resumeApart,
   secretsApart,
   secretLimitsApart,
+  childJobs,
   placementApart,
   namedNodeApart,
   loneStalls,

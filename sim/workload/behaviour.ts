@@ -99,6 +99,9 @@ export const UNIQUE_FILES_VARIABLE = 'UNIQUE_FILES';
 /** Environment variable with the size of an item's only output file, which is named after the item. */
 export const RESULT_BYTES_VARIABLE = 'RESULT_BYTES';
 
+/** Environment variable with the attempt whose failure is final. */
+export const FINAL_ATTEMPT_VARIABLE = 'FINAL_ATTEMPT';
+
 /** Environment variable that makes an item's output depend on its item alone. */
 export const ITEM_ONLY_VARIABLE = 'ITEM_ONLY';
 

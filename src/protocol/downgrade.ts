@@ -26,7 +26,8 @@ import { withOutputError } from './read-back.ts';
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(given: Command, level: number): Command {
   const reported = given.type === 'upload' ? atLevel(uploadValue, level)(given) : given;
-  const marked = supports(level, 'opaqueValues') ? reported : withPlainValues(reported);
+  const retried = supports(level, 'finalFailures') ? reported : withoutFinalFlags(reported);
+  const marked = supports(level, 'opaqueValues') ? retried : withPlainValues(retried);
   const parsed = supports(level, 'oneForm') ? marked : withoutMarks(marked);
   const command = supports(level, 'packs') ? parsed : withoutLargeValues(parsed);
   const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));
@@ -149,6 +150,17 @@ function resultWithoutLargeValues(item: ResultItem): ResultItem {
   if (bytes <= 2 * LEGACY_VALUES_PER_MODULE_BYTES_MAX) return item;
   const message = `the output values total ${bytes} bytes; the limit is ${LEGACY_VALUES_PER_MODULE_BYTES_MAX} until all nodes are upgraded`;
   return { ...item, outcome: withOutputError(outcome, message) };
+}
+
+/** Removes `isFinal` from results, which a node below level 9 cannot read. */
+export function withoutFinalFlags<M extends Command | WorkMessage>(message: M): M {
+  if (message.type !== 'results') return message;
+  const items = changed(message.items, (item: ResultItem) => {
+    if (item.outcome.isFinal === undefined) return item;
+    const { isFinal: _isFinal, ...outcome } = item.outcome;
+    return { ...item, outcome };
+  });
+  return items === message.items ? message : { ...message, items };
 }
 
 function withoutWriteId(command: Command): Command {

@@ -266,6 +266,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     cpuMs,
     outcome.inputsDiffered,
     outcome.keepsOrder,
+    outcome.isFinal,
   ];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
@@ -285,6 +286,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 14) fields.push(cpuMs ?? null);
   if (last >= 15) fields.push(outcome.inputsDiffered === true);
   if (last >= 16) fields.push(outcome.keepsOrder === true);
+  if (last >= 17) fields.push(outcome.isFinal === true);
   return fields;
 }
 
@@ -321,6 +323,7 @@ export function readOutcome(reader: Reader): Outcome {
   const cpuMs = reader.remaining === 0 ? null : reader.intOrNull();
   const inputsDiffered = reader.remaining > 0 && reader.boolean();
   const keepsOrder = reader.remaining > 0 && reader.boolean();
+  const isFinal = reader.remaining > 0 && reader.boolean();
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -342,6 +345,7 @@ export function readOutcome(reader: Reader): Outcome {
     ...(cpuMs === null ? {} : { cpuMs }),
     ...(inputsDiffered && { inputsDiffered }),
     ...(keepsOrder && { keepsOrder }),
+    ...(isFinal && { isFinal }),
   };
 }
 

@@ -5,6 +5,7 @@ import {
   messageAtLevel0,
   beforeLevel3,
   withoutPackages,
+  withoutFinalFlags,
   withoutIdempotencyKeys,
   withoutLogDetails,
   withoutMarks,
@@ -33,7 +34,8 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
  * @param level The recipient's protocol level (`Transport.levelOf`).
  */
 export function encodeWork(given: WorkMessage, level: number): Uint8Array {
-  const marked = supports(level, 'opaqueValues') ? given : withPlainValues(given);
+  const retried = supports(level, 'finalFailures') ? given : withoutFinalFlags(given);
+  const marked = supports(level, 'opaqueValues') ? retried : withPlainValues(retried);
   const parsed = supports(level, 'oneForm') ? marked : withoutMarks(marked);
   const message = supports(level, 'packs') ? parsed : withoutLargeValues(parsed);
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));

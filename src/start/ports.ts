@@ -15,6 +15,7 @@ import { describeUnsetOutputs } from '../pipeline/check/unset-values.ts';
 import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import { VERSION } from '../version.ts';
 import type { Basis } from './basis.ts';
+import type { StartChildJob } from '../ports/task-host.ts';
 
 /**
  * The maximum number of pooled processes for TypeScript modules. A host with more cores gets one
@@ -53,6 +54,7 @@ export async function openPorts(
     troubles,
   }: Basis,
   onClone: (address: string) => void,
+  startChildJob: StartChildJob,
 ): Promise<Ports> {
   const transport = await createTransport({
     privateKey,
@@ -92,6 +94,7 @@ export async function openPorts(
     observer,
     clock,
     registered,
+    startChildJob,
     confinement,
     nice,
     cgroups,
@@ -102,6 +105,7 @@ export async function openPorts(
     traceRatio: traces?.ratio,
     files: executorFileStore(blobStore, { crossesMounts: dirname(workDir) !== dataDir.path }),
     maxPooled: pooledMax(slots),
+    maxPooledWithFreeMemory: POOLED_MAX,
     maxLaunchers: launchersAllowed(slots),
   });
   opened.push(() => new Promise<void>((resolve) => executor.stop(resolve)));

@@ -59,8 +59,11 @@ async function assemble(
   const { dataDir, access, name } = basis;
   const { observer } = extras;
   const exit = Promise.withResolvers<NodeExit>();
-  const ports = await openPorts(basis, (address) =>
-    exit.resolve({ code: 1, error: clonedError(dataDir.path, address) }),
+  const ports: Ports = await openPorts(
+    basis,
+    (address) => exit.resolve({ code: 1, error: clonedError(dataDir.path, address) }),
+    // No task runs before the services have started.
+    (...request) => triggers.startChildJob(...request),
   );
   const { transport, blobStore } = ports;
   await nextTurn();

@@ -3,6 +3,7 @@ export { connect } from './client/connect.ts';
 export type * from './client/types.ts';
 export { defineTasks } from './define-tasks.ts';
 export { runLocally } from './local/run-locally.ts';
+export type * from './local/types.ts';
 export { TaskError } from './task-error.ts';
 export type {
   Artifact,
@@ -11,7 +12,6 @@ export type {
   ExecResult,
   InputOf,
   ItemContext,
-  LocalOptions,
   PipelineOptions,
   ResultOf,
   Task,

@@ -16,5 +16,6 @@ export async function loadLazyParts(): Promise<typeof LazyParts> {
       'This program is bundled, so it cannot compile tasks. Register the task with `skein trigger add FILE` and start it with `trigger`, or keep `skein` and your task files out of the bundle',
       { hint: '' },
     );
+  // The build marks this import with `webpackIgnore`.
   return (await import(pathToFileURL(file).href)) as typeof LazyParts;
 }

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ELEMENTS_OUTPUT } from '../core/text/task-elements.ts';
 import { SkeinError } from '../errors.ts';
-import { definePipeline, type DefinedPipeline } from '../pipeline/builder.ts';
-import { TASK_EXPORT } from '../pipeline/files/bundles/task-export.ts';
+import { definePipeline, type DefinedPipeline, type RetryEnd } from '../pipeline/builder.ts';
+import { FINAL_ERRORS_VARIABLE, TASK_EXPORT } from '../core/cell/spec/task-modules.ts';
 import { dependenciesOf, type TaskDefinition } from './definition.ts';
 import {
   INPUT_FILE,
@@ -22,6 +22,8 @@ export type InputForm = 'text' | 'file' | 'items';
 /** Unlike the default, `success()`, this condition holds after a dependency was skipped. */
 const NOTHING_FAILED = '!failure() && !cancelled()';
 const INPUT_EXPRESSION = `\${{ params.${INPUT_PARAM} }}`;
+/** Any other entry of `retry.never` is checked as a code. */
+const ERROR_NAME = /^(?!MODULE_)[\p{L}_$][\p{L}\d_$.: -]*$/u;
 const taskKeys = [
   'fn',
   'needs',
@@ -125,6 +127,7 @@ function commonKeys(task: TaskDefinition, layout: Layout, mode: Mode | undefined
   const needs = dependenciesOf(task);
   const after = task.after.filter((earlier) => !needs.includes(earlier));
   const envFiles = [pipeline['env-file'] ?? [], module['env-file'] ?? []].flat();
+  const { retry, finalErrors } = splitRetry(task);
   return {
     uses: `${relative(task.file)}#${TASK_EXPORT}`,
     needs: needs.map(({ name }) => name),
@@ -134,17 +137,39 @@ function commonKeys(task: TaskDefinition, layout: Layout, mode: Mode | undefined
     ...(layout.form === 'file' && { inputs: { [INPUT_FILE]: INPUT_EXPRESSION } }),
     ...(envFiles.length > 0 && { 'env-file': envFiles.map(relative) }),
     ...(module.secrets !== undefined && { secrets: module.secrets }),
-    ...(module.retry !== undefined && { retry: module.retry }),
+    ...(retry !== undefined && { retry }),
     env: {
       ...pipeline.env,
       ...module.env,
       [TASK_VARIABLE]: task.name,
       ...(mode && { [MODE_VARIABLE]: mode }),
+      ...(finalErrors.length > 0 && { [FINAL_ERRORS_VARIABLE]: finalErrors.join() }),
       // A strict cache withholds the parameters that no expression names.
       ...(module.cache === 'strict' &&
         layout.form === 'text' && { [INPUT_FILE]: INPUT_EXPRESSION }),
     },
   } satisfies AcceptedModule;
+}
+
+/** Takes the names of errors out of `retry.never`, because only the task's process can match them. */
+function splitRetry(task: TaskDefinition): {
+  retry: AcceptedModule['retry'];
+  finalErrors: string[];
+} {
+  const { retry } = task.module;
+  const { never = [], ...others } = typeof retry === 'object' ? { ...retry } : {};
+  const entries: unknown[] = [never].flat();
+  const errorClass = entries.find((entry) => typeof entry === 'function');
+  if (errorClass !== undefined)
+    refuse(task, `\`retry.never\` takes names, not classes; write '${errorClass.name}' in quotes`);
+  const finalErrors = entries.filter(isErrorName);
+  if (finalErrors.length === 0) return { retry: retry as AcceptedModule['retry'], finalErrors };
+  const codes = entries.filter((entry) => !isErrorName(entry)) as RetryEnd[];
+  return { retry: { ...others, ...(codes.length > 0 && { never: codes }) }, finalErrors };
+}
+
+function isErrorName(entry: unknown): entry is string {
+  return typeof entry === 'string' && ERROR_NAME.test(entry);
 }
 
 export function conditionName({ name }: TaskDefinition): string {
@@ -157,7 +182,8 @@ function conditionModule(task: TaskDefinition, layout: Layout): AcceptedModule {
 
 function taskModule(task: TaskDefinition, layout: Layout): AcceptedModule {
   const { name, condition } = task;
-  const { 'max-parallel': _parallel, 'fail-fast': _failFast, ...withoutItems } = task.module;
+  const { retry: _retry, ...keys } = task.module;
+  const { 'max-parallel': _parallel, 'fail-fast': _failFast, ...withoutItems } = keys;
   const common = commonKeys(task, layout, layout.modes.get(task));
   const foreach = foreachOf(task, layout);
   const inputs = task.inputs.map(
@@ -169,7 +195,7 @@ function taskModule(task: TaskDefinition, layout: Layout): AcceptedModule {
   );
   return {
     name,
-    ...(foreach === undefined ? withoutItems : { ...task.module, foreach }),
+    ...(foreach === undefined ? withoutItems : { ...keys, foreach }),
     ...common,
     ...(inputs.length > 0 && { inputs: { ...common.inputs, ...Object.fromEntries(inputs) } }),
     ...(typeof condition === 'string' && { if: condition }),

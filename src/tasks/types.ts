@@ -1,5 +1,11 @@
 /** The public types of tasks. Their comments become docs/reference/tasks.md. */
-import type { defineModule, definePipeline, ModuleDefinition } from '../pipeline/builder.ts';
+import type {
+  defineModule,
+  definePipeline,
+  ModuleDefinition,
+  RetryDefinition,
+  RetryEnd,
+} from '../pipeline/builder.ts';
 import type { ModuleContext } from '../ports/module-function.ts';
 
 /** A function with its dependencies. A run of it takes the input `I` and gives the result `R`. */
@@ -128,7 +134,18 @@ export const moduleKeys = [
   'max-parallel',
   'fail-fast',
 ] as const;
-export type ModuleOptions = Pick<AcceptedModule, (typeof moduleKeys)[number]>;
+export type ModuleOptions = Pick<AcceptedModule, Exclude<(typeof moduleKeys)[number], 'retry'>> & {
+  /** Retries the task when it fails. A number is the total number of attempts. */
+  readonly retry?: number | TaskRetry;
+};
+
+/** `& {}` keeps the codes among an editor's suggestions. */
+type FinalError = RetryEnd | (string & {});
+
+interface TaskRetry extends Omit<RetryDefinition, 'never'> {
+  /** The failures that are never retried: codes, and the names of errors or of their classes. */
+  readonly never?: FinalError | readonly FinalError[];
+}
 
 /** The top-level keys of a pipeline that `defineTasks` accepts. */
 export const pipelineKeys = [
@@ -281,14 +298,4 @@ export interface TaskBuilder {
     Output,
     UndefinedIf<Verdict>
   >;
-}
-
-/** The last argument of `runLocally`. */
-export interface LocalOptions {
-  /** Results by task name. These tasks do not run, nor do those that only they need. */
-  readonly results?: Readonly<Record<string, unknown>>;
-  /** The directory that receives the task's `outputs`. By default they are deleted. */
-  readonly out?: string;
-  /** Cancels the run. It becomes the `signal` of each task. */
-  readonly signal?: AbortSignal;
 }

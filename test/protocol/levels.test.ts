@@ -165,18 +165,19 @@ test('memory usage is not encoded for nodes below level 3', () => {
   }
 });
 
-test('module results below level 6 omit the CPU time and the exactness of the peak', () => {
+test('module results omit their exact usage below level 6, and `isFinal` below level 9', () => {
   const command = commands.find((one) => one.type === 'results')!;
   const message = workMessages.find((one) => one.type === 'results')!;
   const item = command.items[0]!;
-  for (const usage of [
-    { cpuMs: 0 },
-    { memoryExact: true, cpuMs: 7 },
-    { memoryExact: true },
+  for (const [since, fields] of [
+    [6, { cpuMs: 0 }],
+    [6, { memoryExact: true, cpuMs: 7 }],
+    [6, { memoryExact: true }],
+    [9, { isFinal: true }],
   ] as const) {
-    const items = [{ ...item, outcome: { ...item.outcome, ...usage } }];
-    for (const level of [5, 6]) {
-      const kept = level === 6 ? items : [item];
+    const items = [{ ...item, outcome: { ...item.outcome, ...fields } }];
+    for (const level of [since - 1, since]) {
+      const kept = level === since ? items : [item];
       const logged = encodeCommand(commandAtLevel({ ...command, items }, level));
       assert.deepEqual(decodeCommand(logged), { ...command, items: kept });
       const sent = encodeWork({ ...message, items }, level);

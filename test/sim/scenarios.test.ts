@@ -25,6 +25,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'backfill-repair-apart',
   'busy-machines',
   'cache-age-apart',
+  'child-jobs',
   'claims-ahead',
   'users-share-slots',
   'clean-shutdown',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import { putBundles } from '../../src/pipeline/files/bundles/submit-bundles.ts';
-import { TASK_EXPORT } from '../../src/pipeline/files/bundles/task-export.ts';
+import { TASK_EXPORT } from '../../src/core/cell/spec/task-modules.ts';
 
 async function inlineCount(...files: readonly string[]): Promise<number> {
   const bytes = 20_000;

@@ -89,6 +89,9 @@ test('refuses mistakes in definitions', async () => {
   assert.throws(() => task('a', { fn, needs: { b: 'b' as never } }), /needs\.b must be a task/);
   await assert.rejects(runLocally(task('echo', { fn, needs: { echo } })), /the same name/);
   assert.throws(() => task('echo', { fn }), /two tasks are named "echo"/);
+  const never = (entry: string) => ({ fn, retry: { never: ['Declined', entry] } });
+  await assert.rejects(runLocally(task('f', never('MODULE_TREW'))), /MODULE_THREW/);
+  await assert.rejects(runLocally(task('g', never(URIError as never))), /'URIError' in quotes/);
   const misspelt = { fn, retries: 2 };
   await assert.rejects(runLocally(task('b', misspelt)), /`retries` is not an option/);
   await assert.rejects(runLocally(task('c', { fn, priority: 99 })), /priority/);

@@ -691,6 +691,11 @@ export const policyMutants = [
     breaks:
       'One failed execution of a hedged module ends the attempt, although the other is still running.',
   },
+  {
+    name: 'final-failure-retried',
+    rule: 'claims: retries',
+    breaks: 'A failure that a task has reported as final is retried.',
+  },
 ] as const;
 
 /** The mutants of triggers. See src/features/triggers/DESIGN.md. */

@@ -1,7 +1,7 @@
 /** Shows the result of a run of tasks, which is stored as readable text. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { RunJson } from '../../http/views/runs.ts';
-import { TASK_EXPORT } from '../../pipeline/files/bundles/task-export.ts';
+import { isTaskModule } from '../../core/cell/spec/task-modules.ts';
 import { shortLine } from './format.ts';
 
 const RESULT_WIDTH_MAX = 1000;
@@ -12,7 +12,7 @@ export function taskResultLine(
   { name, phase, moduleList }: RunJson,
 ): string | undefined {
   // The run is named after its last task.
-  const isTask = modules.some(({ action }) => 'export' in action && action.export === TASK_EXPORT);
+  const isTask = modules.some(isTaskModule);
   const final = moduleList.find((module) => module.name === name);
   if (!isTask || phase !== 'succeeded' || final === undefined || final.phase === 'skipped')
     return undefined;

@@ -5,6 +5,7 @@ import { trustScopeOf } from './secrets/trust.ts';
 import { supports } from './spec/level.ts';
 import { originOf } from './state/lineage/lineage.ts';
 import type { CellState, RunRecord } from './state/state.ts';
+import { isTaskModule } from './spec/task-modules.ts';
 
 /** Returns the value of `RunRecord.tokenId` for a run that this actor submits now. */
 export function tokenIdOf({ level, tables }: CellState, actorName: string): string {
@@ -22,10 +23,13 @@ export function submitterOf(state: CellState, run: RunRecord): string {
   const isWebhook = startedBy === 'webhook' && spec.trigger?.kind === 'webhook';
   // The name of a node's owner contains `@`, which the name of a token cannot.
   const isKnown = tokenId !== '' || startedBy === '' || startedBy.includes('@') || isWebhook;
+  // Each task of a file has its own trigger, and one caller's jobs share that file's processes.
+  const isJob =
+    spec.trigger?.kind === 'manual' && startedBy !== '' && isTaskModule(spec.modules[0]!);
   const hasher = new Hasher()
     .text(startedBy)
     .text(tokenId)
-    .text(spec.trigger?.name ?? '');
+    .text(isJob ? '' : (spec.trigger?.name ?? ''));
   // Anybody can submit a spec that names a trigger.
   const scope = trustScopeOf(spec);
   if (scope !== undefined) hasher.text('trusted').text(scope);

@@ -15,6 +15,7 @@ import type { CancelMode } from '../shared/messages.ts';
 import type { JobFactory, JobTools } from './job.ts';
 import type { SecretMask } from '../shared/secret-mask.ts';
 import type { OutputValues } from '../../core/lib/values/output-values.ts';
+import type { StartChildJob } from '../../ports/task-host.ts';
 
 export type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
@@ -41,6 +42,7 @@ export interface RunnerTools {
   readonly notify: (note: Note) => void;
   /** The functions that the embedding program registered, by name. */
   readonly registered: Readonly<Record<string, ModuleFunction>>;
+  readonly startChildJob?: StartChildJob | undefined;
   /** Returns the absolute path of a local blob. Throws if the node has no blob store. */
   readonly pathOf: (cid: Cid) => string;
   /** Sends a message to `JobFactory.receive` of the same driver. @param body JSON text. */
@@ -90,6 +92,8 @@ export interface JobRequest {
   readonly body: string;
   /** Called when the supervisor lacks the code that the job needs, such as a function bundle. */
   readonly onAbsent?: () => void;
+  /** Answers a request of the job's process, which is untrusted JSON text. It must not reject. */
+  readonly onRequest?: (body: string, hasEnded: () => boolean) => Promise<object>;
   /** Called when the execution has ended, before the outcome is reported. */
   readonly onEnd?: (outcome: Outcome) => void;
 }

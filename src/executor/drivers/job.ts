@@ -28,6 +28,7 @@ import type { SupervisorDirectory } from '../workdir/supervisor-directory.ts';
 import { OutputProblem } from '../workdir/find-outputs.ts';
 import type { HookTools } from '../hooks/hook.ts';
 import { timeoutText } from '../../core/cell/spec/policy.ts';
+import type { Line } from '../shared/lines.ts';
 
 /** The part of a driver that runs in the supervisor. */
 export interface JobFactory {
@@ -75,6 +76,8 @@ export interface Job {
    * break their clean-up, so they get one grace period before they are stopped in the usual way.
    */
   interrupt(): void;
+  /** Receives the node's answer to `JobTools.onRequest`. */
+  reply?(line: Line): void;
   /** Polls the job's progress and passes it to `JobTools.onProgress`. Called every PROGRESS_READ_MS. */
   readProgress?(): Promise<void>;
 }
@@ -131,6 +134,8 @@ export interface JobTools extends HookTools {
    * the node sends it again. See `JobRequest.onAbsent`.
    */
   readonly onAbsent: (id: number) => void;
+  /** Forwards a message of a job's process to `JobRequest.onRequest`. */
+  readonly onRequest?: (line: Line) => void;
   /** See `JobFactory.hasPooled`. */
   readonly onPoolEmpty?: () => void;
 }

@@ -6,6 +6,7 @@ import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
 import type { CgroupTree } from '../shared/messages.ts';
 import type { BlobFileStore } from './files.ts';
 import type { Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
+import type { StartChildJob } from '../../ports/task-host.ts';
 
 export interface ExecutorInit {
   /**
@@ -18,6 +19,8 @@ export interface ExecutorInit {
   readonly observer: Observer;
   readonly clock: Clock;
   readonly registered?: Readonly<Record<string, ModuleFunction>>;
+  /** Without it, tasks cannot start jobs. */
+  readonly startChildJob?: StartChildJob;
   /** The restrictions of modules. By default there are none. */
   readonly confinement?: Confinement;
   /** The value of `--module-nice`. Without it, modules have the node's priority. */
@@ -41,6 +44,12 @@ export interface ExecutorInit {
    * @default 4 per core
    */
   readonly maxPooled?: number;
+  /**
+   * A higher maximum that applies unless memory is scarce. Functions that reserve a fraction of a
+   * slot need more processes than there are slots.
+   * @default `maxPooled`
+   */
+  readonly maxPooledWithFreeMemory?: number;
   /**
    * The maximum number of launchers that the system's resource limits allow.
    * @default 1024, which is also the upper bound

@@ -49,6 +49,7 @@ import { secretEnvironment, withNodeSecrets } from './variable-secrets.ts';
 import { thrownMessage } from '../shared/thrown.ts';
 import { driverTypeOf, type NodeAction } from '../../records/actions.ts';
 import { untypedRemark } from './returned-types.ts';
+import { isTaskModule } from '../../core/cell/spec/task-modules.ts';
 
 export interface ProcessExecutor extends Executor {
   /**
@@ -93,6 +94,7 @@ class NodeExecutor implements ProcessExecutor {
         clock: init.clock,
         notify: (note) => init.observer.notify(note),
         registered: init.registered ?? {},
+        startChildJob: init.startChildJob,
         pathOf: (cid) => this.#supervised.blobStore.pathOf(cid),
         send: (message, body) => this.#supervised.sendToDriver({ driver: type, message }, body),
       }),
@@ -127,7 +129,9 @@ class NodeExecutor implements ProcessExecutor {
         const whole = withRemark(outcome, active.remark);
         // The engine may have died, in which case the node must stop advertising it.
         if (outcome.error?.code === 'NODE_EXHAUSTED') forgetEngine();
-        done(mask === undefined ? whole : hideSecrets(whole, mask));
+        const hidden = mask === undefined ? whole : hideSecrets(whole, mask);
+        const isResultRefused = whole.ok && !hidden.ok && isTaskModule(execution.spec);
+        done(isResultRefused ? { ...hidden, isFinal: true } : hidden);
       },
       remark: '',
       checkpointed,

@@ -4,6 +4,7 @@ import type { SecretMask } from '../shared/secret-mask.ts';
 import { ERROR_OUTPUT } from '../shared/error-value.ts';
 import { heldValue, plainValue } from '../../core/lib/values/output-values.ts';
 import type { OutputValue } from '../../core/lib/values/opaque-json.ts';
+import { secretInValue } from '../shared/secret-in-value.ts';
 
 /**
  * Masks an outcome's messages, and removes the output values that contain a secret. That fails a
@@ -18,7 +19,7 @@ export function hideSecrets(outcome: Outcome, mask: SecretMask): Outcome {
       values.push([name, heldValue(masked(plainValue(value), mask))]);
       continue;
     }
-    const secret = secretIn(textsIn(plainValue(value), [name]), mask);
+    const secret = secretInValue([name, plainValue(value)], mask);
     if (secret === undefined) values.push([name, value]);
     else
       problem ||= `output ${name} contains the secret ${secret}; outputs are stored and shown, so name the secret in the module that needs it instead`;
@@ -50,20 +51,4 @@ function masked(value: Json, mask: SecretMask): Json {
   return Object.fromEntries(
     Object.entries(value).map(([key, member]) => [mask.message(key), masked(member, mask)]),
   );
-}
-
-function secretIn(texts: readonly string[], mask: SecretMask): string | undefined {
-  // One search rules out nearly every value. No quoting or colour code extends past an empty line.
-  if (mask.nameIn(texts.join('\n\n')) === undefined) return undefined;
-  return texts.map((text) => mask.nameIn(text)).find(Boolean);
-}
-
-/** Appends the keys and scalars of a value to `texts`. */
-function textsIn(value: Json, texts: string[]): string[] {
-  if (typeof value !== 'object' || value === null) texts.push(String(value));
-  else {
-    if (!Array.isArray(value)) for (const key of Object.keys(value)) texts.push(key);
-    for (const member of Object.values(value)) textsIn(member, texts);
-  }
-  return texts;
 }

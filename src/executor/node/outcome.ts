@@ -53,7 +53,11 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
         : 'MODULE_THREW';
     const message = typeof head.message === 'string' ? head.message : '';
     const values = checked.ok ? checked.values : {};
-    const outcome = { ...failed(code, message, exitCode, tail, own), values };
+    const outcome = {
+      ...failed(code, message, exitCode, tail, own),
+      values,
+      ...(head.isFinal === true && { isFinal: true as const }),
+    };
     const step = textOf(head.step, STEP_NAME_BYTES_MAX);
     const keptDirectory = textOf(head.keptDirectory, ERROR_MESSAGE_BYTES_MAX);
     return { ...outcome, error: moduleError(code, outcome.error!.message, step, keptDirectory) };

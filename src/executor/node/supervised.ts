@@ -83,6 +83,7 @@ export class SupervisedExecutions {
       program: init.supervisorProgram ?? programPath('supervisor'),
       workDir: init.workDir,
       pooledMax: init.maxPooled ?? POOLED_PER_CORE * availableParallelism(),
+      pooledWithFreeMemoryMax: init.maxPooledWithFreeMemory,
       launchersMax: Math.min(init.maxLaunchers ?? Infinity, LAUNCHERS_MAX),
       graceMs: init.graceMs ?? GRACE_MS,
       nice: init.nice,
@@ -359,8 +360,16 @@ export class SupervisedExecutions {
     else if (line.kind === 'summary' && this.#init.files !== undefined)
       active.summary = (JSON.parse(line.head) as SummaryHead).text;
     else if (line.kind === 'absent') active.request?.onAbsent?.();
+    else if (line.kind === 'request') void this.#answer(active, line);
     else if (line.kind === 'exited') this.#onExited(active, JSON.parse(line.head) as ExitedHead);
     else if (line.kind === 'end') this.#onEnd(active, line);
+  }
+
+  async #answer({ request }: ActiveExecution, { id, head, body }: Line): Promise<void> {
+    const hasEnded = (): boolean => !this.#told.has(id);
+    const reply = await request?.onRequest?.(body, hasEnded);
+    if (reply !== undefined && !hasEnded())
+      this.#link.send('reply', id, head, JSON.stringify(reply));
   }
 
   #onExited(active: ActiveExecution, { hasSucceeded }: ExitedHead): void {

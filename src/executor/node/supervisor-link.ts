@@ -52,7 +52,7 @@ const STOP_MS = 5_000;
 
 export interface SupervisorLinkInit extends Pick<
   InitHead,
-  'nice' | 'cgroups' | 'enforcesLimits' | 'user' | 'consent'
+  'nice' | 'cgroups' | 'enforcesLimits' | 'user' | 'consent' | 'pooledWithFreeMemoryMax'
 > {
   /** The path of the supervisor's script. */
   readonly program: string;
@@ -302,6 +302,7 @@ export class SupervisorLink {
       workDir,
       env: { ...environmentOfUser(baseEnvironment(env), this.#init.user), ...gitEnv },
       pooledMax: this.#init.pooledMax,
+      pooledWithFreeMemoryMax: this.#init.pooledWithFreeMemoryMax,
       launchersMax: this.#init.launchersMax,
       graceMs: this.#init.graceMs,
       openFiles,

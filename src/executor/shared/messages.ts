@@ -3,9 +3,9 @@
  * framing.
  *
  *     node → supervisor   init, files, start, driver, cancel, deadline, prune, free-gpus,
- *                         await-idle, retire, stop
+ *                         await-idle, retire, stop, reply
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, summary, absent, exited, end, gpus-freed, idle
+ *                         service, summary, absent, exited, end, gpus-freed, idle, request
  */
 import type { PackageEnvironment } from '../../ports/packages.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
@@ -32,6 +32,8 @@ export interface InitHead {
   /** The base environment of modules, to which their own variables are added. */
   readonly env: Readonly<Record<string, string>>;
   readonly pooledMax: number;
+  /** See `ExecutorInit.maxPooledWithFreeMemory`. */
+  readonly pooledWithFreeMemoryMax?: number | undefined;
   readonly launchersMax: number;
   /** The grace period of modules that do not set one. */
   readonly graceMs: number;
@@ -259,6 +261,8 @@ export interface EndHead {
   readonly read?: number;
   /** The warnings for the note of a successful function. */
   readonly warning?: string;
+  /** See `Outcome.isFinal`. */
+  readonly isFinal?: true;
   /** See `Outcome.packages`. */
   readonly packages?: string;
 }

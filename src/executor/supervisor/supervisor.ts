@@ -128,6 +128,7 @@ class Supervisor {
       onCached: sender('cached'),
       onExited: sender('exited'),
       onAbsent: sender('absent'),
+      onRequest: ({ id, head, body }) => writer.send('request', id, head, body),
       onPoolEmpty: () => this.#reportIdle(),
     };
     this.#factories = forEachDriver((driver) => driver.createJobFactory?.(this.#tools));
@@ -163,6 +164,9 @@ class Supervisor {
         this.#jobs.get(line.id)?.cancel(mode, code);
         return;
       }
+      case 'reply':
+        this.#jobs.get(line.id)?.reply?.(line);
+        return;
       case 'deadline':
         this.#setDeadline(JSON.parse(line.head) as DeadlineHead);
         return;

@@ -10,6 +10,7 @@ import { listenForHooks } from './http/hook-port.ts';
 import { triggerCompiler } from './io/trigger-compiler.ts';
 import { Watches } from './io/watch/watches.ts';
 import { WebhookReceiver, type ReceiverInit } from './io/webhooks/receiver.ts';
+import type { StartChildJob } from '../../ports/task-host.ts';
 
 export interface TriggersInit extends ReceiverInit {
   readonly options: Pick<NodeOptions, 'hookPort' | 'hookHost'>;
@@ -25,6 +26,7 @@ export interface TriggersInit extends ReceiverInit {
 
 export interface Triggers {
   readonly compile: CompileTrigger;
+  readonly startChildJob: StartChildJob;
   readonly webhooks: WebhookReceiver;
   /** The URL of the port that serves only webhooks, if there is one. */
   readonly hookUrl: string | undefined;
@@ -46,6 +48,9 @@ export async function startTriggers(init: TriggersInit): Promise<Triggers> {
       : await listenForHooks({ receiver, observer, host, port, certificate, started });
   return {
     compile: triggerCompiler(blobs, secretOf),
+    // The schemas of the API are loaded only when they are needed.
+    startChildJob: async (...request) =>
+      (await import('./http/child-jobs.ts')).startChildJob(init, ...request),
     webhooks: receiver,
     hookUrl: listener?.url,
     async close() {

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { userInfo } from 'node:os';
 import type { FastifyRequest } from 'fastify';
 import { SkeinError } from '../../errors.ts';
-import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
+import { AUDIT_TEXT_LENGTH_MAX, type Actor } from '../../records/access.ts';
 import { digestOf, isClusterToken } from '../../io/key/cluster-token.ts';
 import { FailedLogins } from './failed-logins.ts';
 import type { Caller, Identity } from './roles.ts';
@@ -48,13 +48,7 @@ export class Authenticator {
   async callerOf(request: FastifyRequest): Promise<Caller | undefined> {
     const identity = await this.#identify(request);
     if (identity === undefined) return undefined;
-    const { name, tokenId, limits } = identity;
-    const actor = { name, address: this.#addressOf(request), node: label(this.#init.node) };
-    const slots = limits?.slots ?? 0;
-    return {
-      ...identity,
-      actor: slots === 0 ? actor : { ...actor, cap: { tokenId: tokenId!, slots } },
-    };
+    return { ...identity, actor: actorOf(identity, this.#addressOf(request), this.#init.node) };
   }
 
   async #identify(request: FastifyRequest): Promise<Identity | undefined> {
@@ -152,6 +146,13 @@ export class Authenticator {
     if (this.#init.isLocalSocket(request)) return 'local';
     return (request.raw.socket.remoteAddress ?? 'unknown').replace(/^::ffff:/, '');
   }
+}
+
+/** Returns what the audit log and a new run record about a caller. */
+export function actorOf({ name, tokenId, limits }: Identity, address: string, node: string): Actor {
+  const actor = { name, address, node: label(node) };
+  const slots = limits?.slots ?? 0;
+  return slots === 0 ? actor : { ...actor, cap: { tokenId: tokenId!, slots } };
 }
 
 /**

@@ -3,7 +3,7 @@
  * `lists` for short file lists, `journal/` for small blobs that are not synced yet, and `new/` for
  * temporary files.
  */
-import { createHash, hash, webcrypto } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import fs from 'node:fs';
 import { open, readdir, rm, stat, utimes, writeFile, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
@@ -61,11 +61,7 @@ import {
   WHOLE,
   wholeFile,
 } from './layout.ts';
-
-/**
- * Up to this size, hashing on the main thread is faster than handing the data to another thread.
- */
-const HASHED_HERE_BYTES_MAX = 32 * 1024;
+import { HASHED_HERE_BYTES_MAX, sha256 } from './sha256.ts';
 
 /** Repeated uses of one blob within this time are written to disk only once. */
 const TOUCH_AGAIN_MS = 1000;
@@ -666,13 +662,6 @@ export class DirectoryBlobStore implements BlobStore {
     this.#unsynced.close();
     this.#lists.close();
   }
-}
-
-/** Computes SHA-256, on the thread pool unless the input is small. */
-export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
-  if (bytes.byteLength <= HASHED_HERE_BYTES_MAX)
-    return new Uint8Array(hash('sha256', bytes, 'buffer'));
-  return new Uint8Array(await webcrypto.subtle.digest('SHA-256', bytes));
 }
 
 /** Returns the blob stored in `file`, or undefined if the file is not a valid blob. */

@@ -24,12 +24,13 @@ import {
   type FileReader,
   type HashedChunk,
 } from './upload/chunks.ts';
-import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
+import type { DirectoryBlobStore, HashedFile } from './directory-store.ts';
 import { promised } from './file-operations.ts';
 import { isSealed, isUnsynced, SEAL, UNSYNCED } from './layout.ts';
 import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
 import { readSmallFile, SMALL_BYTES_MAX, syncsLater } from './small-io.ts';
 import { hasEqualCopy } from './stored-copy.ts';
+import { sha256 } from './sha256.ts';
 
 /** A file that was written this recently is in the page cache, so reading it does not block. */
 const CACHED_MS = 30_000;

@@ -16,7 +16,7 @@ import { encodePack } from '../../protocol/blobs/pack-codec.ts';
 import { encodeTree } from '../../protocol/blobs/tree-codec.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
-import { sha256 } from './directory-store.ts';
+import { sha256 } from './sha256.ts';
 import { hashBytes, hashFile } from './import-file.ts';
 import { FileHashCache } from './file-hash-cache.ts';
 import { putKnown, type UploadTarget } from './incremental-upload.ts';

@@ -11,6 +11,7 @@ import {
   CPUS_TOOL,
   ENGINE_TOOL,
   EVERY_NODE_TOOL,
+  FINAL_ERRORS_TOOL,
   GROUPS_TOOL,
   ITEM_INDEXES_TOOL,
   ITEM_PATHS_TOOL,
@@ -38,6 +39,7 @@ import { hasNewerTable } from '../../core/cell/spec/lists/table-outputs.ts';
 import { textsIn } from '../../core/cell/cache/released/scope.ts';
 import { CPUS_VARIABLE } from '../../core/cell/cache/cpu-count.ts';
 import { scriptOf } from '../../records/actions.ts';
+import { namesFinalErrors } from '../../core/cell/spec/task-modules.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
@@ -79,6 +81,7 @@ export function withBuiltinTools(
     ...(module.action.type === 'python' && !module.packages && { python3: '>=3.9' }),
     ...(module.packages && { [PACKAGES_TOOL]: '*' }),
     ...(module.action.type === 'python' && uvBundles.includes(module.action.bundle) && { uv: '*' }),
+    ...(namesFinalErrors(module) && { [FINAL_ERRORS_TOOL]: '*' }),
     ...(module.strictCache === true && { [STRICT_CACHE_TOOL]: '*' }),
     ...(module.secrets === undefined ? {} : { [SECRETS_TOOL]: '*' }),
     ...(module.temporaryHome === true || newerNamesOf(module, env).length > 0

@@ -15,7 +15,7 @@ import { currentBoundary } from '../disk.ts';
 import { bundleWithin } from '../files/bundles/bundle.ts';
 import type { Bundle } from '../files/bundles/bundler-output.ts';
 import { taskBundleOptions } from '../files/bundles/task-entry.ts';
-import { TASK_EXPORT } from '../files/bundles/task-export.ts';
+import { TASK_EXPORT } from '../../core/cell/spec/task-modules.ts';
 
 export interface FunctionFileOptions {
   /**

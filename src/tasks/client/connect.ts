@@ -5,7 +5,6 @@ import type { AcceptedJson } from '../../http/views/runs.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { definitionOf, isMappable } from '../definition.ts';
 import { loadLazyParts } from '../load-lazy-parts.ts';
-import { inputParams } from '../results.ts';
 import type { AnyTask } from '../types.ts';
 import { decode } from '../values/decode.ts';
 import { encode } from '../values/encode.ts';
@@ -14,7 +13,7 @@ import { ClusterRun, type Origin } from './cluster-run.ts';
 import { Connection } from './connection.ts';
 import { httpClientFor } from './http-client.ts';
 import { mapInRuns } from './map-in-runs.ts';
-import { checkOptions } from './options.ts';
+import { checkOptions, checkText } from './options.ts';
 import type { Submitter, Work } from './submitter.ts';
 import type {
   ConnectOptions,
@@ -26,6 +25,9 @@ import type {
   TaskClient,
 } from './types.ts';
 import { jobFields, jobOptionNames } from '../../pipeline/jobs/job-fields.ts';
+import { localJobs } from '../local/local-jobs.ts';
+import { refuseInTask } from '../node/child-jobs.ts';
+import { triggerBody } from './trigger-body.ts';
 
 /**
  * An aborted call waits this long for the cancellation, because its program may exit at once. After
@@ -36,14 +38,16 @@ const CANCEL_WAIT_MS_MAX = 2000;
 /** Returns a client. It sends no request until it is used. */
 export function connect(options: ConnectOptions = {}): TaskClient {
   checkOptions('connect', options, ['api', 'dataDir', 'token', 'tlsFingerprint', 'ca']);
-  return new ClusterClient(new Connection(httpClientFor(options))) as TaskClient;
+  return new ClusterClient(new Connection(httpClientFor(options)), options) as TaskClient;
 }
 
 class ClusterClient {
   readonly #connection: Connection;
+  readonly #options: ConnectOptions;
   #submitter: Promise<Submitter> | undefined;
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, options: ConnectOptions) {
+    this.#options = options;
     this.#connection = connection;
   }
 
@@ -95,12 +99,9 @@ class ClusterClient {
   }
 
   async trigger(name: string, input?: unknown, options: JobOptions = {}): Promise<Run<unknown>> {
-    checkOptions('trigger', options, ['key', ...jobOptionNames]);
-    checkText(name, 'the name of the trigger');
-    const body = {
-      ...(input !== undefined && { params: inputParams(input) }),
-      ...jobFields(options),
-    };
+    const jobs = localJobs();
+    if (jobs !== undefined) return jobs.trigger(this.#options, name, input, options);
+    const body = triggerBody(name, input, options);
     const { runId } = await this.#connection.start(options.key, (requestKey) =>
       this.#connection.client.call('POST /api/v1/triggers/{trigger}:run', {
         trigger: name,
@@ -113,6 +114,7 @@ class ClusterClient {
   }
 
   attach(...args: [id: string] | [task: AnyTask, id: string]): Run<unknown> {
+    if (localJobs() !== undefined) refuseInTask();
     const id = args.at(-1);
     checkText(id, 'the ID of the run');
     const expected = args.length === 2 && { name: definitionOf(args[0]).name };
@@ -150,6 +152,7 @@ class ClusterClient {
     work: Work,
     { key, signal }: RunOptions,
   ): Promise<AcceptedJson & { readonly sentAt: number }> {
+    if (localJobs() !== undefined) refuseInTask();
     return this.#connection.start(key, async (requestKey) => {
       signal?.throwIfAborted();
       this.#submitter ??= loadLazyParts().then(
@@ -171,9 +174,4 @@ function jobOf(task: AnyTask, input: unknown, options: JobOptions): Work {
 /** A submission may wait for its turn, and must not see what the caller changes meanwhile. */
 function copyOf(input: unknown, path: string): unknown {
   return typeof input === 'object' ? decode(encode(input, path), path) : input;
-}
-
-function checkText(value: unknown, what: string): asserts value is string {
-  if (typeof value !== 'string' || value === '')
-    throw new TypeError(`${what} must be a non-empty string`);
 }

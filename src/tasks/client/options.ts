@@ -24,3 +24,8 @@ export function checkOptions(method: string, options: object, allowed: readonly 
 function isKey(key: unknown): boolean {
   return typeof key === 'string' && key.length <= KEY_LENGTH_MAX && /^[\w.:-]+$/.test(key);
 }
+
+export function checkText(value: unknown, what: string): asserts value is string {
+  if (typeof value !== 'string' || value === '')
+    throw new TypeError(`${what} must be a non-empty string`);
+}

@@ -17,11 +17,14 @@ import { INPUT_FILE, INPUT_PARAM, RESULT_OUTPUT } from '../names.ts';
 import { callTask, encodeElements, neededResult, type Outputs } from '../node/call.ts';
 import { conditionName, pipelineOf, tasksOfRun } from '../pipeline.ts';
 import { TaskError } from '../task-error.ts';
-import type { AnyTask, LocalOptions } from '../types.ts';
+import type { AnyTask } from '../types.ts';
 import { encode } from '../values/encode.ts';
 import { findArtifacts, LocalFiles, placeOutput, type Artifacts } from './local-files.ts';
 import { withProcessState } from './process-state.ts';
 import { TimeLimit } from './time-limit.ts';
+import { ChildJobs, type SendJob } from '../node/child-jobs.ts';
+import { localJobSender, withLocalJobs } from './local-jobs.ts';
+import type { LocalOptions } from './types.ts';
 
 interface Ended extends NeededModule {
   /** Whether the task or one upstream of it has failed the run. */
@@ -40,6 +43,11 @@ interface Call {
 interface Returned {
   readonly outputs: Outputs;
   readonly artifacts: Artifacts;
+}
+
+interface Failed {
+  readonly error: TaskError;
+  readonly isFinal?: true;
 }
 
 const SKIPPED: Ended = { outputs: {}, result: 'skipped', outcome: 'skipped' };
@@ -80,6 +88,7 @@ class LocalRun {
   readonly #files: LocalFiles;
   readonly #replaced: ReadonlyMap<string, unknown>;
   readonly #signal: AbortSignal;
+  readonly #sendJob: SendJob | undefined;
   readonly #ended: Record<string, Ended> = Object.create(null);
   #failure: TaskError | undefined;
 
@@ -89,6 +98,7 @@ class LocalRun {
     this.#input = input;
     this.#files = files;
     this.#replaced = new Map(Object.entries(options.results ?? {}));
+    this.#sendJob = options.onTrigger && localJobSender(options.onTrigger);
     this.#signal = options.signal ?? new AbortController().signal;
   }
 
@@ -164,17 +174,14 @@ class LocalRun {
     for (let attempt = 1; ; attempt++) {
       this.#signal.throwIfAborted();
       const returned = await this.#attempt(call, attempt, checkpointDir);
-      if (!(returned instanceof TaskError) || attempt >= call.module.retry.attempts)
-        return returned;
-      if (!isWorthRetry(call.module.retry, { error: returned, exitCode: null })) return returned;
+      if (!('error' in returned)) return returned;
+      const { retry } = call.module;
+      if (attempt >= retry.attempts || !isWorthRetry(retry, { ...returned, exitCode: null }))
+        return returned.error;
     }
   }
 
-  async #attempt(
-    call: Call,
-    attempt: number,
-    checkpointDir: string,
-  ): Promise<Returned | TaskError> {
+  async #attempt(call: Call, attempt: number, checkpointDir: string): Promise<Returned | Failed> {
     const { task, module, item, index } = call;
     const name = index === undefined ? module.name : `${module.name}[${index}]`;
     const isCondition = module.name !== task.name;
@@ -201,25 +208,30 @@ class LocalRun {
       log: (...parts) => stdout.write(`${format(...parts)}\n`),
       progress: () => undefined,
     };
+    let isFinal = false;
+    const host = { markFinal: () => void (isFinal = true) };
+    const run = (): Promise<Outputs> =>
+      callTask(task, context, { directory, write: (text) => stdout.write(text) }, host);
+    const jobs = this.#sendJob && new ChildJobs(context.idempotencyKey, this.#sendJob);
     const called = withProcessState(context.workDir, { ...context.env, ...context.inputs }, () =>
-      limit.apply(
-        () => callTask(task, context, { directory, write: (text) => stdout.write(text) }),
-        hasFiles,
-      ),
+      limit.apply(() => (jobs === undefined ? run() : withLocalJobs(jobs, run)), hasFiles),
     );
     try {
       const outputs = await called;
       const checked = valuesOfReturn(outputs);
       if (!checked.ok) throw new OutputProblem(checked.message);
+      // As on a node, a missing file is retried.
+      isFinal = false;
       return { outputs, artifacts: isCondition ? new Map() : await findArtifacts(task, directory) };
-    } catch (error) {
-      return new TaskError(`${name} failed: ${errorMessage(error)}`, {
+    } catch (thrown) {
+      const error = new TaskError(`${name} failed: ${errorMessage(thrown)}`, {
         runId: this.#id,
         task: task.name,
         module: name,
         index,
-        ...failureReason(error, limit),
+        ...failureReason(thrown, limit),
       });
+      return isFinal && !limit.signal.aborted ? { error, isFinal } : { error };
     }
   }
 

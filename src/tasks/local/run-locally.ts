@@ -1,6 +1,7 @@
 import { loadLazyParts } from '../load-lazy-parts.ts';
-import type { LocalOptions, Task } from '../types.ts';
+import type { Task } from '../types.ts';
 import { encode } from '../values/encode.ts';
+import type { LocalOptions } from './types.ts';
 
 /**
  * Runs a task and all that it needs in this process, one call at a time. Values, files and errors

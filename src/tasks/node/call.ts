@@ -16,6 +16,8 @@ import type { ItemContext } from '../types.ts';
 import { decode } from '../values/decode.ts';
 import { encode } from '../values/encode.ts';
 import { execIn, type CommandPlace } from './exec.ts';
+import { FINAL_ERRORS_VARIABLE } from '../../core/cell/spec/task-modules.ts';
+import type { TaskHost } from '../../ports/task-host.ts';
 
 export type Outputs = Readonly<Record<string, Json>>;
 
@@ -23,19 +25,33 @@ export async function callTask(
   task: TaskDefinition,
   module: ModuleContext,
   place: CommandPlace,
+  host: Pick<TaskHost, 'markFinal'>,
 ): Promise<Outputs> {
   const mode = module.env[MODE_VARIABLE] as Mode | undefined;
   const context = contextOf(task, module, place);
   const fn = mode === 'condition' ? (task.condition as TaskFunction) : task.fn;
   const isItem = module.item !== undefined;
-  const result = await fn(
-    isItem ? decode(module.item as string, 'the item') : context.input,
-    context,
-  );
+  let result: unknown;
+  try {
+    result = await fn(isItem ? decode(module.item as string, 'the item') : context.input, context);
+  } catch (error) {
+    if (hasName(error, module.env[FINAL_ERRORS_VARIABLE]?.split(',') ?? [])) host.markFinal();
+    throw error;
+  }
+  // The work is done, so it must not be repeated if its result cannot be sent.
+  host.markFinal();
   if (mode === 'condition') return { [RESULT_OUTPUT]: Boolean(result) };
   if (!isItem) return outputsOf(result, mode);
   const text = encode(result, 'result');
   return { [RESULT_OUTPUT]: text, ...(mode === 'both' && { [ELEMENTS_OUTPUT]: text }) };
+}
+
+/** Whether an error's `name`, its class or one of its base classes is among `names`. */
+function hasName(error: unknown, names: readonly string[]): boolean {
+  if (names.length === 0 || typeof error !== 'object' || error === null) return false;
+  for (let link: object | null = error; link !== null; link = Reflect.getPrototypeOf(link))
+    if (names.includes(link.constructor?.name)) return true;
+  return names.includes((error as Error).name);
 }
 
 function outputsOf(result: unknown, mode: Mode | undefined): Outputs {
@@ -60,6 +76,7 @@ function contextOf(task: TaskDefinition, module: ModuleContext, place: CommandPl
     [TASK_VARIABLE]: _task,
     [MODE_VARIABLE]: _mode,
     [INPUT_FILE]: _input,
+    [FINAL_ERRORS_VARIABLE]: _finalErrors,
     ...env
   } = module.env;
   let needs: unknown;

@@ -111,7 +111,7 @@ test('the reference of skein/tasks matches its declarations', () => {
           ...declared('tasks/local/run-locally.ts', 'runLocally'),
           name: 'runLocally(task, input, options?)',
         },
-        type('LocalOptions'),
+        ...declarationsOf('src/tasks/local/types.ts'),
       ),
       client: sections(...declarationsOf('src/tasks/client/types.ts')),
       errors: sections(declared('tasks/task-error.ts', 'TaskError')),

@@ -64,6 +64,16 @@ export const cases: Record<string, (run: Runner) => Promise<void>> = {
   async 'retries a task'(run) {
     assert.equal(await run(tasks.retried, undefined), 2);
   },
+  async 'does not retry an error that `retry.never` names'(run) {
+    for (const how of ['class', 'subclass', 'name'])
+      await assert.rejects(run(tasks.ending, how), { code: 'MODULE_THREW' }, how);
+    assert.equal(await run(tasks.ending, 'other'), 'retried');
+  },
+  async 'does not retry a result that cannot be sent'(run) {
+    await assert.rejects(run(tasks.ending, 'unsendable'), /WeakMap/);
+    await assert.rejects(run(tasks.endingItems, { list: ['unsendable'] }), /WeakMap/);
+    await assert.rejects(run(tasks.ending, 'huge'), { code: 'MODULE_OUTPUT' });
+  },
   async 'runs only the cleanup after a failure'(run) {
     const directory = await mkdtemp(path.join(tmpdir(), 'skein-cleanup-'));
     const file = path.join(directory, 'seen');

@@ -1,6 +1,6 @@
 /** Tasks that use every feature. `cases.ts` says what they must give. */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { defineTasks } from 'skein/tasks';
+import { defineTasks, type TaskContext } from 'skein/tasks';
 
 const task = defineTasks(import.meta.filename);
 
@@ -110,3 +110,22 @@ export const listing = step('listing', {
       ),
     ),
 });
+
+class Declined extends Error {}
+class Expired extends Declined {}
+
+const endings = {
+  class: () => Promise.reject(new Declined()),
+  subclass: () => Promise.reject(new Expired()),
+  name: () => Promise.reject(Object.assign(new Error(), { name: 'Gone' })),
+  other: () => Promise.reject(new TypeError('Declined')),
+  unsendable: () => new WeakMap(),
+  huge: () => 'x'.repeat(2 ** 20),
+};
+const endsOnce = {
+  retry: { attempts: 2, backoff: '1ms', never: ['Declined', 'MODULE_TIMEOUT', 'Gone'] },
+  fn: (how: unknown, { attempt }: TaskContext) =>
+    attempt === 1 ? endings[how as keyof typeof endings]() : 'retried',
+} as const;
+export const ending = task('ending', endsOnce);
+export const endingItems = task.each('ending-items', list, endsOnce);

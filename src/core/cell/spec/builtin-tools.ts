@@ -100,6 +100,9 @@ export const MUSL_TOOL = 'skein:musl';
 /** The tool that a node advertises if it can unpack the npm packages of a function. */
 export const NPM_PACKAGES_TOOL = 'skein:npm-packages';
 
+/** The tool that a node advertises if it reports that a task's error is final. */
+export const FINAL_ERRORS_TOOL = 'skein:final-errors';
+
 /** The tool whose version is that of a node's glibc. */
 export const GLIBC_TOOL = 'skein:glibc';
 
@@ -188,6 +191,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [CONTEXTS_TOOL]: '',
   [NUMBER_TYPES_TOOL]: '',
   [NPM_PACKAGES_TOOL]: '',
+  [FINAL_ERRORS_TOOL]: '',
 };
 
 /**

@@ -150,6 +150,7 @@
  *    - A merge imports a run whose ID belongs to another run under a new ID.
  *    - An `invocation` has `umask` and `shareResults`. The warnings `resultRenamed` and
  *      `resultDoubtful` in a result's remark.
+ *    - Outcomes have `isFinal`. The query `runStarter`.
  *    - The table `nodes` keeps the last known `tools` of each node.
  *    - Runs have `delivers` and `streams`, outcomes have a `delivery`, uploads have `windows`, and
  *      assignments have a `round`. The commands `stream` and `delivered`, and the queries `delivery` and
@@ -399,6 +400,10 @@ export const featureLevels = {
   shareResults: 9,
   /** The table `nodes` keeps tools, so that the cached results of offline nodes are found. */
   offlinePlatforms: 9,
+  /** A failure with `isFinal` is not retried. */
+  finalFailures: 9,
+  /** Members answer the query `runStarter`, so that a task can start a job. */
+  childJobs: 9,
   /** A run that does not fit on the nodes keeps each item's files only until it is delivered. */
   streams: 9,
 };

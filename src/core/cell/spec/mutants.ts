@@ -136,6 +136,7 @@ export type CellMutant =
   | 'hedge-without-end'
   | 'hedge-loser-goes-on'
   | 'hedge-failure-counted'
+  | 'final-failure-retried'
   | 'withdrawn-time-runs'
   | 'backfill-unbounded'
   | 'backfill-cancel-not-merged'

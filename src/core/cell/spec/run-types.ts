@@ -291,6 +291,11 @@ export interface Outcome {
    * order may differ between replicas.
    */
   readonly keepsOrder?: true;
+  /**
+   * Set on a task's failure that must not be retried: its error is named in `retry.never`, or its
+   * function has returned a result that cannot be sent. It exists from level 9 on.
+   */
+  readonly isFinal?: true;
   /** Only the reducer sets this, from level 9 on (`core/cell/streams`). */
   readonly delivery?: DeliveryMark;
   /** The digest of the packages that uv installed for a cached function. It exists from level 6 on. */

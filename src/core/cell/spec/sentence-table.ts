@@ -46,6 +46,7 @@ export const notes = {
     stored: '{code}: `retry` says not to try again after this',
     shown: '{code}: not retried, because `retry` excludes this failure',
   },
+  finalFailure: { stored: '{code}: not retried, because this failure is final' },
   retrying: {
     stored: 'attempt {attempt} of {attempts} failed ({code}), next one in {waitMs} ms',
     shown: 'attempt {attempt} of {attempts} failed ({code}), retrying in {waitMs} ms',

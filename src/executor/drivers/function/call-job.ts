@@ -32,6 +32,7 @@ import { CallGroup } from './call-group.ts';
 import type { CallUse } from './call-meter.ts';
 import type { CallHead, WrittenHead } from './messages.ts';
 import { adoptWrittenFiles } from './written-files.ts';
+import type { Line } from '../../shared/lines.ts';
 
 /** Where a function's output arrives: its process's stdout and stderr, or its message channel. */
 export type OutputSource = 'pipe' | 'channel';
@@ -39,6 +40,7 @@ export type OutputSource = 'pipe' | 'channel';
 /** The operations that a job needs from the pooled process that runs it. */
 export interface JobHost {
   abort(id: number, code: ErrorCode, message: string): void;
+  reply(line: Line): void;
   /** Sends SIGKILL to the process and all its descendants. */
   kill(): void;
 }
@@ -222,6 +224,10 @@ export class CallJob implements Job {
     return true;
   }
 
+  reply(line: Line): void {
+    if ('host' in this.#state) this.#state.host.reply(line);
+  }
+
   cancel(mode: CancelMode, code: ErrorCode): void {
     const state = this.#state;
     switch (state.name) {
@@ -310,8 +316,9 @@ export class CallJob implements Job {
   }
 
   #conclude(head: string, values: string, hasSucceeded: boolean, isTouched: boolean): void {
-    // Looking for an excuse takes several system calls, and a success needs none.
-    const excuse = hasSucceeded ? undefined : this.#excuse;
+    // Looking for an excuse takes several system calls, and a success needs none. A final failure
+    // must not be requeued.
+    const excuse = hasSucceeded || endOf(head).isFinal === true ? undefined : this.#excuse;
     if (excuse !== undefined) return this.#fail(excuse.code, excuse.message, null);
     this.#isUntouched = hasSucceeded && !isTouched && this.head.reusesDirectory === true;
     const tail = this.#finalTail();
@@ -489,6 +496,6 @@ function isSuccess(head: string): boolean {
 }
 
 /** Parses the head of an `end` message, which user code may have forged or corrupted. */
-function endOf(head: string): { readonly code?: unknown; readonly message?: unknown } {
+function endOf(head: string): Partial<Record<keyof EndHead, unknown>> {
   return tryOr(() => (JSON.parse(head) ?? {}) as object, {});
 }

@@ -4,11 +4,14 @@ import { programPath } from '../../../programs.ts';
 import { HOST_IDLE_MS } from '../../shared/limits.ts';
 import { npmDirectoryPath } from '../../workdir/working-directory.ts';
 import { pooledDriver } from './pooled-driver.ts';
+import type { Language } from './language.ts';
+import { processVariablesOf } from './process-variables.ts';
 
-export const functionDriver = pooledDriver<'bundle'>({
+const javaScript: Language = {
   extension: '.mjs',
   idleMs: HOST_IDLE_MS,
   warmCount: 0,
+  variantOf: ({ processVariables }) => processVariables?.digest ?? '',
   programOf: ({ memory = 0, npm }, bundleFile, { env, workDir }) => ({
     file: process.execPath,
     args: [
@@ -26,4 +29,6 @@ export const functionDriver = pooledDriver<'bundle'>({
     env,
     channel: 'overlapped',
   }),
-});
+};
+
+export const functionDriver = pooledDriver<'bundle'>(javaScript, processVariablesOf);

@@ -215,7 +215,10 @@ export class HostPool implements JobQueue {
   }
 
   #countMax(): number {
-    return this.#tools.init.pooledMax + [...this.#hosts].filter((host) => host.waitsForRun).length;
+    const { pooledMax, pooledWithFreeMemoryMax = 0 } = this.#tools.init;
+    const mayExceed = pooledWithFreeMemoryMax > pooledMax && !isMemoryScarce();
+    const countMax = mayExceed ? pooledWithFreeMemoryMax : pooledMax;
+    return countMax + [...this.#hosts].filter((host) => host.waitsForRun).length;
   }
 
   /** Idle processes with GPUs do not count, because there is at most one per device. */

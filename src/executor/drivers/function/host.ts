@@ -40,6 +40,7 @@ import { OwnFiles } from './own-files.ts';
 import { callOrigins, failsCall, unhandledWarning } from './unhandled.ts';
 import type { CallOrigin, UnhandledKind } from './unhandled.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
+import { TASK_HOST, type ChildJobReply, type TaskHost } from '../../../ports/task-host.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
@@ -69,6 +70,8 @@ interface Call {
   /** See `REPORTS_ERROR`. */
   reportsError: boolean;
   hasChildExited?: true;
+  /** See `Outcome.isFinal`. */
+  isFinal?: true;
 }
 
 type Plain = Omit<ModuleContext, 'signal' | 'log' | 'progress'>;
@@ -118,11 +121,31 @@ class Context {
 
   readonly log = (...parts: unknown[]): void => this.#log(`${format(...parts)}\n`);
 
+  get [TASK_HOST](): TaskHost {
+    return taskHost;
+  }
+
   abort(reason: SkeinError): void {
     this.#aborted = reason;
     this.#controller?.abort(reason);
   }
 }
+
+/** The requests that the node has not answered yet, by their heads. */
+const awaitedReplies = new Map<string, (reply: ChildJobReply) => void>();
+let requestCount = 0;
+
+const taskHost: TaskHost = {
+  markFinal() {
+    if (current !== undefined) current.isFinal = true;
+  },
+  startJob: (job) =>
+    new Promise((resolve) => {
+      const head = String(++requestCount);
+      awaitedReplies.set(head, resolve);
+      send(lineText('request', current?.id ?? 0, head, JSON.stringify(job)));
+    }),
+};
 
 const channelFd = 3;
 let output: Buffer[] = [];
@@ -155,14 +178,19 @@ const codeFolder = join(home, 'code');
 let loadError: unknown;
 let ownFiles: OwnFiles | undefined;
 let byImports: readonly string[] = [];
+let loading: Promise<string> | undefined;
 
-const loading = load(process.argv[2] ?? '', process.argv[3]).then(
-  () => '',
-  (error: unknown) => {
+/** Loads the bundle for the first call. Returns why that has failed, or ''. */
+async function loadFor({ processVariables }: CallHead, { env }: Plain): Promise<string> {
+  for (const name of processVariables?.names ?? []) process.env[name] = env[name];
+  try {
+    await load(process.argv[2] ?? '', process.argv[3]);
+    return '';
+  } catch (error) {
     loadError = error;
     return thrownMessage(error, codeFolder) + packageAdvice(error, codeFolder, true);
-  },
-);
+  }
+}
 
 /** Imports a private copy of the bundle, so that no other process sees files beside it. */
 async function load(bundle: string, packages: string | undefined): Promise<void> {
@@ -260,6 +288,7 @@ function end(
     exitCode: null,
     durationMs: performance.now() - current.startedAt,
     ...contextReads(),
+    ...(current.isFinal && code !== '' && kind === 'end' && { isFinal: true }),
     ...(current.warnings.length > 0 && {
       warning: clipText(current.warnings.join('; '), ERROR_MESSAGE_BYTES_MAX),
     }),
@@ -313,7 +342,7 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
   hasSecrets = (head.secrets?.length ?? 0) > 0;
   for (const { warning, report } of unreported.splice(0)) warn(call, warning, report);
   if (exports === undefined) {
-    const problem = await loading;
+    const problem = await (loading ??= loadFor(head, plain));
     if (problem !== '') {
       capture(`${thrownReport(loadError, hasSecrets, codeFolder)}\n`);
       end('MODULE_SPAWN', `${head.sourceName} could not be loaded: ${problem}`);
@@ -435,6 +464,9 @@ function onLine(line: Line): void {
       delete plain.sharedNeeds;
     }
     void execute(line.id, JSON.parse(line.head) as CallHead, plain);
+  } else if (line.kind === 'reply') {
+    awaitedReplies.get(line.head)?.(JSON.parse(line.body) as ChildJobReply);
+    awaitedReplies.delete(line.head);
   } else if (line.kind === 'abort' && current?.id === line.id) {
     const { code, message } = JSON.parse(line.head) as { code: ErrorCode; message: string };
     current.context.abort(new SkeinError(code, message));

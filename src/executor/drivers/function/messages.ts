@@ -2,9 +2,9 @@
  * The messages of the function driver. The supervisor and a pooled process (host) exchange lines in
  * the format of ../../shared/lines.ts:
  *
- *     supervisor → host   call, abort, proceed, halt
+ *     supervisor → host   call, abort, proceed, halt, reply
  *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled,
- *                         interruptible, children, unwatched
+ *                         interruptible, children, unwatched, request
  *
  * `spent` precedes `end` if the process must not run another function. For a call with
  * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
@@ -13,6 +13,7 @@
  * arrive between calls. `interruptible` precedes `end` if user code has handled a stop signal, and
  * `children` if the call has had a child process. Either may have made the function return early.
  * `unwatched` precedes `end` too, and names a stop signal that native code may have handled unnoticed.
+ * The supervisor forwards a `request` to the node, whose `reply` repeats its head.
  */
 import type { JobHead } from '../../shared/messages.ts';
 
@@ -22,8 +23,10 @@ export interface CallHead extends JobHead {
   readonly export: string;
   readonly sourceName: string;
   readonly npm?: NpmArchive;
-  /** Identifies the run's submitter and pipeline. A process serves only one owner. */
+  /** Identifies the run's submitter and, except for tasks, its pipeline. A process has one owner. */
   readonly owner?: string;
+  /** The variables of the context's `env` that are set for the life of a JavaScript process. */
+  readonly processVariables?: { readonly names: readonly string[]; readonly digest: string };
   /** Whether the process may stay warm on its GPUs until another module needs them. */
   readonly keepsGpus?: boolean;
   /**

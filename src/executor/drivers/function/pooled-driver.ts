@@ -23,6 +23,8 @@ import { givenIdentity } from '../../shared/environment.ts';
 import { cachedCallOf, variantOf } from './variants.ts';
 import { typedContext } from './typed-context.ts';
 import { stringify } from '../../../core/lib/values/output-values.ts';
+import { isTaskModule } from '../../../core/cell/spec/task-modules.ts';
+import { childJobHandler } from './child-job-handler.ts';
 
 type FunctionType = 'bundle' | 'python';
 
@@ -40,7 +42,7 @@ export function pooledDriver<Type extends FunctionType>(
 }
 
 function createRunner(
-  { send, pathOf }: RunnerTools,
+  { send, pathOf, startChildJob }: RunnerTools,
   extraHead?: ExtraHead,
 ): Runner<ActionOf<FunctionType>> {
   /** The bundle hash of each execution in progress. */
@@ -56,12 +58,14 @@ function createRunner(
       const sendBundle = (): void => bundles.ensure(bundle, execution.bundle(bundle), sourceName);
       sendBundle();
       const needsKey = sharedNeeds.ensure(task);
+      const isTask = isTaskModule(execution.spec);
       const head: Omit<CallHead, keyof JobHead> = {
         bundle,
         export: action.export,
         sourceName,
         ...(npmPackages && { npm: archiveOf(npmPackages.parts, execution, pathOf) }),
-        owner: `${execution.submitter ?? ''} ${execution.runName}`,
+        // A run is named after its task, and the tasks of a file share their processes.
+        owner: `${execution.submitter ?? ''} ${isTask ? '' : execution.runName}`,
         ...(executorIdOf(execution.spec) !== undefined && { keepsGpus: true }),
         tellsMemory: handlesMemoryErrors(execution.spec),
         ...(execution.spec.cache === true && { cached: cachedCallOf(task, needsKey) }),
@@ -72,6 +76,7 @@ function createRunner(
       const handle = task.startJob({
         head,
         body: contextOf(task, needsKey === undefined),
+        ...(isTask && { onRequest: childJobHandler(task, startChildJob) }),
         onAbsent() {
           bundles.forget(bundle);
           sendBundle();

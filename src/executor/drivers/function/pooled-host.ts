@@ -253,6 +253,10 @@ export class PooledHost implements JobHost {
     killQuietly(this.#pid, abortSignal);
   }
 
+  reply({ id, head, body }: Line): void {
+    this.#writer?.send('reply', id, head, body);
+  }
+
   kill(): void {
     if (this.#dying || this.#exited) return;
     this.#dying = true;
@@ -316,6 +320,8 @@ export class PooledHost implements JobHost {
     } else if (line.kind === 'progress') {
       this.#progress = line;
       if (this.#progressTimer === undefined) this.#forwardProgress();
+    } else if (line.kind === 'request') {
+      this.#tools.onRequest?.(line);
     } else if (line.kind === 'spent') {
       this.#spent = true;
     } else if (line.kind === 'fatal') {

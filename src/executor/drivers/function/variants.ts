@@ -1,7 +1,8 @@
 /**
  * Decides which calls may share a process. A process remembers what it has read, so it serves
- * one version of one pipeline for one submitter. A result that was made from another call's values
- * must never be cached, so cached calls share a process only if they differ in nothing but their item.
+ * one version of one pipeline or file of tasks for one submitter. A result that was made from another
+ * call's values must never be cached, so cached calls share a process only if they differ in nothing
+ * but their item.
  */
 import { createHash, hash } from 'node:crypto';
 import { usesPackages } from '../../../core/cell/cache/scope.ts';

@@ -3,9 +3,6 @@ import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { isSourceParam } from '../../../core/cell/spec/files/source.ts';
 import { summaryModule } from '../../../core/cell/spec/summary-spec.ts';
-import { SkeinError } from '../../../errors.ts';
-import { paramsAsText } from '../../../pipeline/params/as-text.ts';
-import { REF_LENGTH_MAX } from '../../../pipeline/text/ref-names.ts';
 import { PARAMS_MAX } from '../../../pipeline/limits.ts';
 import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../../pipeline/compile/trigger-name.ts';
 import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../../records/automation/secret.ts';
@@ -14,13 +11,13 @@ import { triggerSettings, type TriggerSettings } from '../../../records/automati
 import { schemaOf } from '../../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { NodeApi, ReadOptions } from '../../../runtime/api.ts';
-import { fireTrigger, triggersOf, withStoredPipeline, triggerToStart } from '../io/fire-trigger.ts';
+import { triggersOf, withStoredPipeline } from '../io/fire-trigger.ts';
 import { callerOf } from '../../../http/auth/guard.ts';
-import { checkNoSlotLimit, checkStart } from '../../../http/auth/token-scope.ts';
+import { checkNoSlotLimit } from '../../../http/auth/token-scope.ts';
 import { authoredView, textOfRun } from '../../../io/submissions/run-origin.ts';
 import { accepted } from '../../../http/routes/runs.ts';
 import { reasonBodySchema, runSpecSchema } from '../../../http/server/schemas.ts';
-import { json, values, warningShape } from '../../../http/views/common.ts';
+import { json, warningShape } from '../../../http/views/common.ts';
 import { acceptedSchema } from '../../../http/views/runs.ts';
 import { authoredShape } from '../../../http/views/specs.ts';
 import {
@@ -31,8 +28,7 @@ import {
 } from './trigger-views.ts';
 import { plainParamsOf } from '../../../http/server/json-body.ts';
 import { operation } from '../../../http/server/operation.ts';
-import { jobFields } from '../../../pipeline/jobs/job-fields.ts';
-import { checkTakesOptions } from '../../../pipeline/jobs/with-job-options.ts';
+import { runBodySchema, runByHand } from './run-by-hand.ts';
 
 const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
 
@@ -110,32 +106,6 @@ const {
 } = addBodySchema.shape;
 export const compiledTriggerSchema = z.strictObject(compiledShape).meta({ id: 'CompiledTrigger' });
 export type CompiledTriggerJson = z.infer<typeof compiledTriggerSchema>;
-
-const runBodySchema = z
-  .strictObject({
-    params: values.exactOptional().meta({ description: 'Replace the registered parameters' }),
-    ref: z
-      .string()
-      .min(1)
-      .max(REF_LENGTH_MAX)
-      .exactOptional()
-      .meta({ description: 'The branch, tag or `pull/NUMBER` of a followed repository' }),
-    expectedVersion: z.string().min(1).max(64).exactOptional().meta({
-      description: 'The `version` that the trigger must have when the run starts',
-    }),
-    delay: z.string().max(64).exactOptional().meta({
-      description: 'Starts a task after a duration such as `2h`, or at an ISO 8601 time',
-    }),
-    debounce: z.string().exactOptional().meta({
-      description: 'Cancels the jobs of this task and key whose `delay` has not ended',
-    }),
-    mutex: z.string().exactOptional().meta({ description: 'A lock that the task holds' }),
-    limit: z.strictObject({ key: z.string(), max: z.int() }).exactOptional().meta({
-      description: 'Starts the task only while fewer than `max` modules hold `key`',
-    }),
-  })
-  .nullish()
-  .meta({ examples: [{ params: { keep: 30 } }] });
 
 export const readQuerySchema = z.strictObject({
   consistency: z.enum(['local', 'strong']).exactOptional().meta({
@@ -230,44 +200,19 @@ export const triggerOperations = [
     answer: acceptedSchema,
     status: 202,
     handle: async ({ api, blobs, secretOf }, { params, body, request, write, reply }) => {
-      const triggers = triggersOf(api);
-      const trigger = await triggerToStart(triggers, params.trigger);
-      const options = jobFields(body ?? {});
-      checkStart(callerOf(request), trigger, body?.params, body?.ref, options);
-      checkTakesOptions(trigger.spec, options);
       const { requestKey = randomUUID(), isAbandoned } = write;
-      const occasion = { kind: 'manual', id: requestKey } as const;
-      const by = callerOf(request).actor;
-      const { expectedVersion, ref, params: given = {} } = body ?? {};
-      if (ref !== undefined && trigger.on.repository === undefined)
-        throw new SkeinError('REQUEST_INVALID', `trigger ${trigger.name} follows no repository`, {
-          hint: 'Omit --ref.',
-        });
-      const answer = trigger.on.repository
-        ? await triggers.build!({
-            trigger: trigger.id,
-            ...(expectedVersion && { version: expectedVersion }),
-            ...(ref && { ref }),
-            params: paramsAsText(given),
-            requestKey,
-            by,
-            isAbandoned,
-          })
-        : await fireTrigger(
-            triggers,
-            blobs,
-            trigger,
-            { occasion, by, isAbandoned, expectedVersion },
-            { params: given, options, plainParams: plainParamsOf(request), secretOf },
-          );
-      if (answer.outcome === 'skipped')
-        throw new SkeinError(
-          'REQUEST_INVALID',
-          `trigger ${trigger.name} started no run: ${answer.message}`,
-          { status: 409 },
-        );
-      const duplicate = answer.outcome === 'duplicate';
-      return accepted(reply, { runId: answer.runId, duplicate, requestKey });
+      const started = await runByHand(
+        { triggers: triggersOf(api), blobs, secretOf },
+        {
+          trigger: params.trigger,
+          body,
+          plainParams: plainParamsOf(request),
+          caller: callerOf(request),
+          requestKey,
+          isAbandoned,
+        },
+      );
+      return accepted(reply, { ...started, requestKey });
     },
   }),
   operation('POST /api/v1/triggers', {

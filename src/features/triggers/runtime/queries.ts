@@ -11,6 +11,7 @@ import { seenIn } from '../core/seen-files.ts';
 import { listBackfills, statusesOfTimes } from './backfill-views.ts';
 import { findTriggers, findTriggersToStart, listTriggers } from './views.ts';
 import { fileAdmission, watchedTriggers } from './watch-queries.ts';
+import { runStarter } from './run-starter.ts';
 
 const internal = { isInternal: true } as const;
 
@@ -22,6 +23,7 @@ export const triggerQueries = {
   timeStatuses: query(fields({ trigger: text, times: listOf(integer) }), statusesOfTimes, {
     since: 'backfills',
   }),
+  runStarter: query(text, runStarter, { ...internal, since: 'childJobs' }),
   watchedTriggers: query(text, watchedTriggers, internal),
   fileAdmission: query(fields({ trigger: text, digests: listOf(text) }), fileAdmission, internal),
   seenFiles: query(

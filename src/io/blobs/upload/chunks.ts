@@ -1,7 +1,7 @@
 /** Divides a stream or a file into the chunks of a blob, in buffers that are reused. */
 import { createHash } from 'node:crypto';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
-import { sha256 } from '../directory-store.ts';
+import { sha256 } from '../sha256.ts';
 
 /** The number of buffers that are kept for later streams. */
 const SPARE_BUFFERS_MAX = 16;

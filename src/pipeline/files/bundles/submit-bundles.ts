@@ -12,7 +12,7 @@ import type { BlobPlace } from '../params/param-files.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { NpmPackages } from '../../../records/npm-packages.ts';
 import { partsOf } from './npm/archive.ts';
-import { TASK_EXPORT } from './task-export.ts';
+import { TASK_EXPORT } from '../../../core/cell/spec/task-modules.ts';
 
 /**
  * A bundle in the form stored in a run specification: inline source code, or a reference to a blob.

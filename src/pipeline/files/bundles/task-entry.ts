@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { BuildOptions, Plugin } from 'esbuild';
 import { programPath } from '../../../programs.ts';
-import { TASK_EXPORT } from './task-export.ts';
+import { TASK_EXPORT } from '../../../core/cell/spec/task-modules.ts';
 
 const NAMESPACE = 'skein';
 /** This source map keeps the runtime's positions out of that of each bundle. */

@@ -38,7 +38,11 @@ function starved(
     outputs: [],
     ...head,
   };
-  const host: JobHost = { abort: () => {}, kill: () => {} };
+  const host: JobHost = {
+    reply: () => undefined,
+    abort: () => {},
+    kill: () => {},
+  };
   new CallJob(1, call, JSON.stringify(call), tools as JobTools, {
     call(job) {
       const memory = new MemoryUse(1, true);

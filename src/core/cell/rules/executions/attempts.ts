@@ -242,7 +242,9 @@ export function failAttempt(
     writable.acceptedFence = fence;
     // The files of a failed module are only for inspection, so no second copy is required.
     if (outcome.files !== undefined) writable.holders = [module.nodeId as NodeId];
-    const note = isOver ? code : sentence('retryExcluded', { code });
+    const note = isOver
+      ? code
+      : sentence(outcome.isFinal ? 'finalFailure' : 'retryExcluded', { code });
     endModule(state, module, 'failed', note, events);
     return maybeEndRun(state, module.run, events);
   }

@@ -39,6 +39,8 @@ import type { CellState, ModuleRecord, RunRecord } from '../../state/state.ts';
 import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { hashedAhead, heldValues, valueBytes } from '../../../lib/values/output-values.ts';
+import { isTaskModule } from '../../spec/task-modules.ts';
+import { mutant } from '../../../lib/mutants.ts';
 
 const noValues: Outcome['values'] = {};
 
@@ -180,7 +182,7 @@ export function listedBytes({
  * MODULE_OUTPUT.
  */
 export function keptOutcome(
-  { level }: CellState,
+  { level, hooks }: CellState,
   module: ModuleRecord,
   reported: Outcome,
 ): KeptOutcome {
@@ -238,6 +240,10 @@ export function keptOutcome(
     outcome.unread = unread;
   if (reported.inputsDiffered === true) outcome.inputsDiffered = true;
   if (reported.keepsOrder === true && ok) outcome.keepsOrder = true;
+  if (!ok && supports(level, 'finalFailures') && !mutant(hooks, 'final-failure-retried')) {
+    const isResultRefused = reported.ok && filesWrong === '' && isTaskModule(specOf(module));
+    if (reported.isFinal === true || isResultRefused) outcome.isFinal = true;
+  }
   if (files !== undefined) outcome.files = files;
   if (digests !== undefined) outcome.digests = digests;
   if (names !== undefined) outcome.names = names;

@@ -23,7 +23,7 @@ export function retryWaitMs(module: ModuleRecord, entryJitter: number): number {
   return Math.round(wait);
 }
 
-type Failure = Pick<Outcome, 'error' | 'exitCode'>;
+type Failure = Pick<Outcome, 'error' | 'exitCode' | 'isFinal'>;
 
 /** Whether `retry.only` and `retry.never` allow a retry after this failure. */
 export function isWorthRetry(retry: RetrySpec, outcome: Failure): boolean {
@@ -46,11 +46,11 @@ function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Failu
 }
 
 /**
- * Whether `retry.never` lists this failure, meaning that another execution would fail in the same
- * way.
+ * Whether this failure is final or `retry.never` lists it, meaning that another execution would fail
+ * in the same way.
  */
 export function isNeverRetried({ never }: RetrySpec, outcome: Failure): boolean {
-  return never !== undefined && isAmong(never, outcome);
+  return outcome.isFinal === true || (never !== undefined && isAmong(never, outcome));
 }
 
 function isAmong(ends: readonly string[], { error, exitCode }: Failure): boolean {

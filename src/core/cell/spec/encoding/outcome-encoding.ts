@@ -67,7 +67,7 @@ function orderedText(values: Outcome['values']): string {
 function withTrailingFields(fields: EncodedValue[], outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
   const { packedValues, packedLog, unread, memoryExact, cpuMs, milliCpuAsked = 0 } = outcome;
-  const { inputsDiffered = false, keepsOrder = false, delivery } = outcome;
+  const { inputsDiffered = false, keepsOrder = false, delivery, isFinal = false } = outcome;
   const isPacked = (packedValues ?? packedLog) !== undefined;
   return new TrailingFields(fields)
     .row(beginning !== undefined, encodeBeginning(beginning))
@@ -84,6 +84,7 @@ function withTrailingFields(fields: EncodedValue[], outcome: Outcome): EncodedVa
       delivery !== undefined,
       delivery ? [delivery.at, delivery.outputs, delivery.unchecked] : null,
     )
+    .row(isFinal, isFinal)
     .cut();
 }
 
@@ -147,6 +148,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
   const inputsDiffered = reader.remaining > 0 && reader.flag();
   const keepsOrder = reader.remaining > 0 && reader.flag();
   const delivery = reader.remaining === 0 ? null : reader.listOrNull();
+  const isFinal = reader.remaining > 0 && reader.flag();
   reader.end();
   return {
     ok,
@@ -172,6 +174,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(cpuMs !== null && { cpuMs, milliCpuAsked }),
     ...(inputsDiffered && { inputsDiffered }),
     ...(keepsOrder && { keepsOrder }),
+    ...(isFinal && { isFinal }),
     ...(delivery && { delivery: readDelivery(new EncodedReader(delivery, 'delivery')) }),
   };
 }

@@ -1,0 +1,98 @@
+/** Starts a trigger's run for a client of the API, or for a task. */
+import * as z from 'zod';
+import { SkeinError } from '../../../errors.ts';
+import { paramsAsText } from '../../../pipeline/params/as-text.ts';
+import { REF_LENGTH_MAX } from '../../../pipeline/text/ref-names.ts';
+import { fireTrigger, triggerToStart } from '../io/fire-trigger.ts';
+import { checkStart } from '../../../http/auth/token-scope.ts';
+import { values } from '../../../http/views/common.ts';
+import { jobFields } from '../../../pipeline/jobs/job-fields.ts';
+import { checkTakesOptions } from '../../../pipeline/jobs/with-job-options.ts';
+import type { FireRequest, TriggerApi } from '../../../runtime/api.ts';
+import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
+import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
+import type { Changes } from '../io/recompile.ts';
+import type { Caller } from '../../../http/auth/roles.ts';
+import type { RunId } from '../../../core/lib/ids.ts';
+
+export const runBodySchema = z
+  .strictObject({
+    params: values.exactOptional().meta({ description: 'Replace the registered parameters' }),
+    ref: z
+      .string()
+      .min(1)
+      .max(REF_LENGTH_MAX)
+      .exactOptional()
+      .meta({ description: 'The branch, tag or `pull/NUMBER` of a followed repository' }),
+    expectedVersion: z.string().min(1).max(64).exactOptional().meta({
+      description: 'The `version` that the trigger must have when the run starts',
+    }),
+    delay: z.string().max(64).exactOptional().meta({
+      description: 'Starts a task after a duration such as `2h`, or at an ISO 8601 time',
+    }),
+    debounce: z.string().exactOptional().meta({
+      description: 'Cancels the jobs of this task and key whose `delay` has not ended',
+    }),
+    mutex: z.string().exactOptional().meta({ description: 'A lock that the task holds' }),
+    limit: z.strictObject({ key: z.string(), max: z.int() }).exactOptional().meta({
+      description: 'Starts the task only while fewer than `max` modules hold `key`',
+    }),
+  })
+  .nullish()
+  .meta({ examples: [{ params: { keep: 30 } }] });
+
+export interface RunServices {
+  readonly triggers: TriggerApi;
+  readonly blobs: NodeBlobs;
+  readonly secretOf?: SecretReader | undefined;
+}
+
+interface RunRequest extends Pick<Changes, 'plainParams'> {
+  /** The name or the ID of the trigger. */
+  readonly trigger: string;
+  readonly body: z.infer<typeof runBodySchema>;
+  /** It is undefined for the task of a run that no user has started. */
+  readonly caller: Caller | undefined;
+  readonly requestKey: string;
+  readonly isAbandoned: FireRequest['isAbandoned'];
+}
+
+export async function runByHand(
+  { triggers, blobs, secretOf }: RunServices,
+  { trigger: name, body, plainParams, caller, requestKey, isAbandoned }: RunRequest,
+): Promise<{ readonly runId: RunId; readonly duplicate: boolean }> {
+  const trigger = await triggerToStart(triggers, name);
+  const options = jobFields(body ?? {});
+  if (caller !== undefined) checkStart(caller, trigger, body?.params, body?.ref, options);
+  checkTakesOptions(trigger.spec, options);
+  const occasion = { kind: 'manual', id: requestKey } as const;
+  const sender = { ...(caller && { by: caller.actor }), isAbandoned };
+  const { expectedVersion, ref, params: given = {} } = body ?? {};
+  if (ref !== undefined && trigger.on.repository === undefined)
+    throw new SkeinError('REQUEST_INVALID', `trigger ${trigger.name} follows no repository`, {
+      hint: 'Omit --ref.',
+    });
+  const answer = trigger.on.repository
+    ? await triggers.build!({
+        trigger: trigger.id,
+        ...(expectedVersion && { version: expectedVersion }),
+        ...(ref && { ref }),
+        params: paramsAsText(given),
+        requestKey,
+        ...sender,
+      })
+    : await fireTrigger(
+        triggers,
+        blobs,
+        trigger,
+        { occasion, ...sender, expectedVersion },
+        { params: given, options, plainParams, secretOf },
+      );
+  if (answer.outcome === 'skipped')
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `trigger ${trigger.name} started no run: ${answer.message}`,
+      { status: 409 },
+    );
+  return { runId: answer.runId, duplicate: answer.outcome === 'duplicate' };
+}

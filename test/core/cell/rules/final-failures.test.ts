@@ -1,0 +1,43 @@
+/** The failures of tasks that are not retried. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { FINAL_ERRORS_VARIABLE, TASK_EXPORT } from '../../../../src/core/cell/spec/task-modules.ts';
+import type { Outcome, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
+import { failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
+import { copyOf } from '../support/halves.ts';
+
+function calling(name: string, env = {}): RunSpec {
+  const action = { type: 'bundle', bundle: 'b', export: name, sourceName: 'f.ts' } as const;
+  return {
+    ...spec([module('f', [], { action, env, retry: { attempts: 3 } })]),
+    bundles: { b: '' },
+  };
+}
+
+test('from level 9 on, neither a final failure nor the refused result of a task is retried', () => {
+  const final: Outcome = { ...failed(), isFinal: true };
+  const huge = succeeded({ value: 'x'.repeat(2 ** 23) });
+  for (const [level, name, outcome, phase] of [
+    [9, TASK_EXPORT, final, 'failed'],
+    [9, TASK_EXPORT, huge, 'failed'],
+    [9, TASK_EXPORT, failed(), 'ready'],
+    [9, 'plain', huge, 'ready'],
+    [8, TASK_EXPORT, huge, 'ready'],
+  ] as const) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level });
+    const reply = cell.apply({ type: 'submit', requestKey: 'key', spec: calling(name) });
+    assert.ok(reply.type === 'run');
+    cell.result(reply.run, 0, cell.claim(reply.run, 0, cell.open('a')), outcome);
+    const restored = copyOf(cell).module(reply.run, 0);
+    assert.equal(restored.phase, phase);
+    assert.equal(restored.outcome?.isFinal === true, phase === 'failed');
+  }
+});
+
+test('a cluster below level 9 refuses the names of errors', () => {
+  const named = calling(TASK_EXPORT, { [FINAL_ERRORS_VARIABLE]: 'Declined' });
+  assert.match(unknownAt(8, named)!, /retry\.never/);
+  assert.equal(unknownAt(9, named) ?? unknownAt(8, calling(TASK_EXPORT)), undefined);
+});

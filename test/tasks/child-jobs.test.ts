@@ -1,0 +1,72 @@
+/** How a task starts jobs. `runLocally` and a node share this code. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect, defineTasks, runLocally, type TriggeredJob } from '../../src/tasks/index.ts';
+import { ChildJobs } from '../../src/tasks/node/child-jobs.ts';
+
+const skein = connect();
+
+async function jobsOf(fn: (attempt: number) => unknown): Promise<TriggeredJob[]> {
+  const started: TriggeredJob[] = [];
+  const parent = defineTasks(import.meta.filename)('parent', {
+    retry: 2,
+    fn: (_, { attempt }) => fn(attempt),
+  });
+  await runLocally(parent, undefined, { onTrigger: (job) => started.push(job) });
+  return started;
+}
+
+test('passes the name, the input and the options to `onTrigger`', async () => {
+  const job = {
+    name: 'mail',
+    input: new Set([1n]),
+    options: { delay: '1h', mutex: 'ada' },
+  } as const;
+  assert.deepEqual(await jobsOf(() => skein.trigger(job.name, job.input, job.options)), [job]);
+});
+
+test('a retry starts only the jobs that the first attempt did not start', async () => {
+  const started = await jobsOf(async (attempt) => {
+    for (const to of attempt === 1 ? 'aab' : 'cbaaa') await skein.trigger('mail', to);
+    await skein.trigger('mail', attempt, { key: 'own' });
+    await skein.trigger('mail', 'x', { delay: `${attempt}h` });
+    await skein.trigger('mail', 'y', { delay: '1h', debounce: `page-${attempt}` });
+    if (attempt === 1) throw new Error('busy');
+  });
+  assert.equal(started.map(({ input }) => input).join(''), 'aab1xycay');
+});
+
+test('refuses what a task cannot do on a node', async () => {
+  const refusals: [() => unknown, RegExp][] = [
+    [async () => (await skein.trigger('mail')).result(), /only its `id`/],
+    [() => skein.submitFile('absent.yaml'), /only `trigger` works/],
+    [() => skein.attach('id'), /only `trigger` works/],
+    [() => connect({ dataDir: import.meta.dirname }).trigger('mail'), /without `api`/],
+    [() => skein.trigger('mail', 1, { jobId: 1 } as never), /no option jobId/],
+  ];
+  for (const [fn, message] of refusals) await assert.rejects(jobsOf(fn), message);
+});
+
+test('a call that is repeated after an error keeps its key', async () => {
+  const keys: string[] = [];
+  const jobs = new ChildJobs('parent', async ({ key }) => {
+    keys.push(key);
+    if (keys.length === 1) throw new Error('the reply was lost');
+    return 'id';
+  });
+  await assert.rejects(jobs.trigger({}, 'mail'), /lost/);
+  await Promise.all([jobs.trigger({}, 'mail'), jobs.trigger({}, 'mail')]);
+  assert.deepEqual(
+    keys.map((key) => keys.indexOf(key)),
+    [0, 0, 2],
+  );
+});
+
+test('a task ends only after its unawaited requests, and starts nothing later', async () => {
+  let sent = 0;
+  const jobs = new ChildJobs('parent', async () => String(++sent));
+  for (let at = 0; at < 200; at++) void jobs.trigger({}, 'mail');
+  await jobs.end();
+  assert.equal(sent, 200);
+  await assert.rejects(jobs.trigger({}, 'mail'), /the task has ended/);
+});
