@@ -71,11 +71,10 @@ export const deliveryOperations = [
     description:
       'The nodes then delete the inputs and results of these items. The run must have `delivers` in its specification.',
     body: confirmationSchema,
-    answer: 'nothing',
-    status: 204,
-    handle: async ({ api }, { params: { run }, body, reply }) => {
+    answer: z.strictObject({ confirmed: z.literal(true) }).meta({ id: 'DeliveryConfirmed' }),
+    handle: async ({ api }, { params: { run }, body }) => {
       await api.confirmDelivery!(run, body.requestKey.replaceAll('"', ''), body.items);
-      return reply.send();
+      return { confirmed: true as const };
     },
   }),
 ];

@@ -25,6 +25,8 @@ const CONFIRMATION_GAP_MS = 25;
 /** The node's capacity is measured again after the run has stood still for this long, and otherwise this often. */
 const STALL_MS = 3000;
 const REVIEW_MS = 30_000;
+/** A failover explains a failed confirmation or two. This many in a row are reported. */
+const FAILED_CONFIRMATIONS_MAX = 3;
 
 export interface BatchStreamInit extends BatchReceiver {
   readonly stdout: OrderedStdout;
@@ -46,6 +48,7 @@ export class BatchStream {
   /** It is set once the run streams. */
   #inputs: { readonly files: BatchFiles; readonly sender: WindowSender } | undefined;
   #isNodeFull = false;
+  #failedConfirmations = 0;
   #busyAt = performance.now();
   #reviewedAt = performance.now();
   #following: Promise<void> = Promise.resolve();
@@ -187,7 +190,7 @@ export class BatchStream {
       await syncSaved(this.#init);
       // The confirmation may take effect even if its answer is lost.
       for (const item of saved) this.#unreported.push(item);
-      await confirm(this.#init, run, saved, signal);
+      await this.#confirm(run, saved);
     }
     const { files, sender } = this.#inputs!;
     // An item without files has no position, but also makes the cluster run further items.
@@ -195,6 +198,20 @@ export class BatchStream {
     sender.update(this.#unreported.splice(0).map(positionOf), new Set(stuck.map(positionOf)));
     await this.#reviewCapacity(sender, running === 0 && saved.length === 0);
     return unsaved.length > 0 ? BUSY_CHECK_MS : CHECK_MS;
+  }
+
+  async #confirm(run: string, saved: readonly AwaitingItem[]): Promise<void> {
+    try {
+      await confirm(this.#init, run, saved, this.#stop.signal);
+      this.#failedConfirmations = 0;
+    } catch (error) {
+      if (++this.#failedConfirmations >= FAILED_CONFIRMATIONS_MAX)
+        this.#sayOnce(
+          'confirmation',
+          `waiting: saved results cannot be confirmed: ${errorMessage(error)}`,
+        );
+      throw error;
+    }
   }
 
   /**
