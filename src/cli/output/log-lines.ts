@@ -151,7 +151,7 @@ export class LogLines {
         this.#stamper.reset();
         // Only a result that was reused from another run has no fence.
         if (event.fence === 0) this.#note('cached: this output is from an earlier run');
-        else if (this.#executions > 1 || event.attempt > 1)
+        else if ((this.#executions > 1 && event.isRound !== true) || event.attempt > 1)
           this.#note(`attempt ${event.attempt} on ${oneLine(event.node)}`);
         return;
       case 'output':

@@ -104,6 +104,10 @@ export const logEventSchema = z
         .readonly()
         .optional()
         .meta({ description: 'Names of the services that have their own logs' }),
+      isRound: z
+        .boolean()
+        .optional()
+        .meta({ description: 'Set for one of the rounds in which a streaming run publishes' }),
     }),
     z
       .strictObject({

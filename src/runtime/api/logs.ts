@@ -28,6 +28,8 @@ export type LogEvent =
       readonly code?: string;
       /** The services that have their own logs; see `LogOptions.service`. */
       readonly services?: readonly string[];
+      /** Set if the execution is one of the rounds in which a streaming run publishes. */
+      readonly isRound?: boolean;
     }
   /** A piece of output. `next` is the offset of the next piece. Pieces never split a character. */
   | {

@@ -160,7 +160,7 @@ export class LogFollower {
     const followed = this.#current;
     if (followed !== undefined) return this.#goesOn(followed, logs);
     const found = logs.executions.find((execution) => this.#wants(execution));
-    if (found !== undefined) return this.#begin(found, servicesOf(found, logs));
+    if (found !== undefined) return this.#begin(found, logs);
     if (logs.final || !this.#init.follow) {
       this.#ended = true;
       return this.#give({ type: 'end', phase: logs.phase, final: logs.final });
@@ -199,7 +199,7 @@ export class LogFollower {
     );
   }
 
-  #begin(execution: ExecutionLog, services: readonly string[]): void {
+  #begin(execution: ExecutionLog, logs: ModuleLogs): void {
     if (execution.state === 'lost') return this.#lost(execution, 'node');
     const { fence, attempt, node, nodeId, state, code } = execution;
     const after = this.#after;
@@ -215,6 +215,7 @@ export class LogFollower {
         : undefined;
     // A resuming reader has already received this execution's header event.
     if (this.#offset > 0 && this.#init.tail === undefined) return this.#step();
+    const services = servicesOf(execution, logs);
     this.#give({
       type: 'execution',
       fence,
@@ -225,6 +226,7 @@ export class LogFollower {
       ...(this.#offset === 0 ? {} : { from: this.#offset }),
       ...(code === '' ? {} : { code }),
       ...(services.length === 0 ? {} : { services }),
+      ...(logs.lastRound !== undefined && { isRound: true }),
     });
   }
 
@@ -249,7 +251,8 @@ export class LogFollower {
    * to be recorded, and reports the log as lost after a timeout or if another execution has
    * replaced it.
    */
-  #unrecorded(followed: ExecutionLog, { phase, executions }: ModuleLogs): void {
+  #unrecorded(followed: ExecutionLog, { phase, executions, lastRound = -1 }: ModuleLogs): void {
+    if (followed.fence <= lastRound) return this.#finished();
     // A module with a container learns of a cache hit on its node, so it had no output to lose.
     if (phase === 'cached' && this.#offset === 0) return this.#finished();
     const at = this.#init.context.now();

@@ -21,6 +21,11 @@ export interface ModuleLogs {
   readonly final: boolean;
   /** The services that have their own logs. Absent in responses from older nodes. */
   readonly services?: readonly string[];
+  /**
+   * For a publisher that works in rounds, the fence of the last one that has ended. The state keeps
+   * no log of a successful round, except for the one that ends the module.
+   */
+  readonly lastRound?: Fence;
   /** The executions, ordered by fence. */
   readonly executions: readonly ExecutionLog[];
 }
@@ -50,6 +55,8 @@ export function moduleLogs(state: CellState, module: ModuleRecord): ModuleLogs {
     phase: shownPhase(module.phase, module),
     final: isFinal(module.phase),
     services: declaredServices(state, module),
+    ...(module.run.streams &&
+      specOf(module).publishes !== undefined && { lastRound: module.countedFence }),
     executions: [...byFence.values()].sort((a, b) => a.fence - b.fence),
   };
 }
