@@ -1,8 +1,9 @@
 /** Finds the few modules of a large run that have some property, without testing all of them each time. */
-import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
 
 interface Candidates {
+  /** A run gets another spec when it is summarised or reopened, which edits none of its modules. */
+  readonly spec: RunRecord['spec'];
   /** Includes each of the first `seen` modules that has the property. */
   readonly indexes: Set<number>;
   seen: number;
@@ -15,12 +16,13 @@ export class ModuleFilter {
     this.#byRun.get(run)?.indexes.add(index);
   }
 
-  /** @param has It must be the same test for every call, and depend only on the module. */
+  /** @param has It must be the same test for every call, and depend only on the module and the spec. */
   modulesOf(run: RunRecord, has: (module: ModuleRecord) => boolean): ModuleRecord[] {
-    const candidates = getOrCreate(this.#byRun, run, () => ({
-      indexes: new Set<number>(),
-      seen: 0,
-    }));
+    let candidates = this.#byRun.get(run);
+    if (candidates?.spec !== run.spec) {
+      candidates = { spec: run.spec, indexes: new Set(), seen: 0 };
+      this.#byRun.set(run, candidates);
+    }
     const { indexes } = candidates;
     while (candidates.seen < run.modules.length) indexes.add(candidates.seen++);
     for (const index of indexes) {
