@@ -192,6 +192,9 @@ export const SHARE_FULL_OUTPUT = 'share-full';
 /** The value in which an execution that was refused space for its inputs reports their size. */
 export const INPUT_BYTES_OUTPUT = '#input-bytes';
 
+/** The value in which an execution that was refused space for its outputs reports their size. */
+export const OUTPUT_BYTES_OUTPUT = '#output-bytes';
+
 /** The output value in which a publisher gives its `LeftoverReport` to the worker, as JSON. */
 export const LEFTOVERS_OUTPUT = 'leftovers';
 

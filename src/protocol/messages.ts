@@ -133,7 +133,6 @@ const linkReport = struct({ sendBytesPerSecond: count, roundTripMs: number(0, In
 
 /** What a node reports while it lacks the disk space for its work. */
 const shortage = struct({
-  quotaBytes: count,
   /** The IDs of the unfinished runs whose files fill its disk. */
   crowdedBy: values(name, LIST_LENGTH_MAX),
 });
@@ -220,6 +219,8 @@ export const workMessage = union({
     /** The claims in `running`, by fence, that have freed their slots while their results wait. */
     exited: added(8, fences),
     shortage: added(9, shortage),
+    /** The node's quota for blobs. Absent until it has measured its disk. */
+    quotaBytes: added(9, count),
   }),
   keepaliveReply: struct({
     cell,

@@ -392,6 +392,7 @@ export class NodeRuntime {
       caches: () => new Set([...this.caches.blobs(), ...this.images.blobs()]),
       retentionMs: retentionMsOf(this.context),
       quota: init.blobQuota ?? BLOB_QUOTA,
+      cellLevel: () => this.cellLevel,
     });
   }
 
@@ -440,6 +441,7 @@ export class NodeRuntime {
       hasRoom: () => !this.#room.short && this.#elastic.isOpen,
       takesRounds: () => this.#shortage.takesRounds && this.#elastic.isOpen,
       lackedSpace: (failure) => this.#shortage.executionFailed(failure),
+      quotaBytes: () => this.housekeeper.quotaBytes,
       shortage: () => this.#shortage.report(),
       elastic: () => this.#elastic.report(),
       refused: (code, leader) => finder.refused(code, leader),

@@ -726,7 +726,8 @@ export const workMessages: WorkMessage[] = [
     lostBlobs: 12,
     queued: [9],
     exited: [7],
-    shortage: { quotaBytes: 1000, crowdedBy: [runId] },
+    shortage: { crowdedBy: [runId] },
+    quotaBytes: 1000,
     link: { sendBytesPerSecond: 6_000_000, roundTripMs: 2.5 },
   },
   {

@@ -17,7 +17,12 @@ import type {
 import type { Cid } from '../../core/lib/ids.ts';
 import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
-import type { ExecutionInput, Execution, InputFile } from '../../ports/executor.ts';
+import {
+  OUTPUT_BYTES_OUTPUT,
+  type ExecutionInput,
+  type Execution,
+  type InputFile,
+} from '../../ports/executor.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { cidOf } from '../../protocol/blobs/cid.ts';
 import { encodeDetailsInSlices } from '../../protocol/blobs/details-codec.ts';
@@ -211,9 +216,11 @@ export async function recordAll(
   if (!outcome.ok) return whole;
   const code = codeOfFailure(files.reason);
   const message = clipText(errorMessage(files.reason), ERROR_MESSAGE_BYTES_MAX);
+  const bytes = isSkeinError(files.reason) ? files.reason.data['totalBytes'] : undefined;
   return {
     ...whole,
     ok: false,
+    ...(typeof bytes === 'number' && { values: { ...whole.values, [OUTPUT_BYTES_OUTPUT]: bytes } }),
     error: { code, message },
     tail: tailAtEnd(whole.tail, code, message, true),
   };

@@ -8,7 +8,8 @@ import { open, rm, type FileHandle } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
-import { SkeinError, tryOr } from '../../errors.ts';
+import { totalSize } from '../../core/lib/total-size.ts';
+import { isSkeinError, SkeinError, tryOr } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
 import { isDiskFull } from '../../ports/disk.ts';
 import { encodeManifest, needsManifest } from '../../protocol/blobs/blob-manifest.ts';
@@ -95,6 +96,7 @@ export async function importBytes(
 /**
  * Stores a small blob without syncing it.
  * @returns Undefined if the blob must take the path of large files, which also reports any error.
+ * After 'full', all remaining files must take it, so that the error has their total size.
  */
 async function putSmall(
   store: DirectoryBlobStore,
@@ -188,7 +190,8 @@ export class IncomingFile {
  * is deleted instead if it equals the stored copy or duplicates another of `files`.
  * @returns The blob for each file, in order.
  * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; MODULE_OUTPUT with `file`
- * if a file is still being written.
+ * if a file is still being written. If the store has refused the files, BLOB_DISK_FULL has their
+ * total size as `totalBytes`.
  */
 export async function moveFilesIn(
   store: DirectoryBlobStore,
@@ -199,11 +202,12 @@ export async function moveFilesIn(
   for (const [at, file] of files.entries()) {
     if (at > 0 && at % SMALL_FILES_PER_TURN === 0) await nextTurn();
     const small = await moveIfSmall(store, file);
+    if (small === 'full') break;
     if (small !== undefined) named.set(file, small);
   }
   const rest = files.filter((file) => !named.has(file));
   const [moved] = await Promise.all([
-    renameFilesIn(store, rest),
+    renameFilesIn(store, rest, [...named.values()]),
     syncTime === 'now' && syncAll(store, [...named.values()]),
   ]);
   for (const [at, file] of rest.entries()) named.set(file, moved[at]!);
@@ -218,13 +222,18 @@ export async function moveFilesIn(
 async function moveIfSmall(
   store: DirectoryBlobStore,
   file: string,
-): Promise<NamedBlob | undefined> {
+): Promise<NamedBlob | 'full' | undefined> {
   const bytes = await markAndRead(file).catch(() => undefined);
   if (bytes === undefined) return undefined;
   const stats = fs.statSync(file, { throwIfNoEntry: false });
   if (stats?.size !== bytes.byteLength || !isUnsynced(stats)) throw stillWritten(file);
   const named = { cid: cidOf('raw', hash('sha256', bytes, 'buffer')), size: stats.size };
-  if (!store.has(named.cid)) await store.makeRoom(0, named.size);
+  try {
+    if (!store.has(named.cid)) await store.makeRoom(0, named.size);
+  } catch (error) {
+    if (isSkeinError(error, 'BLOB_DISK_FULL')) return 'full';
+    throw error;
+  }
   if (!tryOr(() => store.takeSmall(named.cid, file, bytes), false)) return undefined;
   store.onAdded(named.cid, named.size);
   return named;
@@ -255,9 +264,11 @@ async function sealForHashing(file: string): Promise<void> {
   fs.utimesSync(file, new Date(), SEAL);
 }
 
+/** @param earlier The blobs of the same import that are already stored. */
 async function renameFilesIn(
   store: DirectoryBlobStore,
   files: readonly string[],
+  earlier: readonly NamedBlob[],
 ): Promise<NamedBlob[]> {
   // Without this, a module whose optional outputs are all missing would wait for a directory sync.
   if (files.length === 0) return [];
@@ -279,12 +290,13 @@ async function renameFilesIn(
       await stored(syncFile(file));
     }
   });
-  await store.makeRoom(
-    0,
-    read
-      .filter((each) => taken.get(each.cid)?.file === each.file)
-      .reduce((sum, { size }) => sum + size, 0),
-  );
+  const added = read.filter((each) => taken.get(each.cid)?.file === each.file);
+  await store.makeRoom(0, totalSize(added)).catch((cause: unknown) => {
+    if (!isSkeinError(cause, 'BLOB_DISK_FULL')) throw cause;
+    const distinct = new Map([...earlier, ...read].map((blob) => [blob.cid, blob]));
+    const totalBytes = totalSize(distinct.values());
+    throw new SkeinError('BLOB_DISK_FULL', cause.message, { totalBytes }, { cause });
+  });
   await stored(store.takeAllIn([...taken.values()]));
   const imported = read.map(({ cid, size }) => ({ cid, size }));
   for (const { cid, size } of imported) store.onAdded(cid, size);

@@ -54,6 +54,7 @@ export function* blobUsages(
   const lost = [...blobs.lost];
   const needs: Needs = new Map();
   const unrecorded = [...init.unrecorded()];
+  const startedAt = context.ports.clock.wall();
   const answered = yield* askNeeds(init, query, [...list.map(({ cid }) => cid), ...lost], needs);
   if (answered instanceof Error) return answered;
   const ahead = aheadOf(answered, context.ports.clock.wall());
@@ -63,9 +64,10 @@ export function* blobUsages(
   };
   // Treat blobs that the log does not record yet as needed. Some may have been recorded during the
   // query, so merge them with the leader's response.
-  for (const { cid, tree, isCompleteCopy } of unrecorded) {
-    // The log has recorded a delivered result. A later copy shows in the time of the last use.
-    if (isCompleteCopy && needs.get(cid)?.spent !== undefined) continue;
+  for (const { cid, tree, copyAgeMs } of unrecorded) {
+    // The log has recorded a spent result, but a later copy may be for an equal one.
+    const spentAt = needs.get(cid)?.spent?.at ?? -Infinity;
+    if (copyAgeMs !== undefined && startedAt - copyAgeMs <= spentAt) continue;
     needs.set(cid, mergeNeeds(needs.get(cid), { live: true, finishedAt: 0, tree }));
   }
   for (const cid of lost) {
@@ -80,6 +82,9 @@ export function* blobUsages(
   for (const [cid, { removed, removedAt = Infinity }] of needs)
     if (removed && (blobs.isOffered(cid) || blobs.mayHaveBeenOffered(cid, removedAt)))
       needs.delete(cid);
+  // The time of the last use is too coarse to show that a client has just offered a file again.
+  for (const [cid, { spent, ...need }] of needs)
+    if (spent?.isRetained === true && blobs.isOffered(cid, spent.at)) needs.set(cid, need);
   const caches = init.caches();
   // A diverged cell may have recorded a result that this cell never received, and count on this copy.
   const splitAt = (answered.divergedAt ?? -Infinity) + Math.max(0, ahead) + recentMsOf(context);

@@ -48,7 +48,8 @@ const OFFER_RESOLUTION_MS = 1000;
 
 export class Blobs implements LocalBlobs {
   readonly #context: NodeContext;
-  readonly #offered = new Set<Cid>();
+  /** The wall time of each blob's last offer. */
+  readonly #offered = new Map<Cid, number>();
   readonly #store: BlobStore;
   readonly #asks: ChunkRequests;
   readonly #server: BlobServer;
@@ -284,15 +285,15 @@ export class Blobs implements LocalBlobs {
   offer(cids: readonly Cid[]): void {
     for (const cid of cids) {
       const isRepeated = this.#offered.delete(cid);
-      this.#offered.add(cid);
+      this.#offered.set(cid, this.#context.ports.clock.wall());
       const blob = this.#here.get(cid);
       if (blob !== undefined) this.#used(blob, isRepeated ? undefined : OFFER_RESOLUTION_MS);
     }
     trimOldest(this.#offered, OFFERED_BLOBS_MAX);
   }
 
-  isOffered(cid: Cid): boolean {
-    return this.#offered.has(cid);
+  isOffered(cid: Cid, since = -Infinity): boolean {
+    return (this.#offered.get(cid) ?? -Infinity) > since;
   }
 
   /**

@@ -53,8 +53,8 @@ interface Keeping {
 const SUMMED_MAX = 128;
 
 export interface UnrecordedBlob extends BlobRef {
-  /** Set for a copy that this node has completed for another. */
-  readonly isCompleteCopy?: true;
+  /** For a copy that this node has completed for another, the milliseconds since then. */
+  readonly copyAgeMs?: number;
 }
 
 export class CopyReceiver {
@@ -148,7 +148,9 @@ export class CopyReceiver {
     } of this.#keeping.values())
       yield { cid, tree };
     this.#forgetOld();
-    for (const { ref } of this.#recent.values()) yield { ...ref, isCompleteCopy: true };
+    const latestUntil = this.#context.now() + recentMsOf(this.#context);
+    for (const { ref, until } of this.#recent.values())
+      yield { ...ref, copyAgeMs: latestUntil - until };
   }
 
   #forgetOld(): void {

@@ -67,7 +67,7 @@ function keptSince({ blob, need, founded, aheadMs }: BlobUsage): number {
   return Math.max(blob.usedAt + aheadMs, need?.finishedAt ?? 0, founded);
 }
 
-/** Whether a streaming run has delivered a file, and nothing has used it since. */
+/** Whether a run has delivered or abandoned a file, and nothing has used it since. */
 export function isSpentFile({ blob, need }: BlobUsage): boolean {
   return need?.spent !== undefined && !need.tree && blob.usedAt <= need.spent.at;
 }

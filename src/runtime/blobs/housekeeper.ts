@@ -3,8 +3,10 @@
  * incoming ones. Only the cell's state shows which blobs are needed, so nothing is removed while
  * the leader is unreachable.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { sizeText } from '../../core/text/size.ts';
+import { UPGRADE_TO_STREAM } from '../../core/text/streaming.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
 import { refusedSpaceText, type DiskSpace } from '../../ports/disk.ts';
@@ -38,6 +40,8 @@ export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
   readonly retentionMs: number;
   readonly quota: BlobQuota;
+  /** Returns the feature level of the node's cell, or 0 while it is unknown. */
+  readonly cellLevel?: () => number;
 }
 
 export interface Sweep {
@@ -115,6 +119,8 @@ export class Housekeeper {
 
   start(): void {
     const { context } = this.#init;
+    // Keepalives report the quota, which may depend on the size of the disk.
+    run(this.#measure());
     context.every(
       () => context.init.storage?.blobSweepMs ?? SWEEP_EVERY_MS,
       () => this.tidy(),
@@ -161,7 +167,8 @@ export class Housekeeper {
     const now = this.#init.context.now();
     const isKnown = this.#room !== undefined && now - this.#room.at < DISK_SPACE_TTL_MS;
     if (isKnown && this.#missing(bytes, written) <= 0) return undefined;
-    if (this.#refused !== undefined && now < this.#refused.until && bytes >= this.#refused.bytes)
+    const size = bytes + written;
+    if (this.#refused !== undefined && now < this.#refused.until && size >= this.#refused.bytes)
       return this.#refused.error;
     yield* this.#lookAtRoom();
     if (this.#missing(bytes, written) <= 0) return undefined;
@@ -178,7 +185,8 @@ export class Housekeeper {
     if (!(report instanceof Error) && report.enough)
       cause = new Error('the freed space was used again immediately');
     const error = this.#noRoom(bytes + written, cause);
-    this.#refused = { bytes, until: this.#init.context.now() + DISK_FULL_BACKOFF_MS, error };
+    const until = this.#init.context.now() + DISK_FULL_BACKOFF_MS;
+    this.#refused = { bytes: bytes + written, until, error };
     return error;
   }
 
@@ -251,9 +259,11 @@ export class Housekeeper {
       cause === undefined
         ? 'the remaining blobs are pinned, recently used or needed by unfinished or kept runs, or hold the values and logs of retained runs. Free disk space, raise --blob-quota, release kept runs, or delete large runs with `skein runs rm`'
         : cause.message;
+    const level = this.#init.cellLevel?.() ?? 0;
+    const advice = level === 0 || supports(level, 'streams') ? '' : `. ${UPGRADE_TO_STREAM}`;
     return new SkeinError(
       'BLOB_DISK_FULL',
-      `${refusedSpaceText(sizeText(bytes))}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}`,
+      `${refusedSpaceText(sizeText(bytes))}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}${advice}`,
       {},
       { cause },
     );
@@ -274,8 +284,13 @@ export class Housekeeper {
     );
   }
 
-  /** Measures the free disk space. The flow is never resumed if the node has stopped. */
   *#lookAtRoom(): Flow {
+    const { at, quotaBytes, freeBytes } = yield* this.#measure();
+    this.#recentCapacity.add(at, Math.min(quotaBytes, this.#init.blobs.bytes + freeBytes));
+  }
+
+  /** Measures the free disk space. The flow is never resumed if the node has stopped. */
+  *#measure(): Flow<Room> {
     const { context, store, quota } = this.#init;
     const disk = yield* wait<DiskSpace>((done) =>
       store.diskSpace((error, room) => {
@@ -286,12 +301,12 @@ export class Housekeeper {
     );
     this.#room = {
       at: context.now(),
-      quotaBytes: 'bytes' in quota ? quota.bytes : disk.total * quota.share,
-      freeBytes: disk.free - Math.min(DISK_RESERVE_BYTES_MAX, disk.total * DISK_RESERVE_SHARE),
+      quotaBytes: 'bytes' in quota ? quota.bytes : Math.floor(disk.total * quota.share),
+      freeBytes:
+        disk.free - Math.min(DISK_RESERVE_BYTES_MAX, Math.ceil(disk.total * DISK_RESERVE_SHARE)),
       diskFreeBytes: disk.free,
     };
-    const { at, quotaBytes, freeBytes } = this.#room;
-    this.#recentCapacity.add(at, Math.min(quotaBytes, this.#init.blobs.bytes + freeBytes));
+    return this.#room;
   }
 
   // ── Sweeps ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -355,7 +370,10 @@ export class Housekeeper {
     const spent = new Set(standings.filter(isSpentFile).map(({ blob }) => blob));
     if (done.removed.length > 0 || done.parts > 0)
       context.note(
-        done.parts === 0 && done.removed.every(({ blob }) => spent.has(blob)) ? 'debug' : 'info',
+        done.parts === 0 &&
+          done.removed.every(({ blob, why }) => why === 'expired' && spent.has(blob))
+          ? 'debug'
+          : 'info',
         'blobs-removed',
         `removed ${done.removed.length} unused blobs and ${done.parts} partial downloads, freeing ${sizeText(done.bytes)}`,
       );

@@ -7,7 +7,7 @@ import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/files/b
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
-import { streamedRoots } from '../../core/cell/streams/spent.ts';
+import { publishedLists, streamedRoots } from '../../core/cell/streams/spent.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
@@ -41,7 +41,7 @@ export interface Need {
   readonly lasting?: true;
   /** Set if no run of this cell refers to the blob, but one of a diverged cell may. It is never sent. */
   readonly assumed?: true;
-  /** Set if a streaming run has delivered the file. For a list, it describes the listed files. */
+  /** Set if the file is delivered, or its run was abandoned. For a list, it describes the listed files. */
   readonly spent?: Spent;
   /** Set only in the answer to a `blobOwners` query. */
   readonly owner?: Owner;
@@ -196,6 +196,8 @@ interface IndexedRun {
   readonly logs: ReadonlySet<Cid>;
   /** The artifacts of the run's cached results. */
   readonly cached: ReadonlySet<Cid>;
+  /** The lists of those that are delivered, with the blobs that have their permissions and times. */
+  readonly published: ReadonlySet<Cid>;
   /** The delivered files, and the lists whose files are delivered or can be sent again. */
   readonly spent: ReadonlyMap<Cid, Spent>;
 }
@@ -261,15 +263,15 @@ class NeedsIndex {
     let need = this.#removalOf(cid);
     for (const number of this.#byCid.get(cid) ?? []) {
       const run = this.#state.runs.get(number)!;
-      const { refs, packs, logs, cached, spent: all } = this.#runs.get(number)!;
+      const { refs, packs, logs, published, spent: all } = this.#runs.get(number)!;
       const tree = refs.get(cid)!;
-      const spent = all.get(cid);
+      const delivered = all.get(cid);
       const isLive =
         !this.#state.finished.has(number) || packs.includes(cid) || isKept(this.#state, run);
       // The list of a cached result is all that says what the share should have.
-      const isLasting =
-        (logs.has(cid) && retainsLogs(this.#state, run)) ||
-        (spent !== undefined && tree && cached.has(cid));
+      const isLasting = (logs.has(cid) && retainsLogs(this.#state, run)) || published.has(cid);
+      const isRecord = isLasting || logs.has(cid);
+      const spent = delivered ?? (isLive || isRecord ? undefined : this.#abandonmentOf(run));
       need = mergeNeeds(need, {
         live: isLive && (tree || spent === undefined),
         finishedAt: run.finishedAt,
@@ -283,6 +285,16 @@ class NeedsIndex {
     const ofTrigger = triggerBlobs(this.#state).get(cid);
     if (ofTrigger === undefined) return need;
     return mergeNeeds(need, { live: true, finishedAt: 0, tree: ofTrigger.tree });
+  }
+
+  /** Lets the next run take the space of a run that has stopped before anyone received its results. */
+  #abandonmentOf({ phase, streams, spec, submittedAt, finishedAt }: RunRecord): Spent | undefined {
+    // `skein exec --resume` cancels such a run before it collects the last results.
+    if (streams && spec.delivers === true) return undefined;
+    // The client of any other failed run may still be downloading.
+    const isAbandoned = phase === 'cancelled' || (phase === 'failed' && streams);
+    if (!isAbandoned || submittedAt <= lastDivergence(this.#state)) return undefined;
+    return { at: finishedAt, held: [], isRetained: true };
   }
 
   #removalOf(cid: Cid): Need | undefined {
@@ -333,6 +345,7 @@ class NeedsIndex {
       spent,
       packs: [...packsOfRun(run).keys()],
       cached: new Set(Array.from(cachedBlobRefs(run), ({ cid }) => cid)),
+      published: new Set(publishedLists(run).map(({ cid }) => cid)),
       logs: new Set(run.modules.flatMap((module) => Array.from(logRefs(module), ({ cid }) => cid))),
     });
   }

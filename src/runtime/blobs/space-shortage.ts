@@ -5,7 +5,7 @@
 import type { Shortage, StreamNews } from '../../protocol/messages.ts';
 import { NodeContext } from '../context.ts';
 import { attempt, run, wait, type Flow } from '../flow.ts';
-import type { BlobUsage } from './eviction.ts';
+import { isSpentFile, type BlobUsage } from './eviction.ts';
 import { Housekeeper, type SweepReport } from './housekeeper.ts';
 import {
   CROWDING_RUNS_MAX,
@@ -57,10 +57,7 @@ export class SpaceShortage {
 
   /** Returns the field for a keepalive, or undefined if the node has enough space. */
   report(): Shortage | undefined {
-    const { context, housekeeper } = this.#init;
-    if (context.now() >= this.#until) return undefined;
-    const quotaBytes = Math.floor(Math.min(housekeeper.quotaBytes, Number.MAX_SAFE_INTEGER));
-    return { quotaBytes, crowdedBy: this.#crowdedBy };
+    return this.#init.context.now() < this.#until ? { crowdedBy: this.#crowdedBy } : undefined;
   }
 
   executionFailed(failure: SpaceFailure): void {
@@ -109,6 +106,25 @@ export class SpaceShortage {
     changed();
   }
 
+  /** Ends the shortage if its runs were abandoned, because new work can evict their files. */
+  *#checkAbandoned(): Flow {
+    const { housekeeper } = this.#init;
+    const crowdedBy = this.#crowdedBy;
+    const usages = yield* housekeeper.usagesWithOwners();
+    if (usages instanceof Error) return;
+    const isAbandoned = (usage: BlobUsage): boolean => {
+      const owner = usage.need?.owner;
+      return (
+        isSpentFile(usage) &&
+        owner?.reason !== 'unfinished-run' &&
+        crowdedBy.includes(owner?.runId ?? '')
+      );
+    };
+    if (!usages.some(isAbandoned)) return;
+    housekeeper.tidy();
+    this.#relieved();
+  }
+
   *#dropSpent(): Flow {
     const { context, housekeeper } = this.#init;
     this.#isSweeping = true;
@@ -118,7 +134,9 @@ export class SpaceShortage {
     );
     if (!(report instanceof Error)) {
       this.#sweptRevision = revision;
-      if (report!.bytes > 0 && context.now() < this.#until) this.#relieved();
+      const isShort = context.now() < this.#until;
+      if (isShort && report!.bytes > 0) this.#relieved();
+      else if (isShort && this.#crowdedBy.length > 0) yield* this.#checkAbandoned();
     }
     const restMs = SPENT_SWEEP_REST_FACTOR * (context.now() - startedAt);
     yield* wait((done) => void context.after(Math.min(restMs, SHORTAGE_RECHECK_MS), done));

@@ -1,10 +1,10 @@
-/** The part of a blob's `Need` that says that a streaming run has delivered it. */
+/** The part of a blob's `Need` that says that its run has delivered or abandoned it. */
 import type { StreamedRoots } from '../../core/cell/streams/spent.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { Json } from '../../records/json.ts';
 
 export type Spent = {
-  /** The time of the delivery. A later use may be for something that the log does not record yet. */
+  /** When that happened. A later use may be for something that the log does not record yet. */
   readonly at: number;
   /** For a list, the positions of the files that are still needed. */
   readonly held: readonly number[];

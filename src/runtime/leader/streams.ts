@@ -31,7 +31,8 @@ export class Streams implements Duty {
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
-    for (const run of leadership.state().runs.keys()) this.#noteChange(run);
+    for (const run of leadership.state().runs.values())
+      if (run.streams) this.#noteChange(run.number);
   }
 
   applied(events: readonly CellEvent[]): void {
@@ -47,10 +48,16 @@ export class Streams implements Duty {
   #noteChange(number: RunNumber): void {
     const { context, state } = this.#leadership;
     const run = state().runs.get(number);
-    if (run?.streams !== true) return;
-    this.#runs.add(number);
+    if (run === undefined) return;
+    if (run.streams) this.#runs.add(number);
+    else if (run.phase !== 'cancelled' || !this.#fillsNode(run)) return;
     this.#revision = state().appliedIndex;
     this.#newsUntil = context.now() + NEWS_KEPT_MS;
+  }
+
+  #fillsNode({ runId }: RunRecord): boolean {
+    const sessions = [...this.#leadership.sessions.all()];
+    return sessions.some(({ shortage }) => shortage?.crowdedBy.includes(runId));
   }
 
   tick(): void {

@@ -54,6 +54,8 @@ export interface WorkerHooks
   /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
   lostBlobs(): number;
   elastic?(): ElasticReport | undefined;
+  /** Returns the quota for blobs, or Infinity if it is not known. */
+  quotaBytes?(): number;
   shortage?(): Shortage | undefined;
   /** Called with another node's hint about the current leader. */
   hinted(hint: LeaderHint): void;
@@ -442,6 +444,7 @@ export class Worker {
     const lostBlobs = this.#hooks.lostBlobs();
     const elastic = this.#hooks.elastic?.();
     const link = this.#hooks.link?.();
+    const quotaBytes = this.#hooks.quotaBytes?.() ?? Infinity;
     const shortage = this.#hooks.shortage?.();
     this.#executions.askForSpecs();
     this.#context.sendWork(this.#leader, {
@@ -462,6 +465,7 @@ export class Worker {
       ...(queued.length > 0 && { queued }),
       ...(link && { link }),
       ...(exited.length > 0 && { exited }),
+      ...(Number.isSafeInteger(quotaBytes) && { quotaBytes }),
       ...(shortage && { shortage }),
     });
   }

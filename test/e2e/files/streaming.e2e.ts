@@ -5,6 +5,8 @@ import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DISK_FULL_BACKOFF_MS } from '../../../src/runtime/blobs/limits.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { scenario } from '../support/scenario.ts';
 import { script } from '../support/test-node.ts';
@@ -102,7 +104,9 @@ scenario(
     await step('files are converted once each, and the run says where they went', async () => {
       const desk = new Desk(cluster);
       const films = desk.films();
-      assert.equal((await desk.run(CONVERT)).match(STREAMS)?.length, 1);
+      const text = await desk.run(CONVERT);
+      assert.equal(text.match(STREAMS)?.length, 1);
+      assert.doesNotMatch(text, /cannot be confirmed/);
       desk.assertHas('%.out', films, 'x');
       assert.match(
         await desk.run('skein runs download latest --out again', 1),
@@ -189,6 +193,23 @@ scenario(
       assert.match(text, /item "a.in" needs 9 MiB, but the node's quota for files is 8 MiB/);
       assert.deepEqual(desk.ran, []);
     });
+
+    for (const [what, write] of [
+      ['one output that exceeds', 'cat > out'],
+      ['small outputs that exceed', 'split -b 32768'],
+    ])
+      await step(
+        `an item with ${what} every quota runs once, and fails with both sizes`,
+        async () => {
+          const desk = new Desk(cluster);
+          const command = `echo {} >> $RAN; head -c ${9 * KIB * KIB} /dev/urandom | ${write}`;
+          assert.match(
+            await desk.run(`skein exec --shell '${command}' ::: a`, 125),
+            /its outputs have 9 MiB, but the largest --blob-quota .* is 8 MiB/,
+          );
+          assert.deepEqual(desk.ran, ['a']);
+        },
+      );
   },
 );
 
@@ -216,7 +237,8 @@ scenario('`publish` works in rounds if the results do not fit', {}, async (clust
   };
 
   await step('all results are published, and the run says once that it streams', async () => {
-    const text = await desk.run('skein run p.yaml');
+    const text = await desk.run('skein run p.yaml --logs');
+    assert.doesNotMatch(text, /was stopped|publish.*attempt 1/);
     assert.equal(text.match(STREAMS)?.length, 1, text);
     assert.match(text, /30 files written to share:nas\/converted, 0 up to date/);
     desk.assertHas('nas/converted/%.out', films);
@@ -266,5 +288,33 @@ scenario('`publish` works in rounds if the results do not fit', {}, async (clust
     );
     assert.match(await desk.run('skein run c.yaml', 1), /same\.out/);
     assert.ok(fs.readFileSync(join(desk.cwd, 'nas/colliding/same.out')).equals(films[0]!));
+  });
+});
+
+scenario('a cancelled run leaves its space to the next one', {}, async (cluster, step) => {
+  const desk = new Desk(cluster);
+  const filling = `modules:
+  fill: { run: head -c ${8 * KIB * KIB - 100} /dev/urandom > big, outputs: { big: big } }
+  then: { needs: [fill], run: touch ${desk.cwd}/full; sleep 600 }
+`;
+  const films = NAMES.map((name) => desk.write(`nas/films/${name}.in`, name));
+  desk.write('p.yaml', PIPELINE.replace('$RAN', '/dev/null'));
+  desk.write('fill.yaml', filling);
+  await startTwo(cluster, ['--share', `nas=${join(desk.cwd, 'nas')}`]);
+  await desk.run('skein run fill.yaml --detach');
+  await until('the nodes are full', () => fs.existsSync(join(desk.cwd, 'full')));
+
+  await step('a full node does not blame the share', async () => {
+    const { text } = await desk.start('skein run p.yaml').done;
+    assert.match(text, /the list of files on share nas cannot be stored: not enough space/);
+    assert.doesNotMatch(text, /SHARE_UNAVAILABLE|0\.6\.0/);
+  });
+
+  await step('the next run succeeds after the cancellation', async () => {
+    await desk.run('skein runs cancel latest');
+    // The node repeats its last refusal for this long.
+    await sleep(DISK_FULL_BACKOFF_MS);
+    await desk.run('skein run p.yaml');
+    desk.assertHas('nas/converted/%.out', films);
   });
 });

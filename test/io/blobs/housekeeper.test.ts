@@ -265,6 +265,24 @@ test('a full blob store rejects new outputs instead of evicting blobs that are i
   assert.deepEqual(second.here(), [live]);
 });
 
+test('a refused output has its size in the error, and does not keep a smaller one out', async (t) => {
+  const first = lab(t, { quota: { bytes: 1000 } });
+  await first.put(new Uint8Array(800).fill(1), 3 * RECENT_MS);
+  const { store } = first.again();
+  const output = (name: string, size: number): string => {
+    writeFileSync(join(store.path, name), new Uint8Array(size));
+    return join(store.path, name);
+  };
+  const large = [output('a', 100), output('b', 1200), output('equal', 1200), output('c', 50)];
+  await assert.rejects(moveFilesIn(store, large), { data: { totalBytes: 1350 } });
+  assert.equal((await moveFilesIn(store, [output('small', 500)]))[0]!.size, 500);
+});
+
+test('a full node of a mixed cluster says why batches do not stream', async (t) => {
+  const { put } = lab(t, { quota: { bytes: 1000 }, cellLevel: () => 8 });
+  await assert.rejects(put(new Uint8Array(1001)), /can stream only when every node runs/);
+});
+
 test('garbage collection removes nothing if the cell does not respond', async (t) => {
   const silent: HousekeeperInit['read'] = (_query, _argument, done) =>
     done(new SkeinError('NO_LEADER', 'nobody leads'));

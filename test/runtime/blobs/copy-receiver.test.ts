@@ -159,7 +159,7 @@ test('a new replica is protected from eviction until it can be recorded in the l
   assert.deepEqual(unrecorded(), [{ cid, tree: false }]);
   bench.fetched.shift()!.done(undefined, 1);
   bench.fake.pass(RECENT_MS / 2);
-  assert.deepEqual(unrecorded(), [{ cid, tree: false, isCompleteCopy: true }]);
+  assert.deepEqual(unrecorded(), [{ cid, tree: false, copyAgeMs: RECENT_MS / 2 }]);
   bench.fake.pass(RECENT_MS);
   assert.deepEqual(unrecorded(), []);
   bench.keeper.receive(leader, keep);

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { plainValues } from '../../../src/core/lib/values/output-values.ts';
 import { isSkeinError } from '../../../src/errors.ts';
+import { run } from '../../../src/runtime/flow.ts';
 import { PART_KEPT_MS, RECENT_MS, SWEEP_EVERY_MS } from '../../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { modulesOf } from '../../../sim/runner/stage.ts';
@@ -58,6 +59,16 @@ test('rejects a blob that cannot fit before transferring or evicting anything [f
   lab.until('the blob', () => second.ended, 30_000, 1);
   assert.equal(second.error, undefined);
   assert.equal(b.blobs.whole.has(old.cid), false);
+});
+
+test('reports its capacity in whole bytes, which a client can send back', () => {
+  const lab = new Lab('capacity', 1);
+  const { process, runtime } = lab.leader.incarnation!;
+  lab.leader.blobs.bytesReported = 1001;
+  let capacity: unknown;
+  process.run(() => run(runtime.housekeeper.capacity(1), { done: (found) => (capacity = found) }));
+  lab.run(100);
+  assert.deepEqual(capacity, { bytes: 800, quotaBytes: 800 });
 });
 
 for (const how of ['deleted', 'expired'] as const)

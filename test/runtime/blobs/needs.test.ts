@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { blobRefs } from '../../../src/core/cell/state/files/blob-refs.ts';
+import { blobRefs, logRefs } from '../../../src/core/cell/state/files/blob-refs.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
@@ -122,6 +122,8 @@ test('artifacts of a removed run are unreferenced unless another run shares them
 function slowNeeds(state: CellState): Map<Cid, Need> {
   const needs = new Map<Cid, Need>();
   for (const run of state.runs.values()) {
+    const logs = new Set(run.modules.flatMap((one) => Array.from(logRefs(one), ({ cid }) => cid)));
+    const spent = { at: run.finishedAt, held: [], isRetained: true };
     for (const { cid, tree } of blobRefs(run))
       needs.set(
         cid,
@@ -129,6 +131,7 @@ function slowNeeds(state: CellState): Map<Cid, Need> {
           live: !state.finished.has(run.number),
           finishedAt: run.finishedAt,
           tree,
+          ...(run.phase === 'cancelled' && !logs.has(cid) && { spent }),
         }),
       );
   }

@@ -155,7 +155,7 @@
  *    - Runs have `delivers` and `streams`, outcomes have a `delivery`, uploads have `windows`, and
  *      assignments have a `round`. The commands `stream` and `delivered`, and the queries `delivery` and
  *      `streamingSlots`.
- *      Keepalives have `shortage`, and their replies have `streams`.
+ *      Keepalives have `shortage` and `quotaBytes`, and their replies have `streams`.
  */
 export const LEVEL = 9;
 

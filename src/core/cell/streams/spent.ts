@@ -4,10 +4,10 @@ import type { UploadWindow } from '../../../records/upload.ts';
 import type { Cid } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { own } from '../../lib/own.ts';
-import { blobsOf, filesOfParam, type BlobRef } from '../spec/files/files.ts';
+import { blobsOf, filesOfParam, listBlobsOf, type BlobRef } from '../spec/files/files.ts';
 import { execRowOf } from '../spec/lists/exec-rows.ts';
 import { submittedRows } from '../spec/lists/rows.ts';
-import { isDelivered } from '../state/files/delivery.ts';
+import { isDelivered, isSpent } from '../state/files/delivery.ts';
 import { uploadOf, uploadTimeOf } from '../state/requests/uploads.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 
@@ -55,6 +55,16 @@ export function streamedRoots(state: CellState, run: RunRecord): StreamedRoots {
     held,
   }));
   return { spent, lists, needed };
+}
+
+/** Returns the blobs that describe the delivered files of a run's cached results. */
+export function publishedLists({ streams, modules }: RunRecord): BlobRef[] {
+  if (!streams) return [];
+  return modules.flatMap(({ cacheKey, outcome }) =>
+    Object.entries(outcome?.files ?? {}).flatMap(([output, files]) =>
+      cacheKey !== '' && isSpent(outcome!, output) ? listBlobsOf(files) : [],
+    ),
+  );
 }
 
 function spentOutputs({ outcome }: ModuleRecord): SpentRoot[] {

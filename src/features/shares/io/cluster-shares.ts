@@ -7,8 +7,9 @@ import { posix } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { shareTool } from '../../../core/cell/spec/shares/share-path.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
-import { errorMessage, SkeinError } from '../../../errors.ts';
+import { errorMessage, isSkeinError, SkeinError } from '../../../errors.ts';
 import type { ShareAccess } from '../../../pipeline/files/params/param-files.ts';
+import { spaceShortageOf } from '../../../ports/disk.ts';
 import type { ShareMessage } from '../../../protocol/blobs/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../../../protocol/limits.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
@@ -81,7 +82,7 @@ export class ClusterShares {
     this.#requests.peerDown(peer);
   }
 
-  /** @throws SkeinError SHARE_UNAVAILABLE */
+  /** @throws SkeinError SHARE_UNAVAILABLE, BLOB_DISK_FULL */
   async #ask(question: Question, cancel?: AbortSignal): Promise<ShareResults> {
     const signal = AbortSignal.any([this.#stopped.signal, ...(cancel ? [cancel] : [])]);
     const { share } = question;
@@ -106,11 +107,18 @@ export class ClusterShares {
           : this.#forward(nodeId, question, signal));
       } catch (error) {
         signal.throwIfAborted();
+        // This node must store the answer, whichever node gives it.
+        if (isSkeinError(error, 'BLOB_DISK_FULL')) throw listingNotStored(share, error.message);
         failures.push(`on ${name}, ${errorMessage(error)}`);
       }
     }
-    if (failures.length > 0)
-      throw new SkeinError('SHARE_UNAVAILABLE', failures.slice(0, FAILURES_SHOWN_MAX).join('; '));
+    if (failures.length > 0) {
+      const reasons = failures.slice(0, FAILURES_SHOWN_MAX).join('; ');
+      const areAllFull = failures.every((failure) => spaceShortageOf(failure) === 'store');
+      throw areAllFull
+        ? listingNotStored(share, reasons)
+        : new SkeinError('SHARE_UNAVAILABLE', reasons);
+    }
     const known = new Set(nodes.flatMap((node) => Object.keys(node.capabilities.shares ?? {})));
     const others = known.size === 0 ? '' : ` (the shares are: ${[...known].sort().join(', ')})`;
     throw new SkeinError('SHARE_UNAVAILABLE', `no node has the share ${share}${others}`, {
@@ -190,4 +198,14 @@ export class ClusterShares {
       throw new SkeinError('BLOB_TOO_LARGE', `${cid} exceeds ${SHARE_BYTES_MAX} bytes`);
     return buffer(this.#init.blobs.read(cid, 0, size));
   }
+}
+
+function listingNotStored(share: string, reason: string): SkeinError {
+  return new SkeinError(
+    'BLOB_DISK_FULL',
+    `the list of files on share ${share} cannot be stored: ${reason}`,
+    {
+      hint: 'See what takes the space with `skein blob list --all-nodes`.',
+    },
+  );
 }

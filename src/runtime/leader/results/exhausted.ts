@@ -9,6 +9,7 @@
 import { matchOf } from '../../../core/cell/rules/every-node/matching-nodes.ts';
 import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
 import { filesOf } from '../../../core/cell/spec/files/files.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 import type { ModuleError } from '../../../core/cell/spec/run-types.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { childrenOf, moduleName, specOf } from '../../../core/cell/state/accessors.ts';
@@ -23,7 +24,9 @@ import {
 } from '../../../core/cell/streams/receivers.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { sizeText } from '../../../core/text/size.ts';
-import { INPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
+import { UPGRADE_TO_STREAM } from '../../../core/text/streaming.ts';
+import { spaceShortageOf } from '../../../ports/disk.ts';
+import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
 
 /**
  * After this many executions have ended in NODE_EXHAUSTED, the failure is attributed to the module
@@ -44,9 +47,10 @@ export function attributeExhaustion(
 ): ResultItem {
   const { outcome } = item;
   if (outcome.error === null) return item;
-  const oversized = oversizedInputsError(state, item, quotaOf);
+  const { [INPUT_BYTES_OUTPUT]: _in, [OUTPUT_BYTES_OUTPUT]: _out, ...values } = outcome.values;
+  const oversized = oversizedFilesError(state, item, quotaOf);
   if (oversized !== undefined)
-    return { ...item, outcome: { ...outcome, values: {}, error: oversized } };
+    return { ...item, outcome: { ...outcome, values, error: oversized } };
   const isPin = ['IMAGE_UNAVAILABLE', 'PACKAGES_UNAVAILABLE'].includes(outcome.error.code);
   if (!isPin && (outcome.error.code !== 'NODE_EXHAUSTED' || outcome.tail === '')) return item;
   const module = moduleAt(state, item.run, item.module);
@@ -63,12 +67,24 @@ export function attributeExhaustion(
   const cause = isSpace
     ? outcome.error.message.slice(sentence('noSpace', { why: '' }).length)
     : outcome.error.message;
-  const message = `${isSpace ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)`;
+  const advice =
+    spaceShortageOf(cause) === undefined || cause.includes(UPGRADE_TO_STREAM)
+      ? ''
+      : upgradeAdvice(state, module!);
+  const message = `${isSpace ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)${advice}`;
   // Use the code that the module would get if its command had failed, or if its outputs could not
   // be stored.
   const ownCode = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';
   const code = isPin ? outcome.error.code : ownCode;
-  return { ...item, outcome: { ...outcome, error: { code, message } } };
+  return { ...item, outcome: { ...outcome, values, error: { code, message } } };
+}
+
+/** Returns a sentence to append if only the cluster's level keeps a module's run from streaming. */
+function upgradeAdvice({ level }: CellState, module: ModuleRecord): string {
+  if (supports(level, 'streams')) return '';
+  const isBatchItem = module.item !== -1 && specOf(module).invocation !== undefined;
+  const couldStream = isBatchItem || hasReceiver(module) || outputsOfPublisher(module).length > 0;
+  return couldStream ? `. ${UPGRADE_TO_STREAM}` : '';
 }
 
 /** Names what keeps the results of a `foreach` module's items on the nodes, if anything does. */
@@ -83,13 +99,17 @@ function holderText(item: ModuleRecord): string {
   return `the results of all items of ${specOf(item).name} must fit on the nodes until ${until}: `;
 }
 
-/** Returns the error for inputs that no member could ever store. An offline member may have the space. */
-function oversizedInputsError(
+/**
+ * Returns the error for inputs or outputs that no member could ever store. An offline member may
+ * have the space.
+ */
+function oversizedFilesError(
   state: CellState,
   { run, module: index, outcome }: ResultItem,
   quotaOf: QuotaOf,
 ): ModuleError | undefined {
-  const bytes = outcome.values[INPUT_BYTES_OUTPUT];
+  const isInput = INPUT_BYTES_OUTPUT in outcome.values;
+  const bytes = outcome.values[isInput ? INPUT_BYTES_OUTPUT : OUTPUT_BYTES_OUTPUT];
   const module = moduleAt(state, run, index);
   if (typeof bytes !== 'number' || outcome.error?.code !== 'NODE_EXHAUSTED' || module === undefined)
     return undefined;
@@ -101,9 +121,10 @@ function oversizedInputsError(
     return undefined;
   const able = [...state.sessions.values()].filter((session) => sessionFits(session, requirement));
   const largest = Math.max(0, ...able.map(({ nodeId }) => quotaOf(nodeId) ?? Infinity));
-  if (bytes <= largest) return undefined;
+  if (able.length === 0 || bytes <= largest) return undefined;
+  const advice = outputsOfPublisher(module).length > 0 ? upgradeAdvice(state, module) : '';
   return {
-    code: 'MODULE_INPUT',
-    message: `its inputs have ${sizeText(bytes)}, but the largest --blob-quota of the nodes that could run it is ${sizeText(largest)}; raise that, or add a node with a larger disk`,
+    code: isInput ? 'MODULE_INPUT' : 'MODULE_OUTPUT',
+    message: `its ${isInput ? 'inputs' : 'outputs'} have ${sizeText(bytes)}, but the largest --blob-quota of the nodes that could run it is ${sizeText(largest)}; raise that, or add a node with a larger disk${advice}`,
   };
 }

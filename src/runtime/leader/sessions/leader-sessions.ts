@@ -82,7 +82,7 @@ export interface SoftSession {
   elastic?: ElasticReport | undefined;
   /** Set while the node lacks disk space. */
   shortage?: Shortage | undefined;
-  /** The node's quota for blobs, once it has reported a shortage. */
+  /** The node's quota for blobs, if it has reported one. */
   quotaBytes?: number;
 }
 
@@ -204,11 +204,12 @@ export class LeaderSessions {
       elastic,
       link,
       shortage,
+      quotaBytes,
     }: Extract<WorkMessage, { type: 'keepalive' }>,
     now: number,
   ): void {
     if (sequence > session.sequence) Object.assign(session, { sequence, elastic, shortage });
-    if (shortage !== undefined) session.quotaBytes = shortage.quotaBytes;
+    if (quotaBytes !== undefined) session.quotaBytes = quotaBytes;
     const isFetching = new Set(fetching);
     const fetchedAt = new Map<Fence, number>();
     // Skip the scan in the common case that the node is fetching nothing.

@@ -215,7 +215,9 @@ export class WebhookReceiver {
         return await this.#fire(hook, wanted.push, spec && { spec });
       } catch (error) {
         // Only a recorded delivery may wait, because its sender has been answered.
-        const isPassing = isRecorded && isSkeinError(error, 'SHARE_UNAVAILABLE');
+        const isPassing =
+          isRecorded &&
+          (isSkeinError(error, 'SHARE_UNAVAILABLE') || isSkeinError(error, 'BLOB_DISK_FULL'));
         if (!isPassing || performance.now() > givesUpAt) throw error;
       }
       await sleep(SHARE_RETRY_MS, undefined, { signal: this.#closing.signal });
