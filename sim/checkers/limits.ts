@@ -46,7 +46,7 @@ type Table =
  */
 const tableMax: Readonly<Record<Table, number>> = {
   sessions: cell.SESSIONS_MAX,
-  requests: cell.REQUEST_KEYS_MAX + cell.LIVE_RUNS_MAX,
+  requests: cell.REQUEST_KEYS_MAX,
   'live runs': cell.LIVE_RUNS_MAX,
   'live modules': cell.LIVE_MODULES_MAX,
   'finished runs': 2 * cell.FINISHED_RUNS_MAX,

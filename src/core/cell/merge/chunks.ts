@@ -152,7 +152,7 @@ export function readMergeHeader(reader: EncodedReader): MergeHeader {
   return {
     absent: nodes(),
     exclusive: reader.flag(),
-    requests: each(reader.list(), 2 * REQUEST_KEYS_MAX).map((item) => ({
+    requests: each(reader.list(), REQUEST_KEYS_MAX).map((item) => ({
       key: item.text(),
       cell: item.text() as CellId,
       number: item.count(),

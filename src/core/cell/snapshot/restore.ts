@@ -307,12 +307,14 @@ function* readRequests(
     const key = item.text();
     const run = item.count();
     const at = item.count();
+    const isGenerated = item.remaining === 1 && item.flag();
     const home =
       item.remaining === 0
         ? undefined
         : { cell: item.text() as CellId, number: item.count() as RunNumber };
     if (mutant(state.hooks, 'dedupe-not-restored')) continue;
-    state.requests.set(key, requestEntry(state, { key, run, at, home }));
+    const entry = requestEntry(state, { key, run, at, home });
+    state.requests.set(key, isGenerated ? { ...entry, isGenerated } : entry);
     if (slice.spent(MODULE_STEPS)) yield undefined;
   }
 }

@@ -114,9 +114,10 @@ function encodeHeader(state: CellState): EncodedValue {
       .map(({ run, module, fence, session, keys }) => [run, module, fence, session, keys]),
     [...state.awaitingCopies].sort((a, b) => a - b),
     [...state.nodeNames].map(([node, name]) => [node, name]),
-    Array.from(state.requests, ([key, { run, at, home }]) =>
-      home === undefined ? [key, run, at] : [key, run, at, home.cell, home.number],
-    ),
+    Array.from(state.requests, ([key, { run, at, home, isGenerated }]) => {
+      if (home !== undefined) return [key, run, at, home.cell, home.number];
+      return isGenerated ? [key, run, at, true] : [key, run, at];
+    }),
     state.requestHorizon,
     [...state.unfinished].map(([key, { parts, at, received }]) => [
       key,

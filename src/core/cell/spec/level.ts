@@ -390,6 +390,8 @@ export const featureLevels = {
   termHistory: 9,
   /** A merge imports a run under a new ID if another run has or had its ID. */
   displacedIds: 9,
+  /** The table of request keys is larger, and evicts generated keys before users' own. */
+  ownKeysLast: 9,
   /** The command of `skein exec` runs under the user's umask. */
   execUmask: 9,
   /** Manual runs that may overlap do not fill their trigger, and members answer `triggerToStart`. */

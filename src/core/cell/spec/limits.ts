@@ -136,8 +136,15 @@ export const REUSABLE_PACKAGES_MAX = 16;
 // ── Request keys and parts ───────────────────────────────────────────────────────────────────────────────────────
 /** Length of a request key. @limit cluster */
 export const REQUEST_KEY_LENGTH_MAX = 200;
-/** Number of request keys remembered for deduplication. @limit cluster */
-export const REQUEST_KEYS_MAX = 10_000;
+/** The size of the table of request keys. No merge header of any level may have more. */
+export const REQUEST_KEYS_MAX = 20_000;
+/**
+ * Number of request keys that are remembered at least. Those of unfinished and recent runs come
+ * first, and then the latest keys that are not a UUIDv7, as generated ones are. @limit cluster
+ */
+export const REQUEST_KEYS_KEPT = 19_000;
+/** Number of finished runs whose request keys count as recent. @limit cluster */
+export const RECENT_KEYS_KEPT = 10_000;
 export const PART_BYTES_MAX = 256 * 1024;
 export const PARTS_PER_SUBMIT_MAX = 160;
 export const SUBMIT_BYTES_MAX = 32 * 1024 * 1024;

@@ -546,6 +546,8 @@ export interface RequestEntry {
   readonly at: number;
   /** Derived: when the key was created, by the client's clock (`timeOfKey`). */
   readonly time: number;
+  /** Set if the key is derived from a generated one. Such an entry has no `home`. */
+  readonly isGenerated?: true;
 }
 
 /** A multi-part submit that is still missing some parts. */

@@ -17,7 +17,6 @@ import {
   PARTS_PER_MERGE_CHUNK_MAX,
   PARTS_PER_SUBMIT_MAX,
   PART_BYTES_MAX,
-  REQUEST_KEYS_MAX,
   REQUEST_KEY_LENGTH_MAX,
   SUBMIT_BYTES_MAX,
   UNFINISHED_AGE_MAX_MS,
@@ -28,7 +27,8 @@ import { forgetOrigin, isSameOrigin, numberOf, originOf, publicIdOf } from '../l
 import type { Origin } from '../lineage/lineage-state.ts';
 import { refuse } from '../../spec/reply.ts';
 import { runIdOf } from '../../spec/run-id.ts';
-import { isRunFinal, type CellState, type RequestEntry, type RunRecord } from '../state.ts';
+import type { CellState, RequestEntry, RunRecord } from '../state.ts';
+import { hasGeneratedOccasion, keysToEvict } from './key-eviction.ts';
 import type { Reply } from '../../spec/types.ts';
 
 /**
@@ -56,9 +56,11 @@ export function answerForKey(state: CellState, key: string): Reply | undefined {
 }
 
 export function rememberKey(state: CellState, key: string, run: RunNumber): void {
+  const record = state.runs.get(run)!;
   state.requests.set(key, {
     run,
-    runId: state.runs.get(run)!.runId,
+    runId: record.runId,
+    ...(hasGeneratedOccasion(state, record) && { isGenerated: true }),
     at: state.now,
     time: timeOfKey(key, state.now),
   });
@@ -104,12 +106,13 @@ function runOfForeignKey(state: CellState, key: string, home: Origin): RunNumber
 }
 
 /** Points an imported run's request key at that run. */
-export function rememberRunOf(
-  state: CellState,
-  { requestKey: key, number, submittedAt }: RunRecord,
-): void {
+export function rememberRunOf(state: CellState, run: RunRecord): void {
+  const { requestKey: key, number, submittedAt } = run;
   const known = state.requests.get(key);
-  state.requests.set(key, requestEntry(state, { key, run: number, at: known?.at ?? submittedAt }));
+  state.requests.set(key, {
+    ...requestEntry(state, { key, run: number, at: known?.at ?? submittedAt }),
+    ...(hasGeneratedOccasion(state, run) && { isGenerated: true }),
+  });
   if (known !== undefined) forgetOrigin(state, known.run, key);
   forgetKeys(state);
 }
@@ -138,44 +141,18 @@ export function answeredRun(state: CellState, key: string): RunRecord | undefine
 }
 
 /**
- * Evicts the request keys with the oldest timestamps while the table is over its limit, and
- * advances `requestHorizon` past them. An evicted key is then always refused, however wrong any
- * clock was. A key with a future timestamp stays in the table, because advancing the horizon that
- * far would lock out other clients. The key of a live run is never evicted, because its client may
- * still retry.
+ * Evicts request keys if the table is over its limit, and advances `requestHorizon` past them. An
+ * evicted key with a timestamp is then always refused, however wrong any clock was.
  */
 export function forgetKeys(state: CellState): void {
   const { requests } = state;
-  for (const oldest of oldestKeys(state, requests.size - REQUEST_KEYS_MAX)) {
+  for (const oldest of keysToEvict(state)) {
     const { run } = requests.get(oldest)!;
     requests.delete(oldest);
     forgetOrigin(state, run, oldest);
     const madeAt = uuidV7Time(oldest);
     if (madeAt !== undefined) state.requestHorizon = Math.max(state.requestHorizon, madeAt + 1);
   }
-}
-
-function oldestKeys({ requests, runs }: CellState, count: number): string[] {
-  if (count <= 0) return [];
-  const isLive = ({ run }: RequestEntry): boolean => {
-    const record = runs.get(run);
-    return record !== undefined && !isRunFinal(record.phase);
-  };
-  if (count > 1)
-    return [...requests]
-      .filter(([, entry]) => !isLive(entry))
-      .sort(([, a], [, b]) => a.time - b.time)
-      .slice(0, count)
-      .map(([key]) => key);
-  let oldest: string | undefined;
-  let time = Infinity;
-  // This runs for every new run once the table is full. `for…of` would allocate a pair per key.
-  requests.forEach((entry, key) => {
-    if (entry.time >= time || isLive(entry)) return;
-    oldest = key;
-    time = entry.time;
-  });
-  return oldest === undefined ? [] : [oldest];
 }
 
 /**
