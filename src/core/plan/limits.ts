@@ -146,10 +146,7 @@ export const QUEUED_PER_NODE_MAX = 256;
  * them, so a queue would only add to the leader's work.
  */
 export const AHEAD_SLOTS_MAX = 2 * QUEUED_PER_NODE_MAX;
-/**
- * Maximum number of runs with the same requirements that are examined for claims ahead. If more are
- * waiting, all are served from free slots.
- */
+/** Maximum number of runs with the same requirements that are examined for claims ahead. */
 export const AHEAD_QUEUES_MAX = 256;
 /** Time for which a node gets no claims ahead after it has returned one. */
 export const QUEUE_REST_MS = 250;

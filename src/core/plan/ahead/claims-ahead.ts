@@ -94,6 +94,7 @@ export class ClaimsAhead {
   }
 
   onModule(state: CellState, module: ModuleRecord): void {
+    if (module.phase === 'claimed') this.short.claimed(module);
     if (isQueued(module)) return void this.queued.add(module);
     const wasQueued = this.queued.delete(module);
     // One slow node must not cost the others their queues.
@@ -135,10 +136,10 @@ export class ClaimsAhead {
       const { bucket, queues } = group!;
       const { requirement } = bucket;
       const { user } = record;
-      if (queues.size > AHEAD_QUEUES_MAX)
-        return [{ requirement, level, needsSlot: true, run: undefined, user }];
+      // A long run further down the heap stops the queueing when its turn comes.
+      const top = queues.all().slice(0, AHEAD_QUEUES_MAX);
       // The best queue stands for those that can be claimed ahead, and one waiter for the rest.
-      const [first, ...others] = queues.all().filter((queue) => !this.isQueueable(state, queue));
+      const [first, ...others] = top.filter((queue) => !this.isQueueable(state, queue));
       const best = { requirement, level, needsSlot: false, run: undefined, user };
       if (first === undefined) return [best];
       const highest = Math.max(first.level, ...others.map((queue) => queue.level));

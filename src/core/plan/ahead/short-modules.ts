@@ -24,18 +24,25 @@ interface Measurement {
 /** The durations in the state would not do: they go by the module's name, and can be weeks old. */
 export class ShortModules {
   private readonly measurements = new Map<string, Measurement>();
+  /** A run that ends with a module's result has dropped its actions by the time of the event. */
+  private readonly claimedKinds = new WeakMap<ModuleRecord, string>();
 
   clear(): void {
     this.measurements.clear();
   }
 
+  claimed(module: ModuleRecord): void {
+    const { item, run } = module;
+    if (item === -1 && !run.summary) this.claimedKinds.set(module, kindOfModule(module));
+  }
+
   succeeded(state: CellState, module: ModuleRecord): void {
     const { outcome, reusedFrom, run } = module;
-    // A finished run has dropped its actions.
-    if (outcome === null || reusedFrom !== 0 || run.summary) return;
-    const kind = kindOfModule(module);
+    if (outcome === null || reusedFrom !== 0) return;
+    const kind = run.summary ? this.claimedKinds.get(module) : kindOfModule(module);
+    if (kind === undefined) return;
     const ms = outcome.durationMs + (outcome.beginning?.beganMs ?? 0);
-    const before = this.measured(state, module) ?? ms;
+    const before = this.measured(state, module, kind) ?? ms;
     this.measurements.set(kind, { ms: before + (ms - before) * LEARNED_WEIGHT, at: state.now });
     trimOldest(this.measurements, MEASURED_KINDS_MAX);
   }
@@ -58,8 +65,12 @@ export class ShortModules {
     );
   }
 
-  private measured({ now }: CellState, module: ModuleRecord): number | undefined {
-    const known = this.measurements.get(kindOfModule(module));
+  private measured(
+    { now }: CellState,
+    module: ModuleRecord,
+    kind = kindOfModule(module),
+  ): number | undefined {
+    const known = this.measurements.get(kind);
     const validMs = MEASUREMENT_VALID_MS * (shortMsMax(module) / SHORT_MODULE_MS_MAX);
     return known !== undefined && now - known.at <= validMs ? known.ms : undefined;
   }
