@@ -7,10 +7,19 @@
 import type { NodeContext } from '../context.ts';
 import type { Replica } from './replica.ts';
 
+/**
+ * An operation hangs once this many further checks have found it in progress. Each check has its own
+ * turn of the event loop. A node that is short of CPU has long turns, but learns within a few of them
+ * that the disk has finished.
+ */
+const HANGING_CHECKS_MIN = 4;
+
 export class DiskWatch {
   readonly #context: NodeContext;
   #late = false;
   #stalled = false;
+  /** The log's operation that the last check found in progress, and the checks since its first. */
+  #seen: { readonly operation: number | undefined; checks: number } | undefined;
 
   constructor(context: NodeContext) {
     this.#context = context;
@@ -25,7 +34,11 @@ export class DiskWatch {
     // Report a stall only if two consecutive checks find one. After a process pause, a write can
     // look overdue although it was synced long ago.
     const late = replica.diskStalled();
-    const stalled = late && this.#late;
+    const operation = replica.diskOperation;
+    if (operation !== undefined && this.#seen?.operation === operation) this.#seen.checks += 1;
+    else this.#seen = { operation, checks: 0 };
+    const stalled =
+      late && this.#late && (this.#stalled || this.#seen.checks >= HANGING_CHECKS_MIN);
     this.#late = late;
     if (stalled) {
       const isOnlyMember = replica.hasOnlyVote && replica.config.standbys.length === 0;

@@ -554,6 +554,11 @@ export class Replica {
     return this.#log.waitsForSpace;
   }
 
+  /** See `LogStore.operation`. */
+  get diskOperation(): number | undefined {
+    return this.#log.operation;
+  }
+
   /**
    * Whether the oldest write has been waiting for its sync for longer than a healthy disk takes.
    */

@@ -79,6 +79,7 @@ export class LogStore {
   /** Whether a frame, or the repair at startup, is being written. */
   #busy = false;
   #busySince: number | undefined;
+  #operation = 0;
   /** The number of segment removals in progress. */
   #removals = 0;
   /**
@@ -185,6 +186,11 @@ export class LogStore {
     return this.#busySince ?? this.#queue.since;
   }
 
+  /** Identifies the sync that the log is waiting for, if any. Retries on a full disk count as one. */
+  get operation(): number | undefined {
+    return this.#busy ? this.#operation : undefined;
+  }
+
   /** Whether a write is waiting for disk space. */
   get waitsForSpace(): boolean {
     return this.#guard.waits;
@@ -281,6 +287,7 @@ export class LogStore {
     if (frame === undefined) return;
     this.#busy = true;
     this.#busySince = frame.since;
+    this.#operation += 1;
     run(this.#write(frame));
   }
 
@@ -360,6 +367,7 @@ export class LogStore {
     )
       yield* this.#room();
     yield* this.#guard.done(`sync ${file}`, (done) => this.#disk.sync(file, done));
+    this.#operation += 1;
     this.#ragged = false;
   }
 
@@ -389,6 +397,7 @@ export class LogStore {
   }
 
   *#syncFolder(): Flow {
+    this.#operation += 1;
     yield* this.#guard.done('sync folder', (done) => this.#disk.syncFolder(done));
   }
 
