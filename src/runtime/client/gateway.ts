@@ -228,7 +228,7 @@ export class Gateway {
           return false;
         }
         if (node === this.#context.self) {
-          this.desk.perform(request, bytes, false, (reply) => {
+          this.desk.perform(request, bytes, { from: node, id, isNewer: false }, (reply) => {
             if (reply === undefined || isMoving(reply)) this.#again(id);
             else if (this.#attempts.delete(id)) finish(reply);
           });
