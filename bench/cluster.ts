@@ -71,6 +71,10 @@ export class BenchNode {
     });
   }
 
+  get pid(): number {
+    return this.#child.pid!;
+  }
+
   request<T>(command: CommandBody): Promise<T> {
     const id = ++this.#id;
     return new Promise<T>((resolve, reject) => {

@@ -10,6 +10,7 @@ import { BenchCluster } from './cluster.ts';
 import { rangeText, spread, type Spread } from './figures.ts';
 import { startBullMqCalls, type Calls } from './peers/bullmq-calls.ts';
 import { inTurn, spreads } from './peers/compare.ts';
+import { CALLS_PER_SECOND, measureSteady, type SteadyFigures } from './tasks/steady.ts';
 
 const SLOTS = [2, 2, 2];
 const WARM_UP_ROUNDS = 2;
@@ -20,8 +21,15 @@ type Times = ReturnType<typeof spreads>;
 export interface TasksFigures {
   readonly calls: number;
   readonly map: Times;
-  /** The times of `calls / 10` concurrent runs. */
+  /** The times of `calls / 10` concurrent calls of `run`, and of `trigger` with `result`. */
   readonly runs: Times;
+  readonly triggers: Times;
+  /** The same once the cluster has served `2 * calls` runs. */
+  readonly laterRuns: Times;
+  readonly laterTriggers: Times;
+  /** The times of `calls` concurrent runs. */
+  readonly manyRuns: Times;
+  readonly steady: Readonly<Record<'run' | 'trigger' | 'bullmq', SteadyFigures>>;
   readonly connectionsMax: number;
   readonly importCpuMs: Spread;
 }
@@ -36,32 +44,70 @@ export async function measureTasks(calls: number, rounds: number): Promise<Tasks
   const cluster = new BenchCluster(new URL('../dist/index.js', import.meta.url));
   try {
     await cluster.start(SLOTS);
-    const skein = connect({ api: (await (await cluster.leader()).started).httpUrl });
-    const ours: Calls = { run: (n) => skein.run(echo, n), map: (all) => skein.map(echo, all) };
+    const api = (await (await cluster.leader()).started).httpUrl;
+    registerEcho(api);
+    const skein = connect({ api });
+    const ours: Calls = {
+      pids: cluster.nodes.map(({ pid }) => pid),
+      run: (n) => skein.run(echo, n),
+      map: (all) => skein.map(echo, all),
+    };
+    const triggered: Calls = {
+      ...ours,
+      run: async (n) => (await skein.trigger('echo', n)).result(),
+    };
     const compare = async (
+      side: Calls,
       count: number,
-      work: (side: Calls, inputs: number[]) => Promise<unknown>,
+      work = atOnce,
+      warmUps = WARM_UP_ROUNDS,
     ): Promise<Times> => {
-      const inputs = Array.from({ length: count }, (_, index) => index + 1);
-      const timed = (side: Calls) => async (): Promise<number> => {
-        const began = performance.now();
-        const results = await work(side, inputs);
-        const ms = performance.now() - began;
-        assert.deepEqual(results, inputs);
-        return ms;
-      };
-      const pairs = await inTurn(WARM_UP_ROUNDS, rounds, timed(ours), timed(theirs));
+      const pairs = await inTurn(
+        warmUps,
+        rounds,
+        () => timed(side, count, work),
+        () => timed(theirs, count, work),
+      );
       return spreads(pairs, (pair) => pair.ours / pair.theirs);
     };
     const stopCounting = countConnections();
-    const map = await compare(calls, (side, inputs) => side.map(inputs));
-    const runs = await compare(calls / 10, (side, inputs) =>
-      Promise.all(inputs.map((n) => side.run(n))),
+    const map = await compare(ours, calls, (side, inputs) => side.map(inputs));
+    const runs = await compare(ours, calls / 10);
+    const triggers = await compare(triggered, calls / 10);
+    for (let burst = 2 * (WARM_UP_ROUNDS + rounds); burst < 20; burst++)
+      await timed(ours, calls / 10, atOnce);
+    const laterRuns = await compare(ours, calls / 10);
+    const laterTriggers = await compare(triggered, calls / 10);
+    const manyRuns = await compare(ours, calls, atOnce, 0);
+    const [run, trigger, bullmq] = await measureSteady(
+      [ours, triggered, theirs],
+      calls / 50,
+      rounds,
     );
-    return { calls, map, runs, connectionsMax: stopCounting(), importCpuMs };
+    const steady = { run: run!, trigger: trigger!, bullmq: bullmq! };
+    const bursts = { runs, triggers, laterRuns, laterTriggers, manyRuns };
+    return { calls, map, ...bursts, steady, connectionsMax: stopCounting(), importCpuMs };
   } finally {
     await Promise.all([cluster.stop(), theirs.stop()]);
   }
+}
+
+function registerEcho(api: string): void {
+  const command = ['../dist/node.js', 'trigger', 'add', 'tasks/echo-task.ts', '--api', api];
+  execFileSync(process.execPath, command, { cwd: import.meta.dirname, stdio: 'pipe' });
+}
+
+function atOnce(side: Calls, inputs: number[]): Promise<unknown> {
+  return Promise.all(inputs.map((n) => side.run(n)));
+}
+
+async function timed(side: Calls, count: number, work: typeof atOnce): Promise<number> {
+  const inputs = Array.from({ length: count }, (_, index) => index + 1);
+  const began = performance.now();
+  const results = await work(side, inputs);
+  const ms = performance.now() - began;
+  assert.deepEqual(results, inputs);
+  return ms;
 }
 
 /** Returns a function that stops counting, and returns the most connections that were open at once. */
@@ -92,6 +138,11 @@ export function describeTasks({
   calls,
   map,
   runs,
+  triggers,
+  laterRuns,
+  laterTriggers,
+  manyRuns,
+  steady,
   connectionsMax,
   importCpuMs,
 }: TasksFigures): string {
@@ -101,6 +152,14 @@ export function describeTasks({
     'tasks on 3 nodes with 2 slots each, beside sandboxed bullmq; minimum / median / maximum',
     `  map of ${calls} calls: ${times(map)}`,
     `  ${calls / 10} concurrent runs: ${times(runs)}`,
+    `    after ${2 * calls} runs: ${times(laterRuns)}`,
+    `  ${calls / 10} concurrent triggers: ${times(triggers)}`,
+    `    after ${2 * calls} runs: ${times(laterTriggers)}`,
+    `  ${calls} concurrent runs: ${times(manyRuns)}`,
+    ...Object.entries(steady).map(
+      ([name, { cpuMs, latencyMs }]) =>
+        `  ${CALLS_PER_SECOND} a second, ${name}: ${rangeText(cpuMs)} ms of CPU each; latency p50 ${latencyMs.p50}, p99 ${latencyMs.p99} ms`,
+    ),
     `  connections at once: ${connectionsMax}`,
     `  starting Node.js and importing the client: ${rangeText(importCpuMs)} ms of CPU`,
   ].join('\n');

@@ -9,6 +9,8 @@ import { connectionTo, loadBullMq, MODULES } from './bullmq-api.ts';
 import { RedisServer } from './redis.ts';
 
 export interface Calls {
+  /** The processes that serve the calls, without their children. */
+  readonly pids: readonly number[];
   run(input: number): Promise<unknown>;
   map(inputs: readonly number[]): Promise<unknown[]>;
 }
@@ -42,6 +44,7 @@ export async function startBullMqCalls(
     return { name: 'echo', data: { n }, opts: { jobId }, result };
   };
   return {
+    pids: [redis.pid, ...workers.map(({ pid }) => pid!)],
     async run(input) {
       const { name, data, opts, result } = newJob(input);
       await queue.add(name, data, opts);

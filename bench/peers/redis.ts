@@ -57,6 +57,10 @@ export class RedisServer {
     return new RedisServer(process, port, folder);
   }
 
+  get pid(): number {
+    return this.#process.pid!;
+  }
+
   async stop(): Promise<void> {
     const gone = once(this.#process, 'exit');
     this.#process.kill('SIGKILL');
