@@ -119,7 +119,7 @@ export interface Subscription {
   /** Returns the headers of the next connection, such as `last-event-id`. */
   readonly headers?: () => Readonly<Record<string, string>>;
   /** Is called with true when a connection opens, and with false when it ends. */
-  readonly onConnection?: (isOpen: boolean) => void;
+  readonly onConnection?: (isOpen: boolean, socket: IncomingMessage['socket']) => void;
 }
 
 /** Returns the attempt of an event stream, which fails unless it includes the `final` event. */
@@ -159,7 +159,7 @@ export function streamAttempt(
     const stopSearch = turn.isLastResort ? leaveForMajority(response) : undefined;
     let isComplete = false;
     try {
-      onConnection?.(true);
+      onConnection?.(true, response.socket);
       for await (const event of eventsIn(response)) {
         turn.progressed();
         isComplete ||= event.event === 'final';
@@ -167,7 +167,7 @@ export function streamAttempt(
       }
     } finally {
       stopSearch?.();
-      onConnection?.(false);
+      onConnection?.(false, response.socket);
     }
     if (isComplete) return;
     // The stream was connected until now, even if it carried no events for a long time.

@@ -263,12 +263,22 @@ export const runOperations = [
     summary: 'Stream the events of all runs',
     role: 'viewer',
     description:
-      'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`; with `complete`, `nodes` lists them all), at the start and on every change, without an ID; and a comment every second.',
+      'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`; with `complete`, `nodes` lists them all), at the start and on every change, without an ID; and a comment every second. Otherwise, with `Prefer: events=final`, the node may send only the ends of runs, with their `values`.',
+    headers: { ...events.headers, Prefer: preferencesSchema },
     query: allEventsQuerySchema,
     handle: ({ runStreams }, { query, headers, reply }) => {
       const after = headers['Last-Event-ID'] ?? query.after;
       if (query.cluster === 'true')
         runStreams.followAll(reply, after, { valuesOf: query.valuesOf });
+      else if (headers.Prefer?.includes('events=final') === true)
+        runStreams.follow(
+          reply,
+          '',
+          after,
+          'summary',
+          { valuesOf: query.valuesOf, runValues: true },
+          'end',
+        );
       else runStreams.follow(reply, '', after, 'summary', { valuesOf: query.valuesOf });
     },
   }),

@@ -10,6 +10,8 @@ export interface EventExtras {
   readonly valuesOf?: string | undefined;
   /** Whether modules that have succeeded or failed get `result`. */
   readonly results?: boolean;
+  /** Whether a run that has succeeded gets the `values` of the module with its name. */
+  readonly runValues?: boolean;
 }
 
 const RESULT_PHASES = new Set(['succeeded', 'cached', 'failed']);
@@ -18,6 +20,8 @@ const RESULT_PHASES = new Set(['succeeded', 'cached', 'failed']);
 const READS_AT_ONCE_MAX = 64;
 /** A longer event holds large values, and may end the turn. */
 const UNPACED_LENGTH_MAX = 16 * 1024;
+/** Most runs on a stream may be those of other clients, so longer values are sent only on request. */
+const UNREQUESTED_VALUES_LENGTH_MAX = 4096;
 
 export async function textWithExtras(
   api: Pick<NodeApi, 'moduleOf'>,
@@ -44,8 +48,13 @@ export async function textWithExtras(
 async function moduleOfEvent(
   api: Pick<NodeApi, 'moduleOf'>,
   event: Events[number],
-  { valuesOf, results = false }: EventExtras,
+  { valuesOf, results = false, runValues = false }: EventExtras,
 ): Promise<ModuleView | undefined> {
+  if (runValues && event.type === 'run' && event.phase === 'succeeded') {
+    const named = await api.moduleOf(event.runId, event.runName).catch(() => undefined);
+    if (named?.phase !== 'succeeded' || named.items !== null) return undefined;
+    return event.runName === valuesOf || hasSmallValues(named) ? named : undefined;
+  }
   const isWanted =
     event.type === 'module' &&
     (results
@@ -58,6 +67,10 @@ async function moduleOfEvent(
     .moduleOf(event.runId, event.module, { partial: results })
     .catch(() => undefined);
   return module?.phase === event.phase ? module : undefined;
+}
+
+function hasSmallValues({ values }: ModuleView): boolean {
+  return JSON.stringify(values).length <= UNREQUESTED_VALUES_LENGTH_MAX;
 }
 
 function textOfEvent(

@@ -116,7 +116,7 @@ export class RunStreams {
       if (next !== undefined) {
         this.#texts.sent(next.text);
         await stream.sendText(
-          extras.valuesOf === undefined && extras.results !== true
+          extras.valuesOf === undefined && extras.results !== true && extras.runValues !== true
             ? next.text.bytes
             : await textWithExtras(this.#api, next.events, extras),
         );

@@ -20,6 +20,11 @@ export function streamsApi(client: ClusterClient, runtime: NodeRuntime) {
     listener: (events: readonly RunEvent[]) => void,
     scope: 'all' | 'end' = 'all',
   ): () => void {
+    if (run === '' && scope === 'end')
+      return runtime.watches.follow(0, afterSequence, (events) => {
+        const ends = events.filter(isEndOfRun);
+        if (ends.length > 0 || events.length === 0) listener(ends);
+      });
     if (run === '') return runtime.watches.follow(0, afterSequence, listener);
     let end: (() => void) | undefined;
     let ended = false;
@@ -74,6 +79,10 @@ export function streamsApi(client: ClusterClient, runtime: NodeRuntime) {
   } satisfies Resource;
 }
 
+function isEndOfRun({ type, phase }: RunEvent): boolean {
+  return type === 'run' && isRunFinal(phase);
+}
+
 function finished(
   runtime: NodeRuntime,
   run: RunPlace,
@@ -88,7 +97,7 @@ function finished(
     };
     const aborted = (): void => finish(new Error('aborted'));
     const told = (events: readonly RunEvent[]): void => {
-      if (events.some(({ type, phase }) => type === 'run' && isRunFinal(phase))) finish();
+      if (events.some(isEndOfRun)) finish();
     };
     ends.push(
       followers.follow(run, 0, told, 'end', () =>

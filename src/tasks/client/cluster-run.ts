@@ -34,7 +34,7 @@ export class ClusterRun<R> implements Run<R> {
   readonly #origin: Origin;
   readonly #submittedAt: number | undefined;
 
-  /** @param submittedAt See `AwaitedRun`. It is only for a run that is awaited at once. */
+  /** @param submittedAt See `AwaitedRun`. */
   constructor(connection: Connection, id: string, origin: Origin, submittedAt?: number) {
     this.id = id;
     this.#connection = connection;

@@ -1,7 +1,7 @@
 /**
- * Waits for runs to end. The first few get a stream of their own, which carries only their end. All
- * others share one, because a node allows only 256 streams. Those runs are also polled, since no
- * event reports that a run was deleted.
+ * Waits for runs to end. An occasional run gets a stream of its own, which carries only its end.
+ * Frequent ones share a stream, which saves a request each, and a node allows only 256 streams. Those
+ * runs are also polled, since no event reports that a run was deleted.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../client/client.ts';
@@ -9,7 +9,7 @@ import { backoffMs } from '../../core/lib/backoff.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { hasEnded } from './run-facts.ts';
 import type { RunReader } from './run-reader.ts';
-import { SharedStream, type Ending } from './shared-stream.ts';
+import { LINGER_MS, SharedStream, type Ending } from './shared-stream.ts';
 
 const OWN_STREAMS_MAX = 4;
 /** A run is polled at these intervals while it has no stream, for example at a node's limit. */
@@ -17,12 +17,14 @@ const STREAMLESS_POLL_MS_MIN = 100;
 const STREAMLESS_POLL_MS_MAX = 2000;
 const POLL_MS_MIN = 5000;
 const POLL_MS_MAX = 60_000;
+/** The more runs wait, the later each is polled, so that polls do not add to a backlog. */
+const POLL_MS_PER_RUN = 20;
 
 export interface AwaitedRun {
   readonly id: string;
   /** The name of the run, if this client has submitted it. */
   readonly name?: string | undefined;
-  /** The value of `performance.now()` before the submission, if the run has just been created. */
+  /** The value of `performance.now()` before the submission, if that has created the run. */
   readonly submittedAt?: number | undefined;
   /** Set if the view of the run is too large to be sent with its end. */
   readonly isLarge?: boolean;
@@ -33,6 +35,10 @@ export class RunWaiter {
   readonly #reader: RunReader;
   readonly #shared: SharedStream;
   #ownStreams = 0;
+  #startedAt = -Infinity;
+  /** Whether the program has waited for a run since it last had no submission in progress. */
+  #hasWaited = false;
+  #starting = 0;
 
   constructor(client: Client, reader: RunReader) {
     this.#client = client;
@@ -40,8 +46,28 @@ export class RunWaiter {
     this.#shared = new SharedStream(client);
   }
 
+  /**
+   * Calls `start`. If runs are frequent and their results are likely to be wanted, it opens the shared
+   * stream first, so that no request has to check whether the run has already ended.
+   */
+  async starting<T>(name: string, isAwaited: boolean, start: () => Promise<T>): Promise<T> {
+    const isFrequent = performance.now() - this.#startedAt < LINGER_MS;
+    this.#startedAt = performance.now();
+    const release =
+      isFrequent && (isAwaited || this.#hasWaited) ? this.#shared.hold(name) : undefined;
+    this.#starting++;
+    try {
+      if (release !== undefined) await this.#shared.opening;
+      return await start();
+    } finally {
+      if (--this.#starting === 0) this.#hasWaited = false;
+      release?.();
+    }
+  }
+
   async wait(run: AwaitedRun, signal?: AbortSignal): Promise<Ending> {
-    if (this.#shared.isInUse || this.#ownStreams === OWN_STREAMS_MAX)
+    this.#hasWaited = true;
+    if (this.#shared.isActive || this.#ownStreams === OWN_STREAMS_MAX)
       return this.#onSharedStream(run, signal);
     this.#ownStreams++;
     try {
@@ -82,7 +108,8 @@ export class RunWaiter {
       const { promise, resolve } = Promise.withResolvers<Ending | undefined>();
       const wake = (): void => resolve(undefined);
       const unsubscribe = this.#shared.subscribe(id, run.name, resolve);
-      const timer = setTimeout(wake, backoffMs(POLL_MS_MIN, POLL_MS_MAX, round));
+      const firstPollMs = POLL_MS_MIN + POLL_MS_PER_RUN * this.#shared.awaitedRuns;
+      const timer = setTimeout(wake, backoffMs(firstPollMs, POLL_MS_MAX, round));
       signal?.addEventListener('abort', wake);
       try {
         if (round > 0 || !this.#shared.covers(run.submittedAt ?? 0)) {

@@ -1,4 +1,9 @@
-/** One stream of all runs' events, which reports the end of any number of runs. */
+/**
+ * One stream that reports the end of any number of runs. It lingers when nobody uses it, so that
+ * calls that come one at a time share it too. It does not keep the process alive then.
+ */
+import type { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../client/client.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
@@ -21,92 +26,143 @@ interface Subscription {
   values?: Ending['values'];
 }
 
-/** A run can end before the response to its submission arrives, so this many ends are remembered. */
-const EARLY_ENDS_MAX = 1000;
+/** A run can end before anyone waits for it, so this many ends are remembered. */
+const RECENT_ENDS_MAX = 1000;
+/** An end is remembered without its values if its event is longer than this. */
+const RECENT_END_LENGTH_MAX = 8192;
+export const LINGER_MS = 2000;
+/** An unused stream closes after this many ends of other runs, which cost more than a new stream. */
+const UNUSED_ENDS_MAX = 8;
+/** A submission waits at most this long for the stream. A run that overtakes it is polled. */
+const OPENING_MS_MAX = 100;
 
 export class SharedStream {
   readonly #client: Client;
   readonly #subscriptions = new Map<string, Subscription>();
-  readonly #earlyEnds = new Map<string, Ending>();
+  readonly #recentEnds = new Map<string, Ending & { readonly at: number }>();
   #stop: AbortController | undefined;
-  #openedAt = Infinity;
+  #socket: Socket | undefined;
+  /** Every end since this value of `performance.now()` is remembered. */
+  #coveredSince = Infinity;
+  #users = 0;
+  #unusedEnds = 0;
+  #linger: NodeJS.Timeout | undefined;
+  /** Resolves once the stream is open, or has taken too long. */
+  opening: Promise<void> | undefined;
 
   constructor(client: Client) {
     this.#client = client;
   }
 
-  get isInUse(): boolean {
+  get isActive(): boolean {
     return this.#stop !== undefined;
   }
 
-  /** Whether the stream has been open since this value of `performance.now()`. */
+  get awaitedRuns(): number {
+    return this.#subscriptions.size;
+  }
+
+  /** Whether a subscriber learns of any end since this value of `performance.now()`. */
   covers(since: number): boolean {
-    return this.#openedAt < since;
+    return this.#coveredSince < since;
   }
 
   /**
-   * Returns a function that unsubscribes. The stream is open while it has subscribers.
-   * @param name The name of the run. A node adds values for one name, so the first subscriber's counts.
+   * Keeps the stream open until the returned function is called.
+   * @param name The name of a run. A node adds large values for one name, so the first one counts.
    */
-  subscribe(runId: string, name: string | undefined, listener: Listener): () => void {
-    const { listeners } = getOrCreate(this.#subscriptions, runId, () => ({
-      listeners: new Set<Listener>(),
-    }));
-    listeners.add(listener);
-    if (this.#earlyEnds.has(runId)) listener(this.#earlyEnds.get(runId));
+  hold(name: string | undefined): () => void {
+    if (this.#users++ === 0) {
+      clearTimeout(this.#linger);
+      this.#socket?.ref();
+    }
     if (this.#stop === undefined) {
       this.#stop = new AbortController();
       // The stream ends with an error when it is stopped.
       this.#follow(name, this.#stop.signal).catch(() => undefined);
     }
     return () => {
-      listeners.delete(listener);
-      if (listeners.size === 0) this.#subscriptions.delete(runId);
-      // A subscriber that continues to wait subscribes again within this turn.
-      if (this.#subscriptions.size === 0) setImmediate(() => this.#closeIfUnused());
+      if (--this.#users === 0) this.#beginLinger();
     };
   }
 
-  #closeIfUnused(): void {
-    if (this.#subscriptions.size > 0) return;
+  /** Is like `hold`, and reports the end of one run. */
+  subscribe(runId: string, name: string | undefined, listener: Listener): () => void {
+    const { listeners } = getOrCreate(this.#subscriptions, runId, () => ({
+      listeners: new Set<Listener>(),
+    }));
+    listeners.add(listener);
+    if (this.#recentEnds.has(runId)) listener(this.#recentEnds.get(runId));
+    const release = this.hold(name);
+    return () => {
+      listeners.delete(listener);
+      if (listeners.size === 0) this.#subscriptions.delete(runId);
+      release();
+    };
+  }
+
+  #beginLinger(): void {
+    this.#unusedEnds = 0;
+    this.#socket?.unref();
+    // Attempts to connect would keep the process alive. A subscriber that continues to wait
+    // subscribes again within this turn.
+    const lingerMs = this.#socket === undefined ? 0 : LINGER_MS;
+    this.#linger = setTimeout(() => this.#close(), lingerMs).unref();
+  }
+
+  #close(): void {
+    clearTimeout(this.#linger);
     this.#stop?.abort();
     this.#stop = undefined;
-    this.#openedAt = Infinity;
-    this.#earlyEnds.clear();
+    this.#connectionChanged(undefined);
   }
 
   async #follow(name: string | undefined, signal: AbortSignal): Promise<void> {
+    const opened = Promise.withResolvers<void>();
+    this.opening = Promise.race([opened.promise, pause(OPENING_MS_MAX, undefined, { ref: false })]);
     const query = name === undefined ? '' : `?valuesOf=${encodeURIComponent(name)}`;
     const events = this.#client.subscribe(`/api/v1/events${query}`, {
       signal,
+      headers: () => ({ prefer: 'events=final' }),
       // The subscribers also poll, and those requests report any lasting problem.
       patience: { ms: Infinity, alsoRetries: () => true },
-      onConnection: (isOpen) => {
-        if (!signal.aborted) this.#connectionChanged(isOpen);
+      onConnection: (isOpen, socket) => {
+        if (signal.aborted) return;
+        if (this.#users === 0) return this.#close();
+        this.#connectionChanged(isOpen ? socket : undefined);
+        opened.resolve();
       },
     });
-    for await (const { data } of events) this.#receive(JSON.parse(data) as RunEventJson);
+    for await (const { data } of events) if (!signal.aborted) this.#receive(data);
   }
 
-  #connectionChanged(isOpen: boolean): void {
-    this.#openedAt = isOpen ? performance.now() : Infinity;
-    if (!isOpen) return;
+  #connectionChanged(socket: Socket | undefined): void {
+    this.#socket = socket;
+    this.#coveredSince = socket === undefined ? Infinity : performance.now();
+    this.#recentEnds.clear();
+    if (socket === undefined) return;
     for (const { listeners } of this.#subscriptions.values())
       for (const listener of listeners) listener(undefined);
   }
 
-  #receive({ type, runId, runName, module, phase, values }: RunEventJson): void {
+  #receive(data: string): void {
+    const { type, runId, runName, module, phase, values } = JSON.parse(data) as RunEventJson;
     const subscription = this.#subscriptions.get(runId);
+    // An older node sends all events, and the values with those of modules.
     if (subscription !== undefined && type === 'module' && module === runName)
       subscription.values = values;
     if (type !== 'run' || !hasEnded(phase)) return;
-    if (subscription !== undefined) {
-      for (const listener of subscription.listeners)
-        listener({ phase, values: subscription.values });
-      return;
-    }
-    this.#earlyEnds.set(runId, { phase });
-    if (this.#earlyEnds.size > EARLY_ENDS_MAX)
-      this.#earlyEnds.delete(this.#earlyEnds.keys().next().value!);
+    for (const listener of subscription?.listeners ?? [])
+      listener({ phase, values: values ?? subscription?.values });
+    this.#remember(runId, { phase, ...(data.length <= RECENT_END_LENGTH_MAX && { values }) });
+    if (this.#users === 0 && ++this.#unusedEnds > UNUSED_ENDS_MAX) this.#close();
+  }
+
+  #remember(runId: string, ending: Ending): void {
+    this.#recentEnds.set(runId, { ...ending, at: performance.now() });
+    if (this.#recentEnds.size <= RECENT_ENDS_MAX) return;
+    const [oldest, { at }] = this.#recentEnds.entries().next().value!;
+    this.#recentEnds.delete(oldest);
+    this.#coveredSince = Math.max(this.#coveredSince, at);
   }
 }
