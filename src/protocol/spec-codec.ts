@@ -43,6 +43,7 @@ import { flat, invalid, type Reader, type Surplus } from './encoding/reader.ts';
 import { codecOf } from './record-codec.ts';
 import { SlicedReader } from './encoding/sliced-reader.ts';
 import { SlicedWriter } from './encoding/sliced-writer.ts';
+import { isTaskModule } from '../core/cell/spec/task-modules.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
 import { readValues, valuesFields } from './values-codec.ts';
 import { wireCbor, CborCursor } from './encoding/wire-cbor.ts';
@@ -88,6 +89,8 @@ export interface EncodedSpec {
   readonly bytes: Uint8Array;
   readonly params: RunSpec['params'];
   readonly bundles: RunSpec['bundles'];
+  /** Set if the run calls a task of `skein/tasks`. */
+  readonly hasTasks?: true;
 }
 
 export function encodedSpec(spec: RunSpec): EncodedSpec {
@@ -97,6 +100,7 @@ export function encodedSpec(spec: RunSpec): EncodedSpec {
       Array.from(submittedFiles(spec.params), ([param, ref]) => [param, { ...ref }]),
     ),
     bundles: Object.fromEntries(bundleBlobs(spec.bundles)),
+    ...(spec.modules.some(isTaskModule) && { hasTasks: true }),
   };
 }
 

@@ -3,7 +3,7 @@
  * its log when made a member and leads it when elected. The same class runs in production and in
  * the simulator.
  */
-import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids.ts';
+import type { CellId, Cid, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids.ts';
 import { nodeOfMember } from '../core/lib/ids.ts';
 import type { CellEvent, Json, RunSpec, Reply } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
@@ -19,8 +19,8 @@ import type { Actor } from '../records/access.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
-import { copyOrder } from './blobs/copy-order.ts';
-import { copyTargets } from './blobs/copy-targets.ts';
+import { copyOrder, type CopyOrder } from './blobs/copy-order.ts';
+import { copyTargets, peersInCell } from './blobs/copy-targets.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
 import { SpaceShortage } from './blobs/space-shortage.ts';
 import type { AnswerOf, Read, RowAnswerOf } from './client/queries.ts';
@@ -29,6 +29,8 @@ import { noteRemoved } from './blobs/needs.ts';
 import { nameOfflineHolders } from './blobs/offline-holders.ts';
 import { RunUploads } from './blobs/run-uploads.ts';
 import { gatherSubmitted } from './blobs/submitted.ts';
+import { TaskCopies } from './blobs/task-copies.ts';
+import { isTaskModule } from '../core/cell/spec/task-modules.ts';
 import { BLOB_QUOTA, retentionMsOf } from './blobs/quota.ts';
 import { Caches } from './caches/caches.ts';
 import { CACHE_QUOTA_BYTES } from './caches/limits.ts';
@@ -118,6 +120,7 @@ export class NodeRuntime {
   readonly followers: RunFollowers;
   readonly blobs: Blobs;
   readonly uploads: RunUploads;
+  readonly #taskCopies: TaskCopies;
   readonly #stateBlobs: StateBlobs;
   readonly #packs: PackStore;
   readonly caches: Caches;
@@ -193,6 +196,16 @@ export class NodeRuntime {
     this.uploads = new RunUploads(this.context, this.blobs, (request, done) =>
       this.request(request, done),
     );
+    this.#taskCopies = new TaskCopies({
+      context: this.context,
+      requests: this.blobs.requests,
+      candidates: (bytes) => [
+        ...new Set([
+          ...this.#copyOrder()(copyTargets(this), bytes),
+          ...peersInCell(this).map(({ node }) => node),
+        ]),
+      ],
+    });
     this.#stateBlobs = new StateBlobs(this.context, this.blobs);
     this.#packs = new PackStore(this.context, this.#stateBlobs);
     this.blobs.explain = (error, done) =>
@@ -522,10 +535,14 @@ export class NodeRuntime {
       read: (query, argument, timeoutMs, done) =>
         this.#gateway.read(query, argument, true, timeoutMs, done),
       others: () => copyTargets(this),
-      inCopyOrder: copyOrder({
-        rateTo: (node) => this.#rateTo(node),
-        isFull: (node) => this.blobs.requests.isFull(node),
-      }),
+      inCopyOrder: this.#copyOrder(),
+    });
+  }
+
+  #copyOrder(): CopyOrder {
+    return copyOrder({
+      rateTo: (node) => this.#rateTo(node),
+      isFull: (node) => this.blobs.requests.isFull(node),
     });
   }
 
@@ -782,7 +799,21 @@ export class NodeRuntime {
         );
       else done(error);
     };
-    gatherSubmitted(this.context, this.blobs, spec, gathered, awaited);
+    this.gather(spec, gathered, awaited);
+  }
+
+  /** Stores the files of a run on this node, and those of a task on a second node too. */
+  gather(
+    spec: RunSpec | EncodedSpec,
+    done: (error?: SkeinError, awaitsFiles?: boolean) => void,
+    awaited?: ReadonlySet<Cid>,
+  ): void {
+    const hasTasks = 'bytes' in spec ? spec.hasTasks === true : spec.modules.some(isTaskModule);
+    const stored: typeof done = (error, awaitsFiles) => {
+      if (error !== undefined || awaitsFiles === true || !hasTasks) done(error, awaitsFiles);
+      else this.#taskCopies.ensure(spec, done);
+    };
+    gatherSubmitted(this.context, this.blobs, spec, stored, awaited);
   }
 
   /** Sends a request that is safe to repeat, and passes on its reply. */

@@ -3,6 +3,8 @@
  * is answered, and abandoned if the node disconnects or makes no progress.
  */
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
@@ -38,11 +40,17 @@ const POLICY = {
   sweepMs: COPY_RESEND_MS / 4,
 };
 
+/** How long a node's confirmation of a file also counts for later runs, and how many are kept. */
+export const COPY_TRUSTED_MS = 5000;
+const TRUSTED_COPIES_MAX = 1024;
+
 export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: 'kept' }>> {
   readonly readers = new OutputReaders();
   readonly #pushes: Pushes;
   /** The nodes that have answered `full`, and until when that counts, in monotonic ms. */
   readonly #fullUntil = new Map<NodeId, number>();
+  /** When each node last confirmed a blob, in monotonic ms. */
+  readonly #confirmedAt = new Map<Cid, Map<NodeId, number>>();
 
   constructor(context: NodeContext, pushes: Pushes) {
     // These messages carry no request ID, so the first one need not be random.
@@ -53,6 +61,23 @@ export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: '
   /** Whether a node has recently had no disk space for a copy that this node requested. */
   isFull(node: NodeId): boolean {
     return (this.#fullUntil.get(node) ?? -Infinity) > this.context.now();
+  }
+
+  /** Returns the nodes that confirmed a single file a moment ago, and have stayed connected. */
+  recentKeepers({ cid, tree }: BlobRef): NodeId[] {
+    const since = this.context.now() - COPY_TRUSTED_MS;
+    const confirmed = tree ? [] : [...(this.#confirmedAt.get(cid) ?? [])];
+    return confirmed.filter(([, at]) => at > since).map(([node]) => node);
+  }
+
+  override peerDown(peer: NodeId): void {
+    for (const nodes of this.#confirmedAt.values()) nodes.delete(peer);
+    super.peerDown(peer);
+  }
+
+  #markConfirmed(node: NodeId, cid: Cid): void {
+    getOrCreate(this.#confirmedAt, cid, () => new Map()).set(node, this.context.now());
+    trimOldest(this.#confirmedAt, TRUSTED_COPIES_MAX);
   }
 
   #markFull(node: NodeId): void {
@@ -96,8 +121,10 @@ export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: '
         }
         if (state === 'whole') {
           waiting.delete(cid);
+          this.#markConfirmed(node, cid);
           return waiting.size === 0 ? 'final' : 'progress';
         }
+        this.#confirmedAt.get(cid)?.delete(node);
         if (state === 'full') this.#markFull(node);
         failure = state;
         return 'final';

@@ -23,7 +23,6 @@ export const RECENT_TREE_CHECK_MS = 5_000;
 type TreeDone = (error: Error | undefined, tree: FileTree) => void;
 
 interface Check {
-  readonly run: string;
   readonly at: number;
   /** The store's count of removed blobs when the check began. */
   readonly removals: number;
@@ -36,8 +35,8 @@ export class RecentTrees {
   readonly #trees = new Map<string, FileTree>();
   /** The callers that wait for each list that is being read. */
   readonly #reading = new Map<string, TreeDone[]>();
-  #checks = new WeakMap<FileTree, Check>();
-  /** The checks of functions' code, by run and CID. The modules of several runs may take turns. */
+  #checks = new WeakMap<FileTree, Check & { readonly run: string }>();
+  /** The checks of functions' code, by CID. The many runs of a task share one. */
   readonly #codeChecks = new Map<string, Check>();
   #timer: Timer | undefined;
 
@@ -85,25 +84,25 @@ export class RecentTrees {
 
   /** Whether all blobs of the list were found intact for this run a moment ago. */
   isChecked(tree: FileTree, run: string): boolean {
-    return this.#isRecent(this.#checks.get(tree), run);
+    const check = this.#checks.get(tree);
+    return check?.run === run && this.#isRecent(check);
   }
 
-  /** Like `isChecked`, for the blob with a function's code. */
-  isCodeChecked({ cid }: FilesRef, run: string): boolean {
-    return this.#isRecent(this.#codeChecks.get(`${run} ${cid}`), run);
+  /** Whether the blob with a function's code was found intact a moment ago. */
+  isCodeChecked({ cid }: FilesRef): boolean {
+    return this.#isRecent(this.#codeChecks.get(cid));
   }
 
   /** Records that a function's code has just been fetched or found intact. */
-  codeChecked({ cid }: FilesRef, run: string): void {
+  codeChecked({ cid }: FilesRef): void {
     if (this.#codeChecks.size >= CODE_CHECKS_MAX) this.#codeChecks.clear();
-    const check = { run, at: this.#context.now(), removals: this.#blobs.removals };
-    this.#codeChecks.set(`${run} ${cid}`, check);
+    const check = { at: this.#context.now(), removals: this.#blobs.removals };
+    this.#codeChecks.set(cid, check);
   }
 
-  #isRecent(check: Check | undefined, run: string): boolean {
+  #isRecent(check: Check | undefined): boolean {
     return (
-      check?.run === run &&
-      check.removals === this.#blobs.removals &&
+      check?.removals === this.#blobs.removals &&
       this.#context.now() - check.at < RECENT_TREE_CHECK_MS
     );
   }

@@ -56,13 +56,11 @@ test("a function's code must be rechecked after a timeout, a removal or a missin
     () => recent.distrust(),
   ];
   for (const doubt of doubts) {
-    recent.codeChecked(ref, 'run');
-    recent.codeChecked(ref, 'later');
-    assert.equal(recent.isCodeChecked(ref, 'run'), true);
-    assert.equal(recent.isCodeChecked(ref, 'other'), false);
-    assert.equal(recent.isCodeChecked({ ...ref, cid: 'other' as Cid }, 'run'), false);
+    recent.codeChecked(ref);
+    assert.equal(recent.isCodeChecked(ref), true);
+    assert.equal(recent.isCodeChecked({ ...ref, cid: 'other' as Cid }), false);
     doubt();
-    assert.equal(recent.isCodeChecked(ref, 'run'), false);
+    assert.equal(recent.isCodeChecked(ref), false);
   }
 });
 

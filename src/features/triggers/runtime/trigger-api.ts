@@ -35,7 +35,6 @@ import type {
   TriggerToStart,
   TriggerView,
 } from '../../../runtime/api/triggers.ts';
-import { gatherSubmitted } from '../../../runtime/blobs/submitted.ts';
 import { audited, withTarget } from '../../../runtime/client/audited.ts';
 import { ClusterClient, STRONG } from '../../../runtime/client/cluster-client.ts';
 import { promised } from '../../../runtime/client/promised.ts';
@@ -246,12 +245,9 @@ export class RuntimeTriggerApi implements TriggerApi {
     return writeId(requestKey ?? this.#runtime.context.newWriteId(), ['trigger', ...operation]);
   }
 
-  /** Stores the files of a run on this node, as a submit does. */
+  /** Stores the files of a run, as a submit does. */
   #gather(spec: RunSpec): Promise<void> {
-    const { context, blobs } = this.#runtime;
-    return promised(undefined, (done) =>
-      gatherSubmitted(context, blobs, spec, (error) => done(error)),
-    );
+    return promised(undefined, (done) => this.#runtime.gather(spec, (error) => done(error)));
   }
 
   #request(

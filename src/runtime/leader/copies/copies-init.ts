@@ -8,7 +8,7 @@ import type { SpreadCopies } from '../repair/spread-copies.ts';
 
 export interface CopiesInit {
   readonly context: NodeContext;
-  readonly requests: Pick<CopyRequests, 'ask'>;
+  readonly requests: Pick<CopyRequests, 'ask' | 'recentKeepers'>;
   readonly state: () => CellState;
   /** Copies the lists that are spread over several nodes. Without it, no list is spread. */
   readonly spread?: Pick<SpreadCopies, 'begin' | 'covers'>;

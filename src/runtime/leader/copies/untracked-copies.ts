@@ -18,6 +18,7 @@ import {
 } from '../../../core/cell/spec/files/files.ts';
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
+import { isTaskModule } from '../../../core/cell/spec/task-modules.ts';
 import { logRefs } from '../../../core/cell/state/files/blob-refs.ts';
 import { listedFile } from '../../../core/cell/state/foreach.ts';
 import {
@@ -53,7 +54,7 @@ import { isCopyDeferred } from './deferred-inputs.ts';
 
 export interface UntrackedCopiesInit {
   readonly context: NodeContext;
-  readonly requests: Pick<CopyRequests, 'ask'>;
+  readonly requests: Pick<CopyRequests, 'ask' | 'recentKeepers'>;
   readonly state: () => CellState;
   /** Copies the lists that are spread over several nodes. Without it, no list is spread. */
   readonly spread?: Pick<SpreadCopies, 'begin' | 'covers'>;
@@ -72,6 +73,7 @@ interface Wanted {
    */
   readonly first: NodeId | '';
   readonly tries: number;
+  readonly isOfTask?: boolean;
 }
 
 /** The node that received each run's submitted files. */
@@ -287,7 +289,11 @@ export class UntrackedCopies {
     if (wanted === undefined || wanted.refs.length === 0) return;
     let ends = 0;
     let worse = 0;
-    const nodes = this.#nodesFor(wanted);
+    // The many runs of a task bring the same code.
+    const hasFiles = (node: NodeId): boolean =>
+      wanted.isOfTask === true &&
+      wanted.refs.every((ref) => requests.recentKeepers(ref).includes(node));
+    const nodes = this.#nodesFor(wanted).filter((node) => !hasFiles(node));
     for (const node of nodes) {
       const end = (isWhole: boolean): void => {
         this.#open.delete(giveUp);
@@ -365,6 +371,7 @@ function broughtWith(state: CellState, run: RunRecord, holders: Holders): Wanted
     module: -1,
     refs: withoutUnsent(state, run, refs),
     first: holders.get(run) ?? '',
+    isOfTask: run.spec.modules.some(isTaskModule),
     tries: 0,
   };
 }

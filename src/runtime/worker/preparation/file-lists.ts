@@ -12,9 +12,9 @@ import type { PreparationStep, StepResult } from './step.ts';
 const REFS_PER_TURN = 2000;
 
 export const fileListsStep: PreparationStep = {
-  applies({ execution: { spec, runId }, refs, code }, { recent }): boolean {
+  applies({ execution: { spec }, refs, code }, { recent }): boolean {
     const hasFiles = filesOf(spec).inputs.length > 0 || refs.length > 0;
-    return hasFiles || code.some((blob) => !recent.isCodeChecked(blob, runId));
+    return hasFiles || code.some((blob) => !recent.isCodeChecked(blob));
   },
 
   runsWithOthers: true,
@@ -32,7 +32,7 @@ export const fileListsStep: PreparationStep = {
     const named = [...code, ...needed];
     const missing = yield* fetcher.fetchBlobs(named.flatMap(namesOf), named.every(isSmallRef));
     if (missing !== undefined) return failureOf(claim, missing);
-    for (const blob of code) recent.codeChecked(blob, execution.runId);
+    for (const blob of code) recent.codeChecked(blob);
     const lists: FileTree[] = [];
     for (const ref of refs) {
       const list = yield* fetcher.readList(ref);
