@@ -36,6 +36,7 @@ import { runOperations } from './routes/runs.ts';
 import { sessionOperations } from './routes/session.ts';
 import { specOperations } from './routes/spec.ts';
 import { submitOperations } from './routes/submit.ts';
+import { batchOperations } from './routes/submit-batch.ts';
 import { tableOperations } from './routes/tables.ts';
 import { uploadOperations } from './routes/uploads.ts';
 import { claimFileOperations } from '../features/http-workers/http/files.ts';
@@ -52,6 +53,7 @@ export const operations = [
   ...runOperations,
   ...historyOperations,
   ...inScope((scope) => acceptUnread(scope, 'application/json'), submitOperations),
+  ...batchOperations,
   ...blobOperations,
   ...blobImportOperations,
   ...uploadOperations,

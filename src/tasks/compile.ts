@@ -56,11 +56,17 @@ export class TaskCompiler {
       });
     }
     const params = input === undefined ? {} : { [INPUT_PARAM]: text };
-    const template = this.#template(task, 'text');
-    if (template === undefined) return this.#compile(task, pipelineOf(definitionOf(task)), params);
-    const spec = await template;
-    const { [INPUT_PARAM]: _default, ...others } = spec.params;
-    return { ...spec, params: { ...others, ...params } };
+    const spec = await this.withoutInput(task);
+    if (spec === undefined) return this.#compile(task, pipelineOf(definitionOf(task)), params);
+    return { ...spec, params: { ...spec.params, ...params } };
+  }
+
+  /** Returns the run that all small inputs of a task share, if there is one. */
+  async withoutInput(task: AnyTask): Promise<RunSpec | undefined> {
+    const spec = await this.#template(task, 'text');
+    if (spec === undefined) return undefined;
+    const { [INPUT_PARAM]: _default, ...params } = spec.params;
+    return { ...spec, params };
   }
 
   /** Compiles one run that calls a task with each input. */

@@ -42,8 +42,8 @@ async function errorIn(target: Target, response: IncomingMessage): Promise<Skein
 }
 
 /** Converts a node's problem document (RFC 9457). Returns undefined for any other body. */
-function nodeError(
-  { statusCode: status = 0, headers }: IncomingMessage,
+export function nodeError(
+  { statusCode: status = 0, headers }: Pick<IncomingMessage, 'statusCode' | 'headers'>,
   problem: Fields,
 ): SkeinError | undefined {
   const { code, title, detail, hint, problems, retryable, unrecorded } = problem;

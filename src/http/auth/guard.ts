@@ -23,12 +23,21 @@ export interface GuardInit {
 }
 
 const callers = new WeakMap<FastifyRequest, Caller>();
+const ratesOfRequest = new WeakMap<FastifyRequest, RequestRates>();
 
 /** Returns who sent a request. The route must require a role. */
 export function callerOf(request: FastifyRequest): Caller {
   const caller = callers.get(request);
   assert(caller !== undefined, 'only a route that requires a role has a caller');
   return caller;
+}
+
+/**
+ * Counts a further job of a batch towards the rate of its token.
+ * @throws SkeinError LIMIT_EXCEEDED
+ */
+export function countAgain(request: FastifyRequest): void {
+  ratesOfRequest.get(request)!.count(callerOf(request));
 }
 
 /**
@@ -59,6 +68,7 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<C
       { hint: `Ask an administrator to run \`skein token create NAME --role ${role}\`.` },
     );
   callers.set(request, caller);
+  ratesOfRequest.set(request, init.rates);
   return caller;
 }
 

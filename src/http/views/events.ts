@@ -32,13 +32,10 @@ export const runEventSchema = z
       description:
         'Number of items that the module has expanded into: NAME[0], NAME[1], …, all ready to run',
     }),
-    values: z
-      .record(z.string(), z.unknown())
-      .exactOptional()
-      .meta({
-        description:
-          'With `valuesOf`: the output values of a module that has succeeded. With `Prefer: events=final`: those of the module that is named like the run, if they are small or `valuesOf` names it',
-      }),
+    values: z.record(z.string(), z.unknown()).exactOptional().meta({
+      description:
+        'With `valuesOf`: the output values of a module that has succeeded. With `Prefer: events=final`: those of the module that is named like the run, if they are small or `valuesOf` names it',
+    }),
     result: z
       .strictObject({
         files: z.record(z.string(), filesRef),

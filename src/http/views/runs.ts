@@ -503,6 +503,10 @@ export const acceptedSchema = z
     requestKey: z.string(),
     duplicate: z.boolean(),
     status,
+    task: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'The name of the task, if a trigger has just started one' }),
     warnings: z.array(z.string()).exactOptional().meta({
       description:
         'Warnings about tables, and what the run does differently because the cluster does not support a feature',

@@ -1,6 +1,6 @@
 /** The client's methods that start runs. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorMessage } from '../../errors.ts';
+import { errorMessage, tryOr } from '../../errors.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { definitionOf, isMappable } from '../definition.ts';
@@ -10,7 +10,9 @@ import { decode } from '../values/decode.ts';
 import { encode } from '../values/encode.ts';
 import { abortable } from './abortable.ts';
 import { ClusterRun, type Origin } from './cluster-run.ts';
-import { Connection } from './connection.ts';
+import type { Batchable } from './batcher.ts';
+import { Connection, type Started } from './connection.ts';
+import { inputParams } from '../results.ts';
 import { httpClientFor } from './http-client.ts';
 import { mapInRuns } from './map-in-runs.ts';
 import { checkOptions, checkText } from './options.ts';
@@ -81,8 +83,8 @@ class ClusterClient {
   async submit(task: AnyTask, input?: unknown, options: JobOptions = {}): Promise<Run<unknown>> {
     checkOptions('submit', options, ['key', ...jobOptionNames]);
     const { name } = definitionOf(task);
-    const { runId } = await this.#submit(jobOf(task, input, options), options);
-    return new ClusterRun(this.#connection, runId, { kind: 'task', name });
+    const started = await this.#submit(jobOf(task, input, options), options);
+    return this.#runOf(started, { kind: 'task', name });
   }
 
   async submitFile(
@@ -102,15 +104,32 @@ class ClusterClient {
     const jobs = localJobs();
     if (jobs !== undefined) return jobs.trigger(this.#options, name, input, options);
     const body = triggerBody(name, input, options);
-    const { runId } = await this.#connection.start(options.key, (requestKey) =>
-      this.#connection.client.call('POST /api/v1/triggers/{trigger}:run', {
+    const { client, waiter } = this.#connection;
+    const send = (requestKey: string): Promise<AcceptedJson> =>
+      client.call('POST /api/v1/triggers/{trigger}:run', {
         trigger: name,
         body,
         requestKey,
         isRepeatable: true,
-      }),
+      });
+    const job: Batchable = {
+      task: name,
+      job: body,
+      send: (batch, call) =>
+        client.call('POST /api/v1/triggers/{trigger}:batch', {
+          ...call,
+          trigger: name,
+          body: { jobs: batch },
+        }),
+    };
+    const started = await waiter.starting(name, false, () =>
+      this.#connection.start(options.key, send, job),
     );
-    return new ClusterRun(this.#connection, runId, { kind: 'unknown' });
+    const { task } = started;
+    return this.#runOf(
+      started,
+      task === undefined ? { kind: 'unknown' } : { kind: 'task', name: task },
+    );
   }
 
   attach(...args: [id: string] | [task: AnyTask, id: string]): Run<unknown> {
@@ -123,10 +142,9 @@ class ClusterClient {
 
   async #runToEnd(work: Work, origin: Origin, options: RunOptions): Promise<unknown> {
     options.signal?.throwIfAborted();
-    const submission = this.#submit(work, options);
+    const submission = this.#submit(work, options, true);
     try {
-      const { runId, duplicate, sentAt } = await abortable(options.signal, () => submission);
-      const run = new ClusterRun(this.#connection, runId, origin, duplicate ? undefined : sentAt);
+      const run = this.#runOf(await abortable(options.signal, () => submission), origin);
       return await run.result({ signal: options.signal });
     } catch (error) {
       if (options.signal?.aborted)
@@ -148,22 +166,40 @@ class ClusterClient {
     }
   }
 
-  #submit(
-    work: Work,
-    { key, signal }: RunOptions,
-  ): Promise<AcceptedJson & { readonly sentAt: number }> {
+  #runOf({ runId, duplicate, sentAt }: Started, origin: Origin): Run<unknown> {
+    return new ClusterRun(this.#connection, runId, origin, duplicate ? undefined : sentAt);
+  }
+
+  #submit(work: Work, { key, signal }: RunOptions, isAwaited = false): Promise<Started> {
     if (localJobs() !== undefined) refuseInTask();
-    return this.#connection.start(key, async (requestKey) => {
+    const send = async (requestKey: string): Promise<AcceptedJson> => {
       signal?.throwIfAborted();
-      this.#submitter ??= loadLazyParts().then(
-        (parts) => new parts.Submitter(this.#connection.client),
-      );
-      const submitter = await this.#submitter;
-      const sentAt = performance.now();
-      const accepted = await submitter.submit(work, requestKey, signal);
+      const accepted = await (await this.#loadSubmitter()).submit(work, requestKey, signal);
       for (const warning of accepted.warnings ?? []) warnProcess(warning);
-      return { ...accepted, sentAt };
-    });
+      return accepted;
+    };
+    if (work.kind !== 'task') return this.#connection.start(key, send);
+    return this.#connection.waiter.starting(work.task.name, isAwaited, () =>
+      this.#connection.start(key, send, this.#batchable(work, signal)),
+    );
+  }
+
+  /** Returns undefined if the input must be uploaded as a file. */
+  #batchable(
+    { task, input, options }: Extract<Work, { kind: 'task' }>,
+    signal: AbortSignal | undefined,
+  ): Batchable | undefined {
+    const params = tryOr(() => inputParams(input), undefined);
+    const send: Batchable['send'] = async (jobs, call) =>
+      (await this.#loadSubmitter()).submitBatch(task, jobs, call);
+    return params && { task, job: { params, ...options }, signal, send };
+  }
+
+  #loadSubmitter(): Promise<Submitter> {
+    this.#submitter ??= loadLazyParts().then(
+      (parts) => new parts.Submitter(this.#connection.client),
+    );
+    return this.#submitter;
   }
 }
 

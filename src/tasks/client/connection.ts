@@ -2,6 +2,8 @@
 import { isTransient, type Client } from '../../client/client.ts';
 import { newRequestKey } from '../../client/request-key.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { AcceptedJson } from '../../http/views/runs.ts';
+import { Batcher, type Batchable } from './batcher.ts';
 import { withHint } from './hints.ts';
 import { RunReader } from './run-reader.ts';
 import { RunWaiter } from './run-waiter.ts';
@@ -9,12 +11,23 @@ import { Semaphore } from './semaphore.ts';
 
 /** Writes that are in progress together share a sync of the log. */
 const WRITES_AT_ONCE_MAX = 32;
+/** A job joins a batch if this many submissions are in progress already. */
+const UNBATCHED_MAX = 4;
+
+export interface Started extends AcceptedJson {
+  /** The value of `performance.now()` before the request. */
+  readonly sentAt: number;
+}
+
+type Send = (requestKey: string) => Promise<AcceptedJson>;
 
 export class Connection {
   readonly client: Client;
   readonly reader: RunReader;
   readonly waiter: RunWaiter;
   readonly #writes = new Semaphore(WRITES_AT_ONCE_MAX);
+  readonly #batcher = new Batcher(this.#writes);
+  #starting = 0;
 
   constructor(client: Client) {
     this.client = client;
@@ -23,11 +36,25 @@ export class Connection {
   }
 
   /** Starts a run under one request key, so that retries and failover start it only once. */
-  async start<T>(given: string | undefined, send: (requestKey: string) => Promise<T>): Promise<T> {
+  async start(given: string | undefined, send: Send, job?: Batchable): Promise<Started> {
+    const isBusy = this.#starting++ >= UNBATCHED_MAX;
+    try {
+      if (job === undefined || !isBusy) return await this.#startAlone(given, send);
+      const outcome = await this.#batcher.add(job, given);
+      if (outcome.kind === 'failed') throw this.#withKey(withHint(outcome.error), outcome.key);
+      if (outcome.kind === 'alone') return await this.#startAlone(outcome.key, send);
+      return { ...outcome.accepted, sentAt: outcome.sentAt };
+    } finally {
+      this.#starting--;
+    }
+  }
+
+  #startAlone(given: string | undefined, send: Send): Promise<Started> {
     return this.#writes.run(async () => {
       const key = given ?? newRequestKey(Date.now());
       try {
-        return await send(key);
+        const sentAt = performance.now();
+        return { ...(await send(key)), sentAt };
       } catch (error) {
         throw this.#withKey(withHint(error), key);
       }

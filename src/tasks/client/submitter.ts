@@ -20,6 +20,8 @@ import { withGiven } from '../../pipeline/params/given.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { TaskCompiler } from '../compile.ts';
 import type { AnyTask } from '../types.ts';
+import type { BatchAnswerJson, BatchedJob } from '../../http/submissions/job-batch.ts';
+import type { BatchCall } from './batcher.ts';
 import { SharedWork } from './shared-work.ts';
 import type { JobFields } from '../../pipeline/jobs/job-fields.ts';
 import { withJobOptions } from '../../pipeline/jobs/with-job-options.ts';
@@ -62,6 +64,20 @@ export class Submitter {
         if (work.kind !== 'file') this.#compiler.forgetUploads(work.task);
       }
     }
+  }
+
+  /** Returns undefined if each run of the task must be compiled. */
+  async submitBatch(
+    task: AnyTask,
+    jobs: BatchedJob[],
+    call: BatchCall,
+  ): Promise<BatchAnswerJson | undefined> {
+    const spec = await this.#uploads.join(
+      () => this.#compiler.withoutInput(task),
+      call.signalUntilSent,
+    );
+    call.signalUntilSent.throwIfAborted();
+    return spec && this.#client.call('POST /api/v1/runs:batch', { ...call, body: { spec, jobs } });
   }
 
   async #compile(work: Work): Promise<RunSpec> {

@@ -5,6 +5,9 @@ import { paramsAsText } from '../../../pipeline/params/as-text.ts';
 import { REF_LENGTH_MAX } from '../../../pipeline/text/ref-names.ts';
 import { fireTrigger, triggerToStart } from '../io/fire-trigger.ts';
 import { checkStart } from '../../../http/auth/token-scope.ts';
+import { jobOptionsShape } from '../../../http/submissions/job-batch.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import type { TriggerToStart } from '../../../runtime/api/triggers.ts';
 import { values } from '../../../http/views/common.ts';
 import { jobFields } from '../../../pipeline/jobs/job-fields.ts';
 import { checkTakesOptions } from '../../../pipeline/jobs/with-job-options.ts';
@@ -27,16 +30,7 @@ export const runBodySchema = z
     expectedVersion: z.string().min(1).max(64).exactOptional().meta({
       description: 'The `version` that the trigger must have when the run starts',
     }),
-    delay: z.string().max(64).exactOptional().meta({
-      description: 'Starts a task after a duration such as `2h`, or at an ISO 8601 time',
-    }),
-    debounce: z.string().exactOptional().meta({
-      description: 'Cancels the jobs of this task and key whose `delay` has not ended',
-    }),
-    mutex: z.string().exactOptional().meta({ description: 'A lock that the task holds' }),
-    limit: z.strictObject({ key: z.string(), max: z.int() }).exactOptional().meta({
-      description: 'Starts the task only while fewer than `max` modules hold `key`',
-    }),
+    ...jobOptionsShape,
   })
   .nullish()
   .meta({ examples: [{ params: { keep: 30 } }] });
@@ -48,8 +42,8 @@ export interface RunServices {
 }
 
 interface RunRequest extends Pick<Changes, 'plainParams'> {
-  /** The name or the ID of the trigger. */
-  readonly trigger: string;
+  /** The trigger, or its name or ID. */
+  readonly trigger: TriggerToStart | string;
   readonly body: z.infer<typeof runBodySchema>;
   /** It is undefined for the task of a run that no user has started. */
   readonly caller: Caller | undefined;
@@ -59,9 +53,9 @@ interface RunRequest extends Pick<Changes, 'plainParams'> {
 
 export async function runByHand(
   { triggers, blobs, secretOf }: RunServices,
-  { trigger: name, body, plainParams, caller, requestKey, isAbandoned }: RunRequest,
-): Promise<{ readonly runId: RunId; readonly duplicate: boolean }> {
-  const trigger = await triggerToStart(triggers, name);
+  { trigger: named, body, plainParams, caller, requestKey, isAbandoned }: RunRequest,
+): Promise<{ readonly runId: RunId; readonly duplicate: boolean; readonly task?: string }> {
+  const trigger = typeof named === 'string' ? await triggerToStart(triggers, named) : named;
   const options = jobFields(body ?? {});
   if (caller !== undefined) checkStart(caller, trigger, body?.params, body?.ref, options);
   checkTakesOptions(trigger.spec, options);
@@ -94,5 +88,7 @@ export async function runByHand(
       `trigger ${trigger.name} started no run: ${answer.message}`,
       { status: 409 },
     );
-  return { runId: answer.runId, duplicate: answer.outcome === 'duplicate' };
+  const duplicate = answer.outcome === 'duplicate';
+  const task = duplicate ? undefined : submittedTaskOf(trigger.spec)?.name;
+  return { runId: answer.runId, duplicate, ...(task !== undefined && { task }) };
 }

@@ -11,9 +11,9 @@ import { triggerSettings, type TriggerSettings } from '../../../records/automati
 import { schemaOf } from '../../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { NodeApi, ReadOptions } from '../../../runtime/api.ts';
-import { triggersOf, withStoredPipeline } from '../io/fire-trigger.ts';
+import { triggersOf, triggerToStart, withStoredPipeline } from '../io/fire-trigger.ts';
 import { callerOf } from '../../../http/auth/guard.ts';
-import { checkNoSlotLimit } from '../../../http/auth/token-scope.ts';
+import { checkNoSlotLimit, checkStart } from '../../../http/auth/token-scope.ts';
 import { authoredView, textOfRun } from '../../../io/submissions/run-origin.ts';
 import { accepted } from '../../../http/routes/runs.ts';
 import { reasonBodySchema, runSpecSchema } from '../../../http/server/schemas.ts';
@@ -27,6 +27,12 @@ import {
   triggerSchema,
 } from './trigger-views.ts';
 import { plainParamsOf } from '../../../http/server/json-body.ts';
+import {
+  BATCH_DESCRIPTION,
+  batchAnswerSchema,
+  jobsSchema,
+  startJobs,
+} from '../../../http/submissions/job-batch.ts';
 import { operation } from '../../../http/server/operation.ts';
 import { runBodySchema, runByHand } from './run-by-hand.ts';
 
@@ -213,6 +219,28 @@ export const triggerOperations = [
         },
       );
       return accepted(reply, { ...started, requestKey });
+    },
+  }),
+  operation('POST /api/v1/triggers/{trigger}:batch', {
+    ...writing,
+    scoped: 'start',
+    summary: 'Start several jobs of a registered task',
+    description: BATCH_DESCRIPTION,
+    // The log commands that create the runs also add their audit entries.
+    isAudited: false,
+    body: z
+      .strictObject({ jobs: jobsSchema })
+      .meta({ examples: [{ jobs: [{ requestKey: 'order-7', params: { input: '7' } }] }] }),
+    answer: batchAnswerSchema,
+    status: 202,
+    handle: async ({ api, blobs, secretOf }, { params, body: { jobs }, request, write }) => {
+      const triggers = triggersOf(api);
+      const trigger = await triggerToStart(triggers, params.trigger);
+      const sender = { caller: callerOf(request), isAbandoned: write.isAbandoned };
+      checkStart(sender.caller, trigger);
+      return startJobs(request, trigger.spec, jobs, ({ requestKey, ...body }) =>
+        runByHand({ triggers, blobs, secretOf }, { trigger, body, requestKey, ...sender }),
+      );
     },
   }),
   operation('POST /api/v1/triggers', {

@@ -6,6 +6,7 @@ import type { FireAnswer, FireRequest, NodeApi, TriggerApi } from '../../../runt
 import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { recompile, type Changes } from './recompile.ts';
+import { withTaskInput } from './task-input.ts';
 import type { TriggerToStart } from '../../../runtime/api/triggers.ts';
 import { withJobOptions } from '../../../pipeline/jobs/with-job-options.ts';
 import type { JobFields } from '../../../pipeline/jobs/job-fields.ts';
@@ -75,7 +76,10 @@ export async function fireTrigger(
       credentials:
         secret === undefined ? undefined : await secretOf?.(secret, { name, id, version }),
     });
-    const compiled = isChanged ? await recompile(trigger, { ...changes, fetch }, blobs) : spec;
+    const compiled = isChanged
+      ? (withTaskInput(trigger, changes.params) ??
+        (await recompile(trigger, { ...changes, fetch }, blobs)))
+      : spec;
     const run = withJobOptions(compiled, options, { name, now: Date.now() });
     const answer = await triggers.fire({
       ...request,

@@ -1,0 +1,27 @@
+/** Gives a registered task its input without compiling it again, which costs more than a short job. */
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
+import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import { textOf } from '../../../pipeline/compile/origin.ts';
+import { valueFault } from '../../../pipeline/text/map-reader.ts';
+import type { StoredTrigger } from '../../../ports/trigger-compiler.ts';
+
+/** Matches the expression with which a task takes the files or the list of another. */
+const OUTPUT_OF_TASK = /\$\{\{ needs\['[\w.-]+'\]\.outputs\['[\w.-]+'\] \}\}/g;
+/** Matches anything else in a pipeline, as JSON, that the compiler may evaluate. */
+const EXPRESSION = /\$\{\{|"if":/;
+
+/** Returns the run that `recompile` would, or undefined if the input may change more than its parameter. */
+export function withTaskInput(
+  { spec, placeholders = [], on }: Pick<StoredTrigger, 'spec' | 'placeholders' | 'on'>,
+  { input, ...others }: Readonly<Record<string, Json>> = {},
+): RunSpec | undefined {
+  if (typeof input !== 'string' || valueFault(input) !== undefined) return undefined;
+  if (Object.keys(others).length > 0 || submittedTaskOf(spec) === undefined) return undefined;
+  if (placeholders.length > 0 || usesShares(spec) || on?.unplaceable !== undefined)
+    return undefined;
+  const text = textOf(spec);
+  if (typeof text !== 'string' || EXPRESSION.test(text.replaceAll(OUTPUT_OF_TASK, '')))
+    return undefined;
+  return { ...spec, params: { ...spec.params, input }, given: ['input'] };
+}

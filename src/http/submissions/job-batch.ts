@@ -1,0 +1,97 @@
+/** What the routes share that start several jobs in one request. Each job is a run of its own. */
+import type { FastifyRequest } from 'fastify';
+import * as z from 'zod';
+import { BATCH_JOBS_MAX } from '../../api/job-batches.ts';
+import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
+import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import { paced } from '../../io/pace.ts';
+import { VALUE_BYTES_MAX } from '../../pipeline/limits.ts';
+import { countAgain } from '../auth/guard.ts';
+import { problemOf } from '../server/problem.ts';
+import { requestKeySchema } from '../server/schemas.ts';
+import { problemSchema } from '../views/common.ts';
+import { acceptedSchema, type AcceptedJson } from '../views/runs.ts';
+
+/** Starting a job costs this many steps of a turn's budget, and one more for so many characters. */
+const JOB_STEPS = 100;
+const LENGTH_PER_STEP = 32;
+/** Each job writes its run to the log, so a batch of a large run must be short. */
+const BATCH_LENGTH_MAX = 16 * 1024 * 1024;
+
+export const jobOptionsShape = {
+  delay: z.string().max(64).exactOptional().meta({
+    description: 'Starts a task after a duration such as `2h`, or at an ISO 8601 time',
+  }),
+  debounce: z.string().exactOptional().meta({
+    description: 'Cancels the jobs of this task and key whose `delay` has not ended',
+  }),
+  mutex: z.string().exactOptional().meta({ description: 'A lock that the task holds' }),
+  limit: z.strictObject({ key: z.string(), max: z.int() }).exactOptional().meta({
+    description: 'Starts the task only while fewer than `max` modules hold `key`',
+  }),
+};
+
+const jobSchema = z.strictObject({
+  requestKey: requestKeySchema,
+  params: z
+    .strictObject({ input: z.string().max(VALUE_BYTES_MAX).exactOptional() })
+    .exactOptional(),
+  ...jobOptionsShape,
+});
+
+export const jobsSchema = z.array(jobSchema).min(1).max(BATCH_JOBS_MAX);
+
+export const batchAnswerSchema = z.strictObject({
+  jobs: z
+    .array(
+      z.strictObject({
+        accepted: acceptedSchema.exactOptional(),
+        refused: problemSchema.exactOptional(),
+      }),
+    )
+    .meta({ description: 'The answer that each job would have got alone, in order' }),
+});
+
+export type BatchedJob = z.infer<typeof jobSchema>;
+export type BatchAnswerJson = z.infer<typeof batchAnswerSchema>;
+
+export const BATCH_DESCRIPTION =
+  "Each job is a run with its own `requestKey`, is accepted or refused on its own, and counts towards the token's rate. After a 503, some may have started, so repeat the whole request.";
+
+/** @throws SkeinError if the run cannot be batched, or the outcome of any job is unknown */
+export async function startJobs(
+  request: FastifyRequest,
+  spec: RunSpec,
+  jobs: readonly BatchedJob[],
+  start: (job: BatchedJob) => Promise<Omit<AcceptedJson, 'status' | 'requestKey'>>,
+): Promise<BatchAnswerJson> {
+  if (submittedTaskOf(spec) === undefined || usesShares(spec))
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `${spec.name} cannot be started in a batch, which takes only a task without files on a share`,
+    );
+  const { length } = JSON.stringify(spec);
+  if (length * jobs.length > BATCH_LENGTH_MAX)
+    throw new SkeinError(
+      'REQUEST_TOO_LARGE',
+      `${jobs.length} runs of ${length} characters exceed the ${BATCH_LENGTH_MAX} of a batch; send fewer at once`,
+    );
+  const answers = jobs.map(async (job, position): Promise<BatchAnswerJson['jobs'][number]> => {
+    const requestKey = job.requestKey.replaceAll('"', '');
+    try {
+      if (position > 0) countAgain(request);
+      await paced(JOB_STEPS + length / LENGTH_PER_STEP);
+      return {
+        accepted: { ...(await start({ ...job, requestKey })), requestKey, status: 'pending' },
+      };
+    } catch (error) {
+      const refused = problemOf(error);
+      if (!isSkeinError(error) || (refused.status === 503 && error.code !== 'VERSION_MISMATCH'))
+        throw error;
+      return { refused };
+    }
+  });
+  return { jobs: await Promise.all(answers) };
+}

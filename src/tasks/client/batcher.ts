@@ -1,0 +1,126 @@
+/**
+ * Sends the jobs of one task that are waiting for their turn in one request. Whatever a batch cannot
+ * settle is left to a request of its own with the same key, which handles older nodes and lost uploads.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { BATCH_JOBS_MAX } from '../../api/job-batches.ts';
+import { isTransient } from '../../client/client.ts';
+import { nodeError } from '../../client/connection/responses.ts';
+import { newRequestKey } from '../../client/request-key.ts';
+import { factsOf } from '../../client/retry/failure.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
+import { isSkeinError } from '../../errors.ts';
+import type { BatchAnswerJson, BatchedJob } from '../../http/submissions/job-batch.ts';
+import type { AcceptedJson } from '../../http/views/runs.ts';
+import type { Semaphore } from './semaphore.ts';
+
+/** Later jobs of a task wait for these, so that batches grow with the load and need no timer. */
+const BATCHES_AT_ONCE_MAX = 2;
+/** A batch takes no more jobs once their inputs have this many characters. */
+const BATCH_LENGTH_MAX = 128 * 1024;
+
+/** What the request of a batch has in addition to its body. */
+export interface BatchCall {
+  /** Marks the request as a write, which the retry loop does not take across a partition. */
+  readonly requestKey: string;
+  readonly isRepeatable: true;
+  readonly signalUntilSent: AbortSignal;
+}
+
+export interface Batchable {
+  /** The task, or the name of its trigger. */
+  readonly task: object | string;
+  readonly job: Omit<BatchedJob, 'requestKey'>;
+  readonly signal?: AbortSignal | undefined;
+  /** Returns undefined if the runs of this task cannot share a request. */
+  readonly send: (jobs: BatchedJob[], call: BatchCall) => Promise<BatchAnswerJson | undefined>;
+}
+
+type Verdict =
+  | { readonly kind: 'accepted'; readonly accepted: AcceptedJson }
+  | { readonly kind: 'failed'; readonly error: unknown }
+  | { readonly kind: 'alone' };
+
+type Outcome = Verdict & { readonly key: string; readonly sentAt: number };
+
+interface Waiting extends Batchable {
+  readonly key: string | undefined;
+  readonly done: (outcome: Outcome) => void;
+}
+
+interface Queue {
+  readonly jobs: Waiting[];
+  senders: number;
+}
+
+const ALONE: Verdict = { kind: 'alone' };
+
+export class Batcher {
+  readonly #writes: Semaphore;
+  readonly #queues = new Map<Batchable['task'], Queue>();
+
+  /** @param writes A batch counts as one of these. */
+  constructor(writes: Semaphore) {
+    this.#writes = writes;
+  }
+
+  /** @param key By default, one is made when the job is sent, because an old key may have expired. */
+  add(job: Batchable, key: string | undefined): Promise<Outcome> {
+    const queue = getOrCreate(this.#queues, job.task, () => ({ jobs: [], senders: 0 }));
+    if (queue.senders < BATCHES_AT_ONCE_MAX) void this.#drain(job.task, queue);
+    return new Promise((done) => queue.jobs.push({ ...job, key, done }));
+  }
+
+  async #drain(task: Batchable['task'], queue: Queue): Promise<void> {
+    queue.senders++;
+    do {
+      await nextTurn();
+      await this.#writes.run(() => sendBatch(takeBatch(queue.jobs)));
+    } while (queue.jobs.length > 0);
+    if (--queue.senders === 0) this.#queues.delete(task);
+  }
+}
+
+function takeBatch(jobs: Waiting[]): Waiting[] {
+  let [count, length] = [0, 0];
+  while (count < Math.min(jobs.length, BATCH_JOBS_MAX) && length < BATCH_LENGTH_MAX)
+    length += jobs[count++]!.job.params?.input?.length ?? 0;
+  return jobs.splice(0, count);
+}
+
+async function sendBatch(batch: readonly Waiting[]): Promise<void> {
+  const sentAt = performance.now();
+  const jobs = batch.map(({ job, key = newRequestKey(Date.now()) }) => ({
+    ...job,
+    requestKey: key,
+  }));
+  const verdicts = batch.length > 1 ? await verdictsOf(batch, jobs) : [];
+  for (const [position, { done }] of batch.entries())
+    done({ ...(verdicts[position] ?? ALONE), key: jobs[position]!.requestKey, sentAt });
+}
+
+async function verdictsOf(batch: readonly Waiting[], jobs: BatchedJob[]): Promise<Verdict[]> {
+  // An aborted job must not be sent, so it breaks up a batch that no node has received yet.
+  const signalUntilSent = AbortSignal.any(batch.flatMap(({ signal }) => signal ?? []));
+  try {
+    signalUntilSent.throwIfAborted();
+    const requestKey = newRequestKey(Date.now());
+    const answer = await batch[0]!.send(jobs, { requestKey, isRepeatable: true, signalUntilSent });
+    return answer?.jobs.map(verdictOfJob) ?? [];
+  } catch (error) {
+    // The retry loop has given up, and would do so again for each job.
+    const isOutage = isTransient(error) && !isSkeinError(error, 'VERSION_MISMATCH');
+    return jobs.map(() =>
+      isOutage && error !== signalUntilSent.reason ? { kind: 'failed', error } : ALONE,
+    );
+  }
+}
+
+function verdictOfJob({ accepted, refused }: BatchAnswerJson['jobs'][number]): Verdict {
+  if (accepted !== undefined) return { kind: 'accepted', accepted };
+  const error = refused && nodeError({ statusCode: refused.status, headers: {} }, refused);
+  if (error === undefined || error.code === 'BLOB_NOT_FOUND') return ALONE;
+  return isTransient(error) || factsOf(error).retryable === true
+    ? ALONE
+    : { kind: 'failed', error };
+}
