@@ -25,6 +25,8 @@ export interface Endpoint {
    * @default ''
    */
   readonly token?: string;
+  /** Set if the token comes from a file, and so must not go to another user's server. */
+  readonly isTokenFromFile?: true;
   /** Set for the local node that stands in for SKEIN_API. */
   readonly isFallback?: true;
 }
@@ -92,5 +94,7 @@ function urlEndpoint(text: string, origin: string, env: ClientIo['env']): Endpoi
       `${origin} is ${JSON.stringify(text.slice(0, 200))}, but must be a URL such as http://127.0.0.1:8080`,
     );
   }
-  return { shown: url.href, url, token: httpTokenFor(url, env) };
+  const token = httpTokenFor(url, env);
+  const isTokenFromFile = token !== '' && token !== env['SKEIN_HTTP_TOKEN'];
+  return { shown: url.href, url, token, ...(isTokenFromFile && { isTokenFromFile }) };
 }

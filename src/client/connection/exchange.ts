@@ -10,6 +10,7 @@ import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import type { Endpoint } from './endpoints.ts';
 import { isRead } from './fallback.ts';
+import { isTakenByOthers } from './http-token.ts';
 import { openSocket } from './open-socket.ts';
 import { brokenError, isClosed, Silence, socketError } from './socket-errors.ts';
 import { connectTls } from './tls.ts';
@@ -24,6 +25,8 @@ const WRITE_MS = 35_000;
  * one slow link to the leader and another to the followers.
  */
 const WRITE_BYTES_PER_MS = 50;
+/** How long a check of who listens on a port also counts for further connections. */
+const LISTENER_CHECK_MS = 250;
 
 export interface ExchangeInit {
   /**
@@ -85,6 +88,9 @@ export function isPooled({ method, path, isRepeatable }: Message): boolean {
 export class Exchanges {
   readonly pool = new ConnectionPool();
   readonly #init: ExchangeInit;
+  /** The connections that lead to a server of this user or of root. */
+  readonly #trusted = new WeakSet<Socket>();
+  readonly #listenerChecks = new WeakMap<Endpoint, { isTrusted: boolean; at: number }>();
 
   constructor(init: ExchangeInit) {
     this.#init = init;
@@ -101,12 +107,26 @@ export class Exchanges {
       // The node closed the connection while it was idle, for example by restarting.
       this.pool.close(target.endpoint);
     }
+    const isTrusted = this.#isTrusted(target.endpoint);
     const socket = await this.#connect(target).catch((error: unknown) => {
       throw socketError(error, idle !== undefined && !isRead(message.method, message.path));
     });
+    if (isTrusted) this.#trusted.add(socket);
     return this.#sendOn(socket, target, message, body).catch((error: unknown) => {
       throw socketError(error, true);
     });
+  }
+
+  /** Whether a new connection may carry a token from a file. Simultaneous ones share the answer. */
+  #isTrusted(endpoint: Endpoint): boolean {
+    const { url, isTokenFromFile } = endpoint;
+    if (isTokenFromFile !== true) return false;
+    const known = this.#listenerChecks.get(endpoint);
+    if (known !== undefined && performance.now() - known.at < LISTENER_CHECK_MS)
+      return known.isTrusted;
+    const isTrusted = !isTakenByOthers(url!);
+    this.#listenerChecks.set(endpoint, { isTrusted, at: performance.now() });
+    return isTrusted;
   }
 
   #connect({ endpoint, connectMs, connectSignal }: Target): Promise<Socket> {
@@ -127,7 +147,9 @@ export class Exchanges {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     const { method, bytes } = message;
     target.connected();
-    const request = newRequest(socket, target, message, body);
+    const { token = '', isTokenFromFile = false } = target.endpoint;
+    const isWithheld = isTokenFromFile && !this.#trusted.has(socket);
+    const request = newRequest(socket, target, message, body, isWithheld ? '' : token);
     let response: IncomingMessage | undefined;
     request.once('response', (begun) => {
       response = begun;
@@ -152,18 +174,21 @@ export class Exchanges {
     socket.on('timeout', timedOut);
     // Node.js emits `free` when the response has been read and the connection can be used again.
     if (isPooled(message))
-      socket.once('free', () =>
-        this.pool.release(target.endpoint, socket.off('timeout', timedOut)),
-      );
+      socket.once('free', () => {
+        // The token file may be newer than the connection, so the next request checks again.
+        if (isWithheld) socket.destroy();
+        else this.pool.release(target.endpoint, socket.off('timeout', timedOut));
+      });
     return promise;
   }
 }
 
 function newRequest(
   socket: Socket,
-  { endpoint: { url, token = '' }, requiresQuorum }: Target,
+  { endpoint: { url }, requiresQuorum }: Target,
   message: Message,
   body: string | undefined,
+  token: string,
 ): ClientRequest {
   const { method, path, signal } = message;
   const headers: Record<string, string> = { accept: 'application/json', ...message.headers };

@@ -1,7 +1,7 @@
 /**
  * Returns the bearer token for a URL. If SKEIN_HTTP_TOKEN is set, it is used for every URL.
- * Otherwise the token is read from this user's token files, but only if the URL is on this host and
- * no other user listens on its port.
+ * Otherwise the token is read from this user's token files, but only if the URL is on this host. A
+ * connection sends such a token only if no other user listens on its port.
  */
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -14,7 +14,7 @@ import type { ClientIo } from '../io.ts';
 
 export function httpTokenFor(url: URL, env: ClientIo['env']): string {
   const given = env['SKEIN_HTTP_TOKEN'] ?? '';
-  if (given !== '' || !isThisMachine(url.hostname) || isTakenByOthers(url)) return given;
+  if (given !== '' || !isThisMachine(url.hostname)) return given;
   const named = env['SKEIN_HTTP_TOKEN_FILE'] ?? '';
   if (named !== '') return readHttpToken(named) ?? '';
   for (const file of usualFiles(env)) {
@@ -41,7 +41,8 @@ export function isThisMachine(host: string): boolean {
   );
 }
 
-function isTakenByOthers(url: URL): boolean {
+/** Whether another user listens on the port. This reads the host's whole table of sockets. */
+export function isTakenByOthers(url: URL): boolean {
   const port = Number(url.port === '' ? (url.protocol === 'https:' ? 443 : 80) : url.port);
   const own = process.geteuid?.();
   return listeningUsers(port).some((uid) => uid !== own && uid !== 0);

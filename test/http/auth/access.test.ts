@@ -1,11 +1,14 @@
 /** Over real TCP sockets, only programs of the node's own user get in without a token. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { promisify } from 'node:util';
+import { Client } from '../../../src/client/client.ts';
+import { findEndpoints } from '../../../src/client/connection/endpoints.ts';
 import { httpTokenFor } from '../../../src/client/connection/http-token.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { httpAccess } from '../../../src/http/auth/access.ts';
@@ -186,4 +189,27 @@ test('the CLI finds the token of a local node and never sends it to another host
   writeFileSync(path, 'short');
   assert.equal(httpTokenFor(local, env), inDataDir, 'a file that holds none is passed over');
   assert.throws(() => httpTokenFor(local, { SKEIN_HTTP_TOKEN_FILE: path }), /at least 16/);
+});
+
+test("a token from a file is not sent to another user's server", { skip: root }, async (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'skein-token-'));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  const env = { SKEIN_HTTP_TOKEN_FILE: join(cwd, 'token') };
+  writeFileSync(env.SKEIN_HTTP_TOKEN_FILE, TOKEN, { mode: 0o600 });
+  for (const [uid, expected] of [
+    [0, `Bearer ${TOKEN}`],
+    [65_534, null],
+  ] as const) {
+    const server = spawn(process.execPath, [
+      '-e',
+      `process.setuid(${uid});
+       http.createServer((request, response) => response.end(JSON.stringify(request.headers.authorization ?? null)))
+         .listen(0, '127.0.0.1', function () { process.stdout.write(String(this.address().port)); });`,
+    ]);
+    t.after(() => server.kill());
+    const api = [`http://127.0.0.1:${String(await once(server.stdout, 'data'))}`];
+    const client = new Client({ endpoints: () => findEndpoints({ api }, { env, cwd }) });
+    for (const request of ['first', 'second'])
+      assert.equal(await client.request('GET', '/'), expected, request);
+  }
 });
