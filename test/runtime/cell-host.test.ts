@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SimDisk, type DiskFault, type DiskOperation } from '../../sim/ports/disk.ts';
 import { CellHost } from '../../src/runtime/cell-host.ts';
+import { DiskWatch } from '../../src/runtime/member/disk-watch.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
 import { FakeContext } from './fake-context.ts';
 import { noInventory } from './no-inventory.ts';
@@ -42,7 +43,7 @@ class Fixture {
       checkSuspended: () => undefined,
       hasJustWoken: () => false,
       readSizes: () => undefined,
-      requests: { ask: () => () => undefined, isFull: () => false },
+      requests: { ask: () => () => undefined, isFull: () => false, recentKeepers: () => [] },
       packs: noPacks,
       stateBlobs: noStateBlobs,
       inventory: noInventory,
@@ -108,4 +109,17 @@ test('the only node reports a stalled disk once, and stays the leader', () => {
   fixture.pass(1500);
   assert.deepEqual(fake.context.troubles.list(), []);
   assert.ok(host.leader === leader);
+});
+
+test('a node whose turns are long does not blame its disk', () => {
+  const fake = new FakeContext();
+  const watch = new DiskWatch(fake.context);
+  let stepsDown = 0;
+  const check = (diskOperation: number) =>
+    watch.check({ diskStalled: () => true, diskOperation, stepDown: () => stepsDown++ } as never);
+  // Every write is late, but each has ended two turns later.
+  for (let turn = 0; turn < 20; turn++) check(turn >> 1);
+  assert.deepEqual([watch.stalled, stepsDown], [false, 0]);
+  for (let turn = 0; turn < 5; turn++) check(100);
+  assert.deepEqual([watch.stalled, stepsDown], [true, 1]);
 });

@@ -147,7 +147,7 @@ export const QUEUED_PER_NODE_MAX = 256;
  */
 export const AHEAD_SLOTS_MAX = 2 * QUEUED_PER_NODE_MAX;
 /** Maximum number of runs with the same requirements that are examined for claims ahead. */
-export const AHEAD_QUEUES_MAX = 256;
+export const AHEAD_QUEUES_MAX = 32;
 /** Time for which a node gets no claims ahead after it has returned one. */
 export const QUEUE_REST_MS = 250;
 /** Average number of queued claims per ms that the planner may check for a recall. */

@@ -304,6 +304,11 @@ export class Planner {
     max: number,
   ): ClaimItem[] {
     if (this.busy) return [];
+    // With a backlog no node has a free slot, and building the run would be wasted.
+    const isFull = this.capacities(state, submit.now, sessions).every(
+      ({ milliCpu }) => milliCpu <= 0,
+    );
+    if (isFull && submit.spec.modules.every(({ requires }) => requires.cpu > 0)) return [];
     const run = predictedRun(state, submit, index);
     if (run === undefined || this.othersCouldBegin(state, submit.now, sessions)) return [];
     // The temporary planner would not know about held capacity.

@@ -296,3 +296,24 @@ test('the run table and the job view name no node for a queued claim', () => {
   const spec = { ...run.spec, job: {} as NonNullable<typeof run.spec.job> };
   assert.equal(jobOf(cell.state, { ...run, spec, modules: [queued] }).job?.worker, '');
 });
+
+test('a backlog of short runs is claimed ahead, and a long run among them gets its turn', () => {
+  const cell = new Batch();
+  cell.apply({ type: 'cancel', run: cell.run, reason: '' });
+  const long = { durationMs: 60_000, env: { LONG: '1' } };
+  const runs = Array.from({ length: 400 }, (_, at) =>
+    cell.submit([module('job', [], at === 100 ? long : {})]),
+  );
+  const { claims } = cell.state.sessions.get(cell.session)!;
+  let [queuedMax, ended] = [0, 0];
+  while (cell.module(runs[100]!, 0).phase === 'ready') {
+    const [oldest] = claims.values();
+    if (oldest !== undefined) cell.result(oldest.run.number, 0, oldest.fence, succeeded({}, 1));
+    cell.claimAll();
+    cell.release(cell.ahead(), 'declined');
+    queuedMax = Math.max(queuedMax, [...claims.values()].filter(isQueued).length);
+    assert.ok(++ended <= 101, 'later runs have overtaken the long one');
+  }
+  assert.equal(queuedMax, 32);
+  assert.equal(isQueued(cell.module(runs[100]!, 0)), false);
+});

@@ -661,3 +661,43 @@ test('refuses a rerun with files on a share from a node that cannot list them ag
     ['VERSION_MISMATCH', 'run', 'run'],
   );
 });
+
+/** Returns a gateway on a leader that commits only when a test calls the entries of `appended`. */
+function onSlowLeader() {
+  const fixture = new Fixture();
+  const cell = new TestCell();
+  const appended: (() => void)[] = [];
+  fixture.node = fixture.fake.context.self;
+  fixture.leader = {
+    stamp: () => cell.now,
+    acceptedBy: () => undefined,
+    duties: { beforeRequest: () => undefined },
+    level: LEVEL,
+    run: (number: number) => cell.state.runs.get(number),
+    command: ([command]: Command[], done: (reply: Reply) => void) =>
+      void appended.push(() => done(cell.apply(command!))),
+  } as unknown as Leader;
+  const submit = (...names: string[]) =>
+    fixture.gateway.submit(spec(names.map((name) => module(name))), 'key', 30_000, (error, reply) =>
+      fixture.done.push(error?.code ?? (reply!.duplicate ? 'duplicate' : 'new')),
+    );
+  return { fixture, appended, submit };
+}
+
+test('a slow leader appends a submission once, however often it is sent', () => {
+  const { fixture, appended, submit } = onSlowLeader();
+  for (const name of ['one', 'one', 'other']) submit(name);
+  fixture.fake.pass(10_000);
+  assert.deepEqual([appended.length, fixture.done], [1, []]);
+  appended.shift()!();
+  fixture.fake.pass(10_000);
+  assert.deepEqual([appended, fixture.done], [[], ['new', 'duplicate', 'REQUEST_KEY_USED']]);
+});
+
+test('a submission that waits for an invalid one with its key is still accepted', () => {
+  const { fixture, appended, submit } = onSlowLeader();
+  submit('twice', 'twice');
+  submit('one');
+  for (const commit of appended) commit();
+  assert.deepEqual(fixture.done, ['PIPELINE_INVALID', 'new']);
+});

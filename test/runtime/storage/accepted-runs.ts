@@ -32,7 +32,7 @@ export function hostOf(context: NodeContext): CellHost {
     knownNode: () => undefined,
     checkSuspended: () => undefined,
     hasJustWoken: () => false,
-    requests: { ask: () => () => undefined, isFull: () => false },
+    requests: { ask: () => () => undefined, isFull: () => false, recentKeepers: () => [] },
     packs: noPacks,
     stateBlobs: noStateBlobs,
     readSizes: (_list, _holders, done) => done(),

@@ -2,6 +2,7 @@
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import { tryOr } from '../../../errors.ts';
 import { textOf } from '../../../pipeline/compile/origin.ts';
 import { valueFault } from '../../../pipeline/text/map-reader.ts';
 import type { StoredTrigger } from '../../../ports/trigger-compiler.ts';
@@ -23,5 +24,19 @@ export function withTaskInput(
   const text = textOf(spec);
   if (typeof text !== 'string' || EXPRESSION.test(text.replaceAll(OUTPUT_OF_TASK, '')))
     return undefined;
+  if (!declaresOnlyInput(text)) return undefined;
   return { ...spec, params: { ...spec.params, input }, given: ['input'] };
+}
+
+/** Whether any text is a valid input. A user may have edited the pipeline of a task. */
+function declaresOnlyInput(pipeline: string): boolean {
+  type Declared = { readonly params?: Record<string, Record<string, Json>> };
+  const { input, ...others } =
+    tryOr((): Declared => JSON.parse(pipeline) as Declared, {}).params ?? {};
+  const { type = 'string', default: given, description: _description, ...rules } = input ?? {};
+  return (
+    type === 'string' &&
+    typeof given === 'string' &&
+    Object.keys({ ...others, ...rules }).length === 0
+  );
 }

@@ -38,6 +38,7 @@ class Bench {
       inventory: { ask: () => assert.fail('no temporary node leaves in these tests') },
       context: this.fake.context,
       requests: {
+        recentKeepers: () => [],
         ask: (request) => {
           this.asked.push(request);
           return () => undefined;

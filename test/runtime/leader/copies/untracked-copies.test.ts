@@ -38,6 +38,7 @@ class Bench {
       context: this.fake.context,
       state: () => this.cell.state,
       requests: {
+        recentKeepers: () => [],
         ask: (request) => {
           this.asked.push(request);
           this.mostOpen = Math.max(this.mostOpen, ++this.open);
