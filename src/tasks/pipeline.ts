@@ -5,6 +5,7 @@ import { ELEMENTS_OUTPUT } from '../core/text/task-elements.ts';
 import { SkeinError } from '../errors.ts';
 import { definePipeline, type DefinedPipeline, type RetryEnd } from '../pipeline/builder.ts';
 import { FINAL_ERRORS_VARIABLE, TASK_EXPORT } from '../core/cell/spec/task-modules.ts';
+import { TEXT_INPUT } from '../pipeline/jobs/text-input.ts';
 import { dependenciesOf, type TaskDefinition } from './definition.ts';
 import {
   INPUT_FILE,
@@ -36,7 +37,7 @@ const taskKeys = [
 ];
 
 const paramsByForm = {
-  text: { [INPUT_PARAM]: { default: 'undefined', description: 'The input of the tasks, as JSON' } },
+  text: { [INPUT_PARAM]: TEXT_INPUT },
   file: { [INPUT_PARAM]: { type: 'file' } },
   items: {},
 } as const;

@@ -297,10 +297,10 @@ test('the run table and the job view name no node for a queued claim', () => {
   assert.equal(jobOf(cell.state, { ...run, spec, modules: [queued] }).job?.worker, '');
 });
 
-test('a backlog of short runs is claimed ahead, and a long run among them gets its turn', () => {
+test('a backlog of short runs is claimed ahead, and an unmeasured one among them gets its turn', () => {
   const cell = new Batch();
   cell.apply({ type: 'cancel', run: cell.run, reason: '' });
-  const long = { durationMs: 60_000, env: { LONG: '1' } };
+  const long = { env: { LONG: '1' } };
   const runs = Array.from({ length: 400 }, (_, at) =>
     cell.submit([module('job', [], at === 100 ? long : {})]),
   );
@@ -314,6 +314,7 @@ test('a backlog of short runs is claimed ahead, and a long run among them gets i
     queuedMax = Math.max(queuedMax, [...claims.values()].filter(isQueued).length);
     assert.ok(++ended <= 101, 'later runs have overtaken the long one');
   }
-  assert.equal(queuedMax, 32);
+  // The two that are running count as queued, because their starts are not reported here.
+  assert.equal(queuedMax, 2 + 32);
   assert.equal(isQueued(cell.module(runs[100]!, 0)), false);
 });

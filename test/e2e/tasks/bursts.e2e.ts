@@ -109,7 +109,7 @@ scenario('bursts of jobs', { size: 3, profile: 'default' }, async (cluster, step
   });
 
   await step('of the last release work on these nodes', async () => {
-    if (old.skip !== false) return;
+    if (old.skip !== undefined) return;
     const program = `import { connect } from 'skein/tasks';
       const skein = connect({ api: process.argv[1] });
       const call = async (_, n) => (await skein.trigger('echo', n)).result();
@@ -120,9 +120,7 @@ scenario('bursts of jobs', { size: 3, profile: 'default' }, async (cluster, step
 
   await step('return every result once although the leader is killed', async () => {
     const countRuns = async () =>
-      (
-        await cli(cluster, await cluster.leader(), 'runs list --name echo --limit 5000 -o name')
-      ).split('\n').length;
+      (await (await cluster.leader()).get<{ count: number }>('/api/v1/runs?name=echo')).count;
     const before = await countRuns();
     const current = await cluster.leader();
     const results = range(1500).map((n) => call(skein, n));

@@ -8,7 +8,7 @@ import { TASK_COPY_WAIT_MS, TaskCopies } from '../../../src/runtime/blobs/task-c
 import { FakeContext } from '../fake-context.ts';
 
 const peers = [nodeId('one'), nodeId('two')] as const;
-const [code, input] = [cidOf(Uint8Array.of(1)), cidOf(Uint8Array.of(2))];
+const [code, input] = [cidOf('raw', new Uint8Array(32)), cidOf('raw', new Uint8Array(32).fill(1))];
 const file = (cid: Cid) => ({ kind: 'file', cid, size: 1, name: 'file', count: 1 }) as const;
 
 function setUp() {
@@ -86,7 +86,7 @@ test('every accepted run has a second copy, although nodes come back without the
             assert.ok(stored.some((copy) => copy[1] === cid));
         } else {
           stored = stored.filter(([node]) => node !== step);
-          requests.peerDown(step);
+          requests.peerDown(step as NodeId);
         }
       }
     }),

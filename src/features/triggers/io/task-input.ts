@@ -1,4 +1,6 @@
 /** Gives a registered task its input without compiling it again, which costs more than a short job. */
+import { isDeepStrictEqual } from 'node:util';
+import { TEXT_INPUT } from '../../../pipeline/jobs/text-input.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
@@ -30,13 +32,6 @@ export function withTaskInput(
 
 /** Whether any text is a valid input. A user may have edited the pipeline of a task. */
 function declaresOnlyInput(pipeline: string): boolean {
-  type Declared = { readonly params?: Record<string, Record<string, Json>> };
-  const { input, ...others } =
-    tryOr((): Declared => JSON.parse(pipeline) as Declared, {}).params ?? {};
-  const { type = 'string', default: given, description: _description, ...rules } = input ?? {};
-  return (
-    type === 'string' &&
-    typeof given === 'string' &&
-    Object.keys({ ...others, ...rules }).length === 0
-  );
+  const declared = tryOr((): unknown => (JSON.parse(pipeline) as { params?: unknown }).params, {});
+  return isDeepStrictEqual(declared, { input: { ...TEXT_INPUT, type: 'string', required: false } });
 }

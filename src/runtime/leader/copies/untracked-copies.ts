@@ -1,7 +1,8 @@
 /**
  * Replicates files whose holders the Raft log does not track: files and large bundles submitted
  * with a run, module logs and checkpoints. Each is stored on two nodes, so that it survives the
- * loss of the node that accepted or produced it. Nothing waits for these copies.
+ * loss of the node that accepted or produced it. Nothing waits for these copies, but see
+ * `blobs/task-copies.ts`.
  *
  * The choice of nodes depends only on the run or module and on the available nodes, so a new leader
  * chooses the same ones. Submitted files also avoid slow links.

@@ -46,11 +46,11 @@ test('a task that gets its input directly has the run that the compiler gives it
   const compiled = [
     task('strict', { cache: 'strict', fn }),
     task('named', { env: { INPUT: '${{ params.input }}' }, fn }),
-    task('maybe', { if: "params.input == '1'", fn }),
+    task('maybe', { if: () => true, fn }),
   ];
   const place = sharedBlobs();
   for (const one of [...direct, ...compiled]) {
-    const registered = await compileRegistration(await loadPipeline(one), {}, { place });
+    const registered = await compileRegistration(await loadPipeline(one as never), {}, { place });
     const trigger = { ...registered, on, spec: decodeStoredRun(encodeStoredRun(registered.spec))! };
     assert.equal(
       withTaskInput(trigger, { input: '1' }) === undefined,

@@ -41,6 +41,7 @@ class Bench {
         size,
       ),
     requests: {
+      recentKeepers: () => [],
       ask: (request) => {
         this.asked.push(request);
         return () => void (this.asked = this.asked.filter((one) => one !== request));
