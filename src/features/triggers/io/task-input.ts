@@ -10,7 +10,7 @@ import { valueFault } from '../../../pipeline/text/map-reader.ts';
 import type { StoredTrigger } from '../../../ports/trigger-compiler.ts';
 
 /** Matches the expression with which a task takes the files or the list of another. */
-const OUTPUT_OF_TASK = /\$\{\{ needs\['[\w.-]+'\]\.outputs\['[\w.-]+'\] \}\}/g;
+const OUTPUT_OF_TASK = /\$\{\{ needs(?:\.[\w-]+|\['[\w.-]+'\])+ \}\}/g;
 /** Matches anything else in a pipeline, as JSON, that the compiler may evaluate. */
 const EXPRESSION = /\$\{\{|"if":/;
 
