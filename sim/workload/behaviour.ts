@@ -6,6 +6,7 @@ import type { Json, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import { jsonText } from '../../src/core/lib/json-text.ts';
 import type { Execution } from '../../src/ports/executor.ts';
+import { TASK_EXPORT } from '../../src/core/cell/spec/task-modules.ts';
 
 /**
  * How a simulated module ends:
@@ -159,5 +160,6 @@ export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;
   if (action.type === 'steps') return action.steps[0]?.command ?? '';
   if (action.type === 'worker') return JSON.parse(action.with) as string;
+  if (action.type === 'bundle' && action.export === TASK_EXPORT) return action.sourceName;
   return action.type === 'registered' ? action.function : action.export;
 }

@@ -5,6 +5,7 @@
  *   answer or when its time has come.
  * @invariant S76 An acknowledged answer is the one that is recorded.
  * @invariant S77 A cell that leaves effectful modules to another one ends no wait of a shared run.
+ *   It may end a job's delay, unless it leaves the whole run to the other cell.
  * @invariant S78 A merge does not lose a rejection.
  * @invariant S79 No module starts behind an approval whose inputs have been rebuilt since.
  */
@@ -20,6 +21,7 @@ import {
 import { ancestorsOf, waitsOf } from '../../../src/core/cell/waits/status.ts';
 import type { CellId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
+import { yieldProblem } from '../../../src/core/cell/state/lineage/remote-executions.ts';
 
 export class WaitChecker implements Checker {
   readonly #report: Report;
@@ -77,11 +79,16 @@ export class WaitChecker implements Checker {
     if (startedAt === 0 || needs.some((need) => !isFinal(run.modules[need]!.phase)))
       this.#report('S75', `${name} ended before its wait had begun`);
     const dueMs = phase === 'failed' ? timeoutMs : wait!.durationMs;
+    const isDelay = wait!.isDelay === true;
+    const from = isDelay ? run.submittedAt : startedAt;
     const needsAnswer = phase === 'succeeded' && wait!.kind === 'approval';
-    if (type !== 'answer' && (type !== 'waits' || needsAnswer || state.now < startedAt + dueMs))
+    if (type !== 'answer' && (type !== 'waits' || needsAnswer || state.now < from + dueMs))
       this.#report('S75', `${name} ${phase} without an answer and before its time`);
     const others = [...state.lineage.divergedCells.values()];
-    if (run.shared && others.some(({ exclusive }) => exclusive))
+    const isLeft = isDelay
+      ? yieldProblem(state, run) !== ''
+      : others.some(({ exclusive }) => exclusive);
+    if (run.shared && isLeft)
       this.#report('S77', `${name} ${phase} although another cell may be answering it`);
     if (isRejected(module)) this.#rejected.add(`${state.cellId} ${name}`);
     if (needsAnswer) this.#shown.set(`${state.cellId} ${name}`, generationsOf(module));

@@ -49,11 +49,13 @@ export async function outdatedRun(
 export function hasSameModules(earlier: RunSpec, again: RunSpec): boolean {
   const outline = ({ modules }: RunSpec): string =>
     JSON.stringify(
-      modules.map(({ name, condition, foreach }) => [
-        name,
-        condition?.under,
-        foreach?.source.type === 'list' && foreach.source.values.length,
-      ]),
+      modules
+        .filter(({ wait }) => wait?.isDelay !== true)
+        .map(({ name, condition, foreach }) => [
+          name,
+          condition?.under,
+          foreach?.source.type === 'list' && foreach.source.values.length,
+        ]),
     );
   return outline(earlier) === outline(again);
 }

@@ -55,7 +55,12 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
           </Button>
         )}
         {isSuccess ? null : (
-          <Button class={look} role="runner" done="Started a new run" onClick={() => rerun(runId)}>
+          <Button
+            class={look}
+            role="runner"
+            done="Started a new run with the original code"
+            onClick={() => rerun(runId)}
+          >
             Rerun all
           </Button>
         )}
@@ -98,7 +103,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
         <Button
           class="primary"
           role="runner"
-          done="Started a new run"
+          done="Started a new run with the original code"
           onClick={() => rerun(runId, isSuccess ? undefined : { failedOnly: true })}
         >
           {isSuccess ? 'Rerun all' : 'Rerun failed'}
@@ -129,7 +134,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
               <Button
                 class="quiet"
                 role="runner"
-                done="Started a new run"
+                done="Started a new run with the original code"
                 onClick={() => rerun(runId, { noCache: true })}
               >
                 Rerun without cache

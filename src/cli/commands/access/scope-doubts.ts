@@ -2,6 +2,8 @@
 import { didYouMean, quote } from '../../../pipeline/text/problems.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
 import type { Client } from '../../../client/client.ts';
+import { TASK_EXPORT } from '../../../core/cell/spec/task-modules.ts';
+import { jobOptionNames } from '../../../pipeline/jobs/job-fields.ts';
 
 type Scope = Partial<Record<'start' | 'approve' | 'params', readonly string[]>>;
 
@@ -47,5 +49,9 @@ async function paramsOf(client: Client, trigger: string): Promise<string[]> {
   const { text } = await client.call('GET /api/v1/triggers/{trigger}/pipeline', { trigger });
   if (text === null || file === undefined) return Object.keys(params);
   const { loadPipeline } = await import('../../../pipeline/load.ts');
-  return Object.keys((await loadPipeline({ text, file, directory: null, hasFiles: true })).params);
+  const pipeline = await loadPipeline({ text, file, directory: null, hasFiles: true });
+  const isTask = pipeline.modules.some(
+    ({ action }) => action.type === 'uses' && action.export === TASK_EXPORT,
+  );
+  return [...Object.keys(pipeline.params), ...(isTask ? jobOptionNames : [])];
 }

@@ -2,7 +2,7 @@
 import { moduleName } from '../../cell/state/accessors.ts';
 import type { ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import { isoTime } from '../../cell/waits/iso-time.ts';
-import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../cell/waits/status.ts';
+import { elapsesAt, isDelay, openWaitsOf, timesOutAt, waitOf } from '../../cell/waits/status.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 
 /** Describes an open wait. The text does not change while the wait is open. */
@@ -27,6 +27,7 @@ export function waitText(module: ModuleRecord): string {
 export function runWaitText(run: RunRecord): string {
   const [first, ...more] = openWaitsOf(run);
   if (first === undefined) return '';
+  if (isDelay(first)) return `delayed until ${isoTime(elapsesAt(first))}`;
   const others = more.length === 0 ? '' : ` (1 of ${more.length + 1} waits)`;
   return `${moduleName(first)}${others} is ${waitText(first)}`;
 }

@@ -177,6 +177,40 @@ test('at the limit of runs, the pipeline with the most runs loses its oldest [fu
   assert.deepEqual(due(cell), frequent.slice(0, 3));
 });
 
+function markFailed({ state }: TestCell, run: number): void {
+  Object.assign(state.runs.get(run)!, { phase: 'failed' });
+}
+
+test('a bound spares the failures of a series while they are less than half of it', () => {
+  for (const [failures, evicted] of [
+    [1, [1, 2]],
+    [4, [4, 5]],
+    [9, [0, 1]],
+  ] as const) {
+    const cell = newCell();
+    const runs = finishMany(cell, 10, 'job');
+    for (const run of runs.slice(0, failures)) markFailed(cell, run);
+    for (const run of runs) inflate(cell, run, limits.FINISHED_MODULES_MAX / 8);
+    pass(cell, DAY_MS);
+    assert.deepEqual(
+      due(cell),
+      evicted.map((at) => runs[at]),
+    );
+  }
+});
+
+test('from level 9, a failed run keeps its spec for a rerun longer than other runs', () => {
+  for (const level of [8, 9]) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level });
+    const [failure, other] = [finish(cell, 'job'), finish(cell, 'job')];
+    markFailed(cell, failure);
+    cell.state.sourceBytes = limits.SOURCES_BYTES_MAX;
+    const newest = finish(cell, 'job');
+    assert.deepEqual([...cell.state.sources.keys()], [level === 9 ? failure : other, newest]);
+  }
+});
+
 test('a bound takes last runs only after all others, from the largest trigger, and reports it', () => {
   const cell = newCell();
   Array.from({ length: 12 }, addTrigger(cell, 'small'));

@@ -113,4 +113,5 @@ export function isWhole({ state }: TestCell): void {
     hooks,
   );
   assert.equal(stateHash(again), stateHash(state));
+  assert.deepEqual(state.liveByLabel, again.liveByLabel);
 }

@@ -7,7 +7,10 @@ import { idempotencyKeyOf } from '../../../../src/core/cell/state/requests/idemp
 import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { groupReason } from '../../../../src/core/plan/explain/reasons.ts';
-import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../../src/records/automation/trigger-limits.ts';
+import {
+  LIVE_RUNS_PER_TRIGGER_MAX,
+  JOB_BACKLOG_MAX,
+} from '../../../../src/records/automation/trigger-limits.ts';
 import { module, spec, succeeded } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../../../core/cell/support/halves.ts';
 import { cron, MINUTE, Schedules } from './schedules.ts';
@@ -56,6 +59,33 @@ test('limits the number of unfinished runs per trigger', () => {
   for (let at = 0; at < LIVE_RUNS_PER_TRIGGER_MAX; at++) runOf(clock, clock.fire(String(at)));
   assert.equal(reasonOf(clock.fire('more')), 'full');
   runOf(clock, clock.fire('more', { name: 'u' }));
+});
+
+test('from level 9, manual runs that may overlap do not fill their trigger', () => {
+  const cases = [
+    [8, 'default', 'full'],
+    [9, 'queue', 'full'],
+    [9, 'default', 'run'],
+  ] as const;
+  for (const [level, overlap, expected] of cases) {
+    const clock = new Schedules(START);
+    clock.cell.apply({ type: 'level', level });
+    clock.put({ overlap });
+    for (let at = 0; at < LIVE_RUNS_PER_TRIGGER_MAX; at++)
+      clock.fire(String(at), { kind: 'manual' });
+    assert.equal(reasonOf(clock.fire('job', { kind: 'manual' })), expected);
+    assert.equal(reasonOf(clock.fire('delivery')), expected);
+  }
+});
+
+test('a backlog of jobs leaves capacity for other occasions [full]', () => {
+  const clock = new Schedules(START);
+  clock.cell.apply({ type: 'level', level: 9 });
+  clock.put({});
+  for (let at = 1; at < JOB_BACKLOG_MAX; at++) clock.cell.submit([module('a')]);
+  runOf(clock, clock.fire('last', { kind: 'manual' }));
+  assert.equal(reasonOf(clock.fire('more', { kind: 'manual' })), 'refused');
+  runOf(clock, clock.fire('delivery'));
 });
 
 test('queued runs start in order even if one of them is cancelled', () => {

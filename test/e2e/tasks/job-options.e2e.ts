@@ -1,0 +1,103 @@
+/** Deploys and operates jobs on real nodes, with the built client and command line. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect } from 'skein/tasks';
+import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { repository } from '../../docs/support/pages.ts';
+import { scenario } from '../support/scenario.ts';
+import { doubledRoot, echo } from './client-tasks.ts';
+
+const JOBS = `
+import { defineTasks } from 'skein/tasks';
+const task = defineTasks(import.meta.filename, { on: { schedule: [{ cron: '0 3 29 2 *' }] } });
+export const clock = task('now', { fn: () => Date.now() });
+export const version = task('version', { fn: () => 'first' });
+export const nightly = task('nightly', { fn: () => {} });
+export default nightly;
+`;
+
+scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
+  const cwd = cluster.newDirectory();
+  const leader = await cluster.leader();
+  const node = cluster.others(leader)[0]!;
+  Object.assign(process.env, cluster.env, { XDG_CACHE_HOME: join(cwd, 'cache') });
+  const skein = connect({ dataDir: node.dataDir });
+  const cli = (command: string, expected = 0): string => {
+    const args = [
+      join(repository, 'dist/node.js'),
+      ...command.split(' '),
+      '--data-dir',
+      node.dataDir,
+    ];
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
+    assert.equal(status, expected, stdout + stderr);
+    return stdout + stderr;
+  };
+  const deploy = (text: string, expected = 0): string => {
+    writeFileSync(join(cwd, 'jobs.ts'), text);
+    return cli('trigger add jobs.ts --all', expected);
+  };
+  const version = async (): Promise<unknown> => (await skein.trigger('version')).result();
+
+  await step('--all adds each task once, and schedules only the default export', async () => {
+    assert.match(deploy(JOBS), /^.* now\.\n.* nightly\. Its next run .*\n.* version\.\n$/);
+    assert.match(cli('trigger add jobs.ts#clock'), /now is unchanged[^]*add 'jobs.ts#clock'/);
+    assert.match(cli('trigger add jobs.ts'), /nightly is unchanged/);
+    assert.match(cli('trigger add jobs.ts --all --name one', 2), /cannot be combined/);
+    assert.equal(await version(), 'first');
+  });
+
+  await step('a mistake in one task deploys nothing, and new tasks go first', async () => {
+    const next = `${JOBS.replace('first', 'second')} export const zip = task('zip', { timeout: '1m', fn() {} });`;
+    deploy(next.replace('1m', 'soon'), 2);
+    assert.equal(await version(), 'first');
+    assert.match(deploy(next), /^Added the trigger zip/);
+    assert.equal(await version(), 'second');
+  });
+
+  await step('submit and run take the options, and map refuses them', async () => {
+    const replaced = await skein.submit(doubledRoot, 1, { delay: '1h', debounce: 'a' });
+    assert.equal(await skein.run(doubledRoot, 9, { delay: '1ms', debounce: 'a', mutex: 'a' }), 6);
+    await assert.rejects(replaced.result(), { code: 'RUN_CANCELLED', message: /debounce/ });
+    await assert.rejects(skein.map(echo, [1], { delay: '1s' } as object), /no option delay/);
+  });
+
+  await step('a rerun starts at once, and keeps its mutex with another input', async () => {
+    const job = await skein.trigger('version', 1, { delay: '1h', mutex: 'user' });
+    await job.cancel();
+    assert.match(cli(`runs rerun ${job.id}`), /uses the job's old code/);
+    cli(`runs rerun ${job.id} -p input=2`);
+    const { modules } = await node.get<RunSpec>('/api/v1/runs/latest/spec');
+    assert.deepEqual(modules[0]!.policy?.limits, [{ key: 'user', max: 1 }]);
+  });
+
+  await step('a token with a scope needs each option', async () => {
+    const created = cli('token create app --start now --param delay');
+    assert.doesNotMatch(created, /warning/);
+    const app = connect({
+      api: (await node.status()).httpUrl,
+      token: /skein_\S+/.exec(created)![0],
+    });
+    await app.trigger('now', undefined, { delay: '1ms' });
+    for (const option of [{ mutex: 'a' }, { debounce: 'a' }, { limit: { key: 'a', max: 1 } }])
+      await assert.rejects(app.trigger('now', undefined, { delay: '1ms', ...option }), {
+        code: 'UNAUTHORISED',
+        message: new RegExp(`--param ${Object.keys(option)[0]}`),
+      });
+  });
+
+  await step('a delay survives a failover and a restart of all nodes', async () => {
+    const names = cluster.alive.map(({ name }) => name);
+    const delay = new Date(Date.now() + 10_000);
+    const job = await skein.trigger('now', undefined, { delay });
+    await cluster.ready();
+    await cluster.kill(leader);
+    await cluster.leader();
+    await cluster.kill(...cluster.alive);
+    await Promise.all(names.map((name) => cluster.launch(name)));
+    await cluster.ready();
+    assert.ok(Number(await job.result()) >= delay.getTime());
+  });
+});

@@ -1,0 +1,152 @@
+/** The options of a job, from their checks to their effect in the reducer. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { TASK_EXPORT } from '../../../src/core/cell/spec/task-modules.ts';
+import type { Reply, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { runToCompletion } from '../../../src/core/lib/slice.ts';
+import { runWaitText } from '../../../src/core/plan/explain/waits.ts';
+import { jobFields } from '../../../src/pipeline/jobs/job-fields.ts';
+import { withJobOptions } from '../../../src/pipeline/jobs/with-job-options.ts';
+import { isSameRun } from '../../../src/runtime/client/same-run.ts';
+import { module, spec, start, TestCell, type ModuleSketch } from '../../core/cell/support/cells.ts';
+import { copyOf } from '../../core/cell/support/halves.ts';
+
+const DEBOUNCED = { delay: '1s', debounce: 'page' };
+
+function task(name = 'mail', sketch: ModuleSketch = {}, sourceName = './jobs.ts'): RunSpec {
+  const action = { type: 'bundle', bundle: 'code', export: TASK_EXPORT, sourceName } as const;
+  return { ...spec([module(name, [], { action, ...sketch })], name), bundles: { code: 'old' } };
+}
+
+function job(options: object, run = task()): RunSpec {
+  return withJobOptions(run, jobFields(options), { name: run.name, now: start });
+}
+
+function newCell(): TestCell {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: LEVEL });
+  return cell;
+}
+
+function runOf(cell: TestCell, reply: Reply): RunRecord {
+  assert.ok(reply.type === 'run', JSON.stringify(reply));
+  return cell.state.runs.get(reply.run)!;
+}
+
+function submit(cell: TestCell, run: RunSpec): RunRecord {
+  return runOf(cell, cell.apply({ type: 'submit', requestKey: `job-${cell.index}`, spec: run }));
+}
+
+function pass(cell: TestCell, ms: number): void {
+  cell.now += ms;
+  cell.apply({ type: 'waits', runs: [...cell.state.runs.keys()] });
+}
+
+test('refuses options that are ambiguous or cannot work', () => {
+  const cases: [object, RegExp, RunSpec?][] = [
+    [{ delay: 30 }, /needs a unit, as in '30ms' or '30s'/],
+    [{ delay: '30' }, /must be a valid Date, or/],
+    [{ delay: '2030-01-01T10:00' }, /must be a valid Date, or/],
+    [{ delay: new Date(NaN) }, /must be a valid Date, or/],
+    [{ delay: '25d' }, /the limit is 24 d/],
+    [{ delay: '2m' }, /would miss its `deadline`/, { ...task(), deadlineMs: 60_000 }],
+    [{ debounce: '30s' }, /is a key and needs a `delay`/],
+    [{ mutex: '' }, /`mutex` must be a string/],
+    [{ mutex: '\0group deploy' }, /`mutex` must be a string/],
+    [{ limit: 5 }, /must be \{ key, max \}/],
+    [{ limit: { key: 'api', max: 5, duration: 1000 } }, /must be \{ key, max \}/],
+    [{ mutex: 'user' }, /is an option of tasks/, spec([module('a')])],
+  ];
+  for (const [options, message, run] of cases)
+    assert.throws(() => job(options, run), { code: 'OPTION_INVALID', message });
+});
+
+test("a job adds to its task's limits, and cannot loosen them", () => {
+  const own = { key: 'api', max: 2 };
+  const limited = task('mail', { policy: { limits: [own] } });
+  const { modules } = job({ mutex: '${{ a }}', limit: { key: 'api', max: 9 } }, limited);
+  assert.deepEqual(modules[0]!.policy!.limits, [own, { key: '${{ a }}', max: 1 }]);
+});
+
+test('an older cluster refuses only debounce', () => {
+  assert.equal(unknownAt(8, job({ delay: '1s', mutex: 'user' })), undefined);
+  assert.equal(unknownAt(8, job(DEBOUNCED)), '`debounce`');
+});
+
+test('a delay counts from the submission, and a time in the past is due at once', () => {
+  const cell = newCell();
+  const later = submit(cell, job({ delay: new Date(start + 10_000) }));
+  const past = submit(cell, job({ delay: new Date(0) }));
+  pass(cell, 9000);
+  assert.equal(past.modules[0]!.phase, 'ready');
+  assert.equal(runWaitText(later), 'delayed until 2023-11-14T22:13:30Z');
+  pass(cell, 1000);
+  assert.equal(later.modules[0]!.phase, 'ready');
+});
+
+test('debounce replaces only a delayed job of the same file, task and key', () => {
+  const cell = newCell();
+  submit(cell, job(DEBOUNCED));
+  pass(cell, 1000);
+  const { number } = submit(cell, job(DEBOUNCED));
+  submit(cell, job({ ...DEBOUNCED, debounce: 'Page' }));
+  submit(cell, job(DEBOUNCED, task('index')));
+  submit(cell, job(DEBOUNCED, task('mail', {}, './shop.ts')));
+  for (const one of [copyOf(cell), cell]) {
+    submit(one, job(DEBOUNCED));
+    assert.deepEqual([...one.state.finished.keys()], [number]);
+  }
+});
+
+test('a job that is cancelled during its delay runs no cleanup', () => {
+  const cell = newCell();
+  const condition = { text: 'always()', under: 15, open: false };
+  const run = submit(cell, job({ delay: '1h' }, task('mail', { condition })));
+  pass(cell, 1);
+  cell.apply({ type: 'cancel', run: run.number, reason: '' });
+  assert.equal(run.phase, 'cancelled');
+});
+
+test('a rerun skips delay and debounce, and keeps the mutex', () => {
+  for (const failedOnly of [false, true]) {
+    const cell = newCell();
+    const { number: run } = submit(cell, job({ ...DEBOUNCED, mutex: 'user' }));
+    const newer = submit(cell, job(DEBOUNCED));
+    const rerun = runOf(
+      cell,
+      cell.apply({ type: 'rerun', requestKey: 'again', run, failedOnly, modules: [] }),
+    );
+    pass(cell, 0);
+    assert.deepEqual([rerun.modules[0]!.phase, newer.modules[0]!.phase], ['ready', 'waiting']);
+    assert.deepEqual(rerun.spec.modules[0]!.policy!.limits, [{ key: 'user', max: 1 }]);
+  }
+});
+
+test("a key compares a job's file, task and input, but not its code or options", () => {
+  const upload = (cid: string): RunSpec => ({
+    ...task(),
+    params: { input: { kind: 'file', cid, name: 'input.txt', size: 1, count: 1 } },
+  });
+  const map = (...values: string[]): RunSpec =>
+    task('mail', { foreach: { source: { type: 'list', values }, failFast: true, parallelMax: 0 } });
+  const runs = [
+    task(),
+    task('index'),
+    task('mail', {}, './shop.ts'),
+    { ...task(), params: { input: '1' } },
+    upload('a'),
+    upload('b'),
+    map('1'),
+    map('1', '2'),
+  ];
+  for (const asked of runs) {
+    const deployed = job(DEBOUNCED, { ...asked, bundles: { code: 'new' } });
+    const same = runs.filter((stored) =>
+      runToCompletion((slice) => isSameRun(deployed, stored, slice)),
+    );
+    assert.deepEqual(same, [asked]);
+  }
+});
