@@ -158,3 +158,8 @@ export const RECALL_CHECKS_PER_MS = 256;
  * as long as the suspect has waited.
  */
 export const EMPTYING_MS_MIN = 600_000;
+/**
+ * With this many buckets, a new combination of limits gets no bucket until one of them is full. Each
+ * plan visits every bucket, and thousands of jobs may each have their own mutex.
+ */
+export const EAGER_BUCKETS_MAX = 16;

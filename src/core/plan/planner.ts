@@ -7,7 +7,7 @@
 import { queueIsPaused } from '../cell/state/scheduling/admission.ts';
 import { limitIsFull } from '../cell/state/scheduling/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
-import type { CellEvent, ClaimItem, Command, ResultItem } from '../cell/spec/types.ts';
+import type { CellEvent, ClaimItem, Command, Limit, ResultItem } from '../cell/spec/types.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';
 import { Heap } from '../lib/collections/heap.ts';
 import type { LogIndex, NodeId } from '../lib/ids.ts';
@@ -120,7 +120,9 @@ export class Planner {
     this.pendingResults = shared.pendingResults;
     this.failing = shared.failing;
     this.ranks = shared.ranks;
-    this.ready = new ReadyModules(this.unapplied, this.pendingResults);
+    this.ready = new ReadyModules(this.unapplied, this.pendingResults, (state, limit) =>
+      this.isLimitFull(state, limit),
+    );
     this.placer = new Placer(
       this.proposals,
       this.ready,
@@ -681,13 +683,12 @@ export class Planner {
   }
 
   private isFull(state: CellState, { limits }: Bucket): boolean {
-    return limits.some((limit) =>
-      limitIsFull(
-        state,
-        limit,
-        this.unapplied.pendingPermits(limit.key) + this.suspects.heldPermits(limit.key),
-      ),
-    );
+    return limits.some((limit) => this.isLimitFull(state, limit));
+  }
+
+  private isLimitFull(state: CellState, limit: Limit): boolean {
+    const pending = this.unapplied.pendingPermits(limit.key) + this.suspects.heldPermits(limit.key);
+    return limitIsFull(state, limit, pending);
   }
 
   private othersCouldBegin(

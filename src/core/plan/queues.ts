@@ -36,6 +36,10 @@ export interface Queue extends Positioned {
   readonly modules: Heap<ModuleRecord>;
   /** The queue's place in its bucket, or undefined while its run cannot claim modules. */
   group: UserQueues | undefined;
+  /** The limits that were found full while the queue was in a bucket without them. */
+  awaitedLimits: readonly Limit[];
+  /** The limits that its bucket lacks, which are checked when the queue comes first. */
+  uncheckedLimits: readonly Limit[];
   /** Wall-clock ms at which the queue last got a claim or became non-empty. */
   since: number;
   /**

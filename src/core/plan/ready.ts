@@ -28,6 +28,7 @@ import { Buckets } from './users/buckets.ts';
 import { PlannedUsers } from './users/planned-users.ts';
 import { isStale } from './users/ranks.ts';
 import { isSuspect } from '../cell/state/scheduling/suspects.ts';
+import type { Limit } from '../cell/spec/types.ts';
 
 /**
  * The queueing states of a module. IDLE: not queued. QUEUED: in a queue or waiting for a retry.
@@ -39,6 +40,8 @@ const PROPOSED = 2;
 
 /** Interval at which the priorities of waiting queues are recomputed (see aging.ts). */
 const AGE_EVERY_MS = 1_000;
+
+type LimitCheck = (state: CellState, limit: Limit) => boolean;
 
 interface Retry {
   readonly at: number;
@@ -79,10 +82,12 @@ export class ReadyModules {
   private readonly awaitingDelivery = new Set<PlannedRun>();
   private readonly unapplied: Unapplied;
   private readonly pendingResults: PendingResults;
+  private readonly isFull: LimitCheck;
   private agedAt = -Infinity;
   private observedAt = -Infinity;
 
-  constructor(unapplied: Unapplied, pendingResults: PendingResults) {
+  constructor(unapplied: Unapplied, pendingResults: PendingResults, isFull: LimitCheck) {
+    this.isFull = isFull;
     this.unapplied = unapplied;
     this.pendingResults = pendingResults;
     this.users = new PlannedUsers(unapplied);
@@ -304,6 +309,11 @@ export class ReadyModules {
         this.retries.push({ at: now, module });
         continue;
       }
+      const full = waits ? this.fullUncheckedLimit(state, queue) : undefined;
+      if (full !== undefined) {
+        this.queues.waitFor(queue, full, now);
+        continue;
+      }
       const isAbsent = waits && module.notBefore <= now && waitsForInputs(state, module, now);
       if (waits && module.notBefore <= now && !isAbsent) return queue;
       this.shorten(queue, now);
@@ -314,6 +324,16 @@ export class ReadyModules {
       else this.forget(queue.run, module);
     }
     return undefined;
+  }
+
+  /** Returns a full limit that holds a queue back although its bucket is open. */
+  private fullUncheckedLimit(
+    state: CellState,
+    { uncheckedLimits, group }: Queue,
+  ): Limit | undefined {
+    if (uncheckedLimits.length === 0) return undefined;
+    const isFull = (limit: Limit): boolean => this.isFull(state, limit);
+    return group!.bucket.limits.some(isFull) ? undefined : uncheckedLimits.find(isFull);
   }
 
   /**

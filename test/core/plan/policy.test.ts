@@ -376,3 +376,46 @@ test('a rebuilt planner preserves fair shares, limits and pauses', () => {
   while (fresh.busy) fresh.advance();
   assert.deepEqual(fresh.plan(cell.state, cell.now, offers(cell.state), 100), cell.plan());
 });
+
+test('jobs with many different mutexes start in order, without a check of each for every plan', () => {
+  const [count, slots] = [400, 4];
+  for (const sharedMax of [2, count]) {
+    const cell = new PlannedCell();
+    cell.open('a', { capabilities: { slots } });
+    const mutexOf = new Map<RunNumber, string>();
+    for (let at = 0; at < count; at++) {
+      const key = `user-${Math.floor(at / 2)}`;
+      const limits = [
+        { key, max: 1 },
+        { key: 'shared', max: sharedMax },
+      ];
+      mutexOf.set(cell.submit([module('job', [], { durationMs: 10, policy: { limits } })]), key);
+    }
+    while (cell.planner.busy) cell.planner.advance();
+    const { permits } = cell.state;
+    const get = permits.get.bind(permits);
+    let checks = 0;
+    permits.get = (key) => {
+      checks++;
+      return get(key);
+    };
+    const waiting = new Set(mutexOf.keys());
+    const running: RunNumber[] = [];
+    while (waiting.size > 0) {
+      const before = running.length;
+      for (const run of waiting) {
+        if (running.length === Math.min(slots, sharedMax)) break;
+        if (running.some((other) => mutexOf.get(other) === mutexOf.get(run))) continue;
+        running.push(run);
+        waiting.delete(run);
+      }
+      assert.deepEqual(
+        cell.claimAll().map(({ run }) => run),
+        running.slice(before),
+      );
+      const ended = running.shift()!;
+      cell.result(ended, 0, cell.module(ended, 0).fence, succeeded());
+    }
+    assert.ok(checks < 100 * count, `${checks} checks`);
+  }
+});

@@ -20,6 +20,7 @@ import {
 import { kindOf } from './held-times.ts';
 import { groupBefore, newCounts, rankOf } from './ranks.ts';
 import { isSuspect } from '../../cell/state/scheduling/suspects.ts';
+import { EAGER_BUCKETS_MAX } from '../limits.ts';
 
 function bucketKey(
   requirement: Requirement,
@@ -63,6 +64,8 @@ export class Buckets {
       hasSuspects,
       modules: new Heap(run.before),
       group: undefined,
+      awaitedLimits: [],
+      uncheckedLimits: [],
       since: now,
       level: priority,
       share: 0,
@@ -96,6 +99,13 @@ export class Buckets {
     if (same) return;
     group.queues.changed(queue);
     this.rank(group, now);
+  }
+
+  /** Moves a queue to a bucket that has this limit, so that it does not block its present one. */
+  waitFor(queue: Queue, limit: Limit, now: number): void {
+    this.takeOut(queue, now);
+    queue.awaitedLimits = [...queue.awaitedLimits, limit];
+    this.place(queue, now);
   }
 
   /** Updates the position of a user's queues among the other users of their bucket. */
@@ -156,10 +166,18 @@ export class Buckets {
     bucket.users.push(queue.group);
   }
 
-  private bucketOf({ modules, hasSuspects }: Queue): Bucket {
+  private bucketOf(queue: Queue): Bucket {
+    const { modules, hasSuspects, awaitedLimits } = queue;
     const module = modules.peek()!;
     const { requirement } = module;
-    const limits = limitsOf(module);
+    const all = limitsOf(module);
+    const isExact =
+      this.buckets.size < EAGER_BUCKETS_MAX ||
+      this.buckets.has(bucketKey(requirement, all, hasSuspects));
+    const limits = isExact
+      ? all
+      : all.filter((one) => awaitedLimits.some(({ key }) => key === one.key));
+    queue.uncheckedLimits = all.filter((limit) => !limits.includes(limit));
     const key = bucketKey(requirement, limits, hasSuspects);
     let bucket = this.buckets.get(key);
     if (bucket === undefined) {
