@@ -5,10 +5,21 @@
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { fullWorkDiskText, isDiskLow } from '../../ports/disk.ts';
+import { fullWorkDiskText, isDiskLow, type DiskSpace } from '../../ports/disk.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 
+/** How many samples of the working disk show how far its free space moves. */
+const SAMPLES_MAX = 64;
+/** The C library's text for ENOSPC, which most programs print. */
+const NO_SPACE = /no space left on device/i;
+
+function spaceOf(folder: string): DiskSpace {
+  return diskSpaceFromStatfs(statfsSync(folder));
+}
+
 export class DiskPressure {
+  readonly #measure: typeof spaceOf;
+  readonly #samples: DiskSpace[] = [];
   readonly #folders: readonly string[];
   #shortAt = -Infinity;
   #said = '';
@@ -17,17 +28,20 @@ export class DiskPressure {
    * @param folder The directory in which modules run. The system's temporary directory is checked
    * too.
    */
-  constructor(folder: string) {
+  constructor(folder: string, measure = spaceOf) {
+    this.#measure = measure;
     this.#folders = [folder, tmpdir()];
   }
 
   sample(): void {
     for (const folder of this.#folders) {
       try {
-        const room = diskSpaceFromStatfs(statfsSync(folder));
+        const room = this.#measure(folder);
+        const isWork = folder === this.#folders[0];
+        if (isWork) this.#samples.push(room);
+        if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
         if (!isDiskLow(room)) continue;
         this.#shortAt = performance.now();
-        const isWork = folder === this.#folders[0];
         this.#said = fullWorkDiskText(isWork ? folder : `the temporary directory ${folder}`, room);
         return;
       } catch {
@@ -39,9 +53,23 @@ export class DiskPressure {
   /**
    * Describes the shortage if a disk was nearly full at any sample after `since`, or returns ''.
    * @param since A time from `performance.now`.
+   * @param printed The end of the failed command's output.
    */
-  shortageSince(since: number): string {
+  shortageSince(since: number, printed = ''): string {
     this.sample();
-    return this.#shortAt >= since ? this.#said : '';
+    if (this.#shortAt >= since) return this.#said;
+    return NO_SPACE.test(printed) ? this.#shortageBetweenSamples() : '';
+  }
+
+  /**
+   * A streaming run frees space so often that the disk may be full only between two samples. That
+   * is plausible if its free space has moved by more than was left. Otherwise the command has
+   * filled some other disk.
+   */
+  #shortageBetweenSamples(): string {
+    const sorted = this.#samples.toSorted((a, b) => a.free - b.free);
+    const [least] = sorted;
+    if (least === undefined || sorted.at(-1)!.free - least.free <= least.free) return '';
+    return fullWorkDiskText(this.#folders[0]!, least);
   }
 }

@@ -48,7 +48,8 @@ export interface EndedCommand {
 }
 
 /** The facts that decide whether a failure is the node's fault. */
-type Circumstances = Pick<EndedCommand, 'head' | 'files' | 'madeAt' | 'tools'>;
+type Circumstances = Pick<EndedCommand, 'head' | 'files' | 'madeAt' | 'tools'> &
+  Partial<Pick<EndedCommand, 'printed'>>;
 
 export async function verdictOn(command: EndedCommand): Promise<Verdict> {
   return await withFiles(command, await outcomeOf(command));
@@ -129,8 +130,8 @@ function failure(command: Circumstances, code: ErrorCode, cause: string): Verdic
   return { code, message };
 }
 
-function lackOf({ tools, madeAt }: Circumstances): string {
-  return nodeConditionSince(tools.root, madeAt);
+function lackOf({ tools, madeAt, printed }: Circumstances): string {
+  return nodeConditionSince(tools.root, madeAt, printed?.());
 }
 
 /** Explains the exit codes that have a special meaning in shells. */
