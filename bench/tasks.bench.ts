@@ -93,7 +93,7 @@ export async function measureTasks(calls: number, rounds: number): Promise<Tasks
 }
 
 function registerEcho(api: string): void {
-  const command = ['../dist/node.js', 'trigger', 'add', 'tasks/echo-task.ts', '--api', api];
+  const command = ['../dist/node.js', 'trigger', 'add', 'tasks/echo-task.ts#echo', '--api', api];
   execFileSync(process.execPath, command, { cwd: import.meta.dirname, stdio: 'pipe' });
 }
 

@@ -119,6 +119,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/start',
   ],
   'src/tasks': [
+    'src/api',
     'src/http',
     'src/io',
     'src/options',

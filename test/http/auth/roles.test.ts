@@ -47,6 +47,7 @@ const granted = {
     POST ~/runs ~/runs:preview ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
+    POST ~/runs:batch ~/triggers/{trigger}:batch
     POST /jobs /api/distributed/execute ~/triggers:compile ~/triggers:follow
     POST ~/triggers/{trigger}/backfills ~/triggers/{trigger}/backfills:cancel ~/triggers/{trigger}:dismiss
     DELETE ~/triggers/{trigger}
@@ -57,7 +58,7 @@ const granted = {
 
 /** The routes that each right of a scope adds to those of a viewer. */
 const scoped = {
-  start: 'POST ~/triggers/{trigger}:run',
+  start: 'POST ~/triggers/{trigger}:run ~/triggers/{trigger}:batch',
   approve: 'POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject',
 };
 
