@@ -67,6 +67,7 @@ export const PREFIXES = {
     'e2e/releases/executable.',
     'e2e/releases/install.',
     'e2e/releases/mac.',
+    'e2e/releases/next-app/',
   ],
   'old-releases': ['e2e/releases/'],
   bench: ['bench.', 'e2e/cli/work-benchmark.'],

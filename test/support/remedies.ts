@@ -62,6 +62,7 @@ const OTHER_REMEDIES: readonly (readonly [prerequisite: RegExp, remedy: string])
   [/\bmulticast\b/, 'allow multicast on UDP port 5353'],
   [/\bIPv6\b/, 'enable IPv6 on the loopback interface'],
   [/\bTEST_NPM_PACKAGES\b/, 'run `.ci/install-npm-packages DIR`, and set TEST_NPM_PACKAGES=DIR'],
+  [/\bTEST_NEXT_APP\b/, 'run `.ci/install-next-app DIR`, and set TEST_NEXT_APP=DIR'],
   [/\bTEST_SLURM\b/, 'run `.ci/unpack-slurm DIR`, and set TEST_SLURM=DIR'],
   [/\bTEST_VM_KERNEL\b/, 'run `.ci/unpack-kernel DIR`, and set TEST_VM_KERNEL=DIR'],
   [/\bTEST_DOCKER_BIN\b/, 'run `.ci/unpack-docker trixie DIR`, and set TEST_DOCKER_BIN=DIR/bin'],

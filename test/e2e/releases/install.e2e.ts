@@ -3,9 +3,8 @@
  * takes packages from its cache, or from the registry.
  */
 import assert from 'node:assert/strict';
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import {
-  cpSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -24,16 +23,15 @@ import test, { after } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
-import { VERSION } from '../../../src/version.ts';
-import { npmEnvironment, plainEnvironment } from '../../support/environment.ts';
+import { plainEnvironment } from '../../support/environment.ts';
 import { oldNode } from '../../support/old-node.ts';
 import { TestNode } from '../support/test-node.ts';
 import { skip } from '../support/processes.ts';
 import { until } from '../support/until.ts';
 import { checkGuidePrograms, SETUPS, skipWithoutTools } from '../tasks/guide-programs.ts';
+import { copyOfCheckout, npm, packTarball } from './tarball.ts';
 
 const MAX_BYTES = 40 * 1024 * 1024;
-const NPM_MS_MAX = 600_000;
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
 const home = mkdtempSync(path.join(tmpdir(), 'skein-install-'));
 after(() => rmSync(home, { recursive: true, force: true }));
@@ -54,32 +52,6 @@ function bytesIn(folder: string): number {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .reduce((sum, { parentPath, name }) => sum + statSync(path.join(parentPath, name)).size, 0);
-}
-
-/** Runs the `npm` on PATH with the user's cache, and returns all that it printed. */
-async function npm(cwd: string, ...args: readonly string[]): Promise<string> {
-  const { stdout, stderr } = await run('npm', [...args, '--no-audit', '--no-fund'], {
-    cwd,
-    env: { ...npmEnvironment(), npm_config_prefer_offline: 'true' },
-    timeout: NPM_MS_MAX,
-    killSignal: 'SIGKILL',
-  });
-  return stdout + stderr;
-}
-
-/** Commits the working tree to a new repository, so that no test builds or packs in this one. */
-function copyOfCheckout(): string {
-  const copy = mkdtempSync(path.join(home, 'checkout-'));
-  const git = (cwd: string, ...args: readonly string[]): string =>
-    execFileSync('git', args, { cwd, encoding: 'utf8', stdio: 'pipe' });
-  const files = git(repository, 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
-  for (const file of files.split('\0'))
-    if (file !== '' && !file.startsWith('test/') && existsSync(path.join(repository, file)))
-      cpSync(path.join(repository, file), path.join(copy, file));
-  git(copy, 'init');
-  git(copy, 'add', '.');
-  git(copy, '-c', 'user.name=a', '-c', 'user.email=a@example.org', 'commit', '-m', 'Copy');
-  return copy;
 }
 
 /** Calls `use` while a new node of the installed `command` runs. */
@@ -155,10 +127,7 @@ async function rejectsOldNode(command: string): Promise<void> {
 }
 
 test('the tarball installs and works outside the repository', { skip }, async (t) => {
-  const checkout = copyOfCheckout();
-  symlinkSync(path.join(repository, 'node_modules'), path.join(checkout, 'node_modules'));
-  await npm(checkout, 'pack', '--pack-destination', home);
-  const tarball = path.join(home, `skein-${VERSION}.tgz`);
+  const tarball = await packTarball(home);
 
   await t.test('the tarball is small and installs without npm warnings', async () => {
     assert.doesNotMatch(await npm(home, 'install', '-g', '--prefix', prefix, tarball), /warn/i);
@@ -238,7 +207,7 @@ test('a global installation from a Git URL works', { skip }, async (t) => {
     '-g',
     '--prefix',
     global,
-    `git+${pathToFileURL(copyOfCheckout()).href}`,
+    `git+${pathToFileURL(copyOfCheckout(home)).href}`,
   );
   assert.ok(existsSync(command), 'npm installed no command');
 
@@ -253,7 +222,7 @@ test('a project gets the command and the library from a Git URL', { skip }, asyn
   const cwd = mkdtempSync(path.join(home, 'project-'));
   const command = path.join(cwd, 'node_modules/.bin/skein');
   writeFileSync(path.join(cwd, 'package.json'), '{"type":"module"}');
-  await npm(cwd, 'install', `git+${pathToFileURL(copyOfCheckout()).href}`);
+  await npm(cwd, 'install', `git+${pathToFileURL(copyOfCheckout(home)).href}`);
 
   await t.test("it runs the README's pipeline", () => runsReadmePipeline(command));
   await t.test('it runs a TypeScript function', () => runsTypeScriptFunction(command));

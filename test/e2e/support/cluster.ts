@@ -60,6 +60,8 @@ export interface ClusterOptions {
 export const WAIT_FOR_QUORUM = { SKEIN_TAKEOVER: 'never' } as const;
 
 export interface LaunchOptions {
+  /** A command that runs the node, in addition to that of its place. */
+  readonly prefix?: readonly string[];
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** @default all other nodes */
@@ -173,7 +175,7 @@ export class Cluster {
       dataDir: this.dataDir(name),
       mark,
       program: options.program ?? this.#options.program,
-      prefix,
+      prefix: [...prefix, ...(options.prefix ?? [])],
       args: [...own, ...args, ...(options.args ?? [])],
       env: { ...this.env, ...this.#toolsOf(name), ...this.#options.env, ...options.env },
     });

@@ -1,0 +1,50 @@
+/** A PostgreSQL server of a test's own. */
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { freePort } from '../../support/ports.ts';
+import { spawnTied } from '../../support/test-node.ts';
+import { until } from '../../support/until.ts';
+
+const run = promisify(execFile);
+
+export interface Postgres extends AsyncDisposable {
+  readonly url: string;
+}
+
+/** @param schema A file of SQL statements. */
+export async function startPostgres(bin: string, data: string, schema: string): Promise<Postgres> {
+  // PostgreSQL refuses to run as root.
+  const asUser = (program: string): string[] => [
+    '--map-user=65534',
+    join(bin, program),
+    '-D',
+    data,
+  ];
+  await run('unshare', [
+    ...asUser('initdb'),
+    '-U',
+    'shop',
+    '-A',
+    'trust',
+    '--no-sync',
+    '--no-locale',
+  ]);
+  const port = String(await freePort());
+  const flags = ['-F', '-h', '127.0.0.1', '-p', port, '-k', ''];
+  const server = spawnTied('unshare', [...asUser('postgres'), ...flags], {
+    PATH: process.env['PATH'],
+  });
+  server.stderr!.resume();
+  const exited = once(server, 'exit');
+  const url = `postgresql://shop@127.0.0.1:${port}/postgres`;
+  await until('PostgreSQL has the schema', () => run(join(bin, 'psql'), ['-f', schema, url]));
+  return {
+    url,
+    async [Symbol.asyncDispose]() {
+      server.kill('SIGINT');
+      await exited;
+    },
+  };
+}

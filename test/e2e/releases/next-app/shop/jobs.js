@@ -1,0 +1,53 @@
+import { existsSync, rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect, defineTasks } from 'skein/tasks';
+import { db } from './db.js';
+import { release } from './release.js';
+
+const task = defineTasks(import.meta.filename);
+const skein = connect();
+const common = { secrets: ['DATABASE_URL'], requires: { cpu: 0.5 } };
+
+class CardDeclined extends Error {}
+
+/** Records each call in the database. */
+function recorded(work) {
+  return async (input, { attempt }) => {
+    const { SHOP_NODE: node, SHOP_FILE: projectFile } = process.env;
+    if (existsSync(projectFile)) throw new Error('the node can see the project');
+    const { id } = await db.call.create({
+      data: { job: input.id, attempt, node, release, startedAt: Date.now() },
+    });
+    try {
+      await work(input, attempt);
+    } finally {
+      await db.call.update({ where: { id }, data: { endedAt: Date.now() } });
+    }
+  };
+}
+
+/** Lets the test kill a node whose charge has already started its receipt. */
+async function hangIfAsked() {
+  if (!existsSync(process.env.SHOP_HANG)) return;
+  rmSync(process.env.SHOP_HANG, { force: true });
+  await sleep(600_000);
+}
+
+const fn = recorded(() => sleep(20));
+
+export const welcome = task('welcome', { ...common, fn });
+export const remind = task('remind', { ...common, fn });
+export const reindex = task('reindex', { ...common, fn });
+export const sync = task('sync', { ...common, fn });
+export const receipt = task('receipt', { ...common, fn });
+
+export const charge = task('charge', {
+  ...common,
+  retry: { attempts: 3, backoff: '100ms', never: ['CardDeclined'] },
+  fn: recorded(async ({ id, user }, attempt) => {
+    if (user === 'declined') throw new CardDeclined('the card was declined');
+    await skein.trigger('receipt', { id: `receipt-${id}` });
+    await hangIfAsked();
+    if (user === 'unlucky' && attempt === 1) throw new Error('the connection was reset');
+  }),
+});
