@@ -37,6 +37,7 @@ const UNSIMULATED_MODULE_FIELDS = [
   'serviceContainers',
   'packages',
   'npmPackages',
+  'hasFinalErrors',
   'sandbox',
   'temporaryHome',
   'invocation',

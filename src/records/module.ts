@@ -598,6 +598,8 @@ export const moduleTemplate = struct({
   groups,
   /** The npm packages that a JavaScript function gets as their installed files. */
   npmPackages: added(8, npmPackages, refuseByRule('an npm package that cannot be bundled')),
+  /** Whether a task names errors in `retry.never`. Its `env` has the names, for its bundle. */
+  hasFinalErrors: added(9, flag, refuse('the name of an error in `retry.never`')),
 });
 
 export type ModuleAction = Infer<typeof action>;

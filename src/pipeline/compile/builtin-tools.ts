@@ -56,7 +56,7 @@ export function withBuiltinTools(
 ): ModuleSpec {
   // HTTP workers have no tools, and no node is assigned their modules.
   if (module.action.type === 'worker') return module;
-  const { requires, foreach, files } = module;
+  const { requires, foreach, files, hasFinalErrors = namesFinalErrors(module) } = module;
   const shares = [...(files?.inputs ?? []), foreach?.source].flatMap((input) =>
     input && 'param' in input ? (filesOfParam(params, input.param)?.share ?? []) : [],
   );
@@ -81,7 +81,7 @@ export function withBuiltinTools(
     ...(module.action.type === 'python' && !module.packages && { python3: '>=3.9' }),
     ...(module.packages && { [PACKAGES_TOOL]: '*' }),
     ...(module.action.type === 'python' && uvBundles.includes(module.action.bundle) && { uv: '*' }),
-    ...(namesFinalErrors(module) && { [FINAL_ERRORS_TOOL]: '*' }),
+    ...(hasFinalErrors && { [FINAL_ERRORS_TOOL]: '*' }),
     ...(module.strictCache === true && { [STRICT_CACHE_TOOL]: '*' }),
     ...(module.secrets === undefined ? {} : { [SECRETS_TOOL]: '*' }),
     ...(module.temporaryHome === true || newerNamesOf(module, env).length > 0
@@ -94,6 +94,8 @@ export function withBuiltinTools(
   return {
     ...module,
     requires: withOwn(requires),
+    // An older leader would match the tool and retry anyway, but it refuses this field.
+    ...(hasFinalErrors && { hasFinalErrors }),
     ...(foreach?.source.type !== 'list' || ofItems === undefined
       ? {}
       : { foreach: { ...foreach, source: { ...foreach.source, requires: ofItems } } }),

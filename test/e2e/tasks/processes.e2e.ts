@@ -78,7 +78,10 @@ scenario('the processes of tasks', { size: 1 }, async (cluster, step) => {
   await step('a retried task starts each of its jobs once', async () => {
     const inputs = Array.from({ length: 40 }, (_, at) => at % 30);
     const ids = await childrenOf(skein, { name: 'child', inputs });
-    assert.deepEqual(await Promise.all(ids.map((id) => skein.attach(id).result())), inputs);
+    assert.deepEqual(
+      await Promise.all(ids.map((id) => skein.attach(tasks.child, id).result())),
+      inputs,
+    );
     assert.equal((await node.get<{ count: number }>('/api/v1/runs?name=child')).count, 40);
     await assert.rejects(childrenOf(skein, { name: 'absent', inputs }), /no trigger "absent"/);
   });

@@ -42,6 +42,7 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   // These decide whether, when, where and for how long the module runs.
   'timeoutMs',
   'retry',
+  'hasFinalErrors',
   'effectful',
   'durationMs',
   'policy',

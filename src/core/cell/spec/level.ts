@@ -150,7 +150,7 @@
  *    - A merge imports a run whose ID belongs to another run under a new ID.
  *    - An `invocation` has `umask` and `shareResults`. The warnings `resultRenamed` and
  *      `resultDoubtful` in a result's remark.
- *    - Outcomes have `isFinal`. The query `runStarter`.
+ *    - Modules have `hasFinalErrors`, and outcomes have `isFinal`. The query `runStarter`.
  *    - The table `nodes` keeps the last known `tools` of each node.
  *    - Runs have `delivers` and `streams`, outcomes have a `delivery`, uploads have `windows`, and
  *      assignments have a `round`. The commands `stream` and `delivered`, and the queries `delivery` and

@@ -23,7 +23,6 @@ import { withoutNumberTypesTool } from './python-number-types.ts';
 import { usesTables } from './lists/rows.ts';
 import { hasNewerTable } from './lists/table-outputs.ts';
 import { requiresNpmPackages } from '../../../records/npm-packages.ts';
-import { namesFinalErrors } from './task-modules.ts';
 
 interface VersionedFeature {
   /** The first level that supports the feature. */
@@ -129,11 +128,6 @@ const rules: readonly VersionedFeature[] = [
     since: 8,
     name: 'an npm package that cannot be bundled',
     usage: ofModules((module) => requiresNpmPackages(module) || undefined),
-  },
-  {
-    since: 9,
-    name: 'the name of an error in `retry.never`',
-    usage: ofModules((module) => namesFinalErrors(module) || undefined),
   },
 ];
 

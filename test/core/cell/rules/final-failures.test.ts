@@ -1,16 +1,15 @@
 /** The failures of tasks that are not retried. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { FINAL_ERRORS_VARIABLE, TASK_EXPORT } from '../../../../src/core/cell/spec/task-modules.ts';
+import { TASK_EXPORT } from '../../../../src/core/cell/spec/task-modules.ts';
 import type { Outcome, RunSpec } from '../../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { copyOf } from '../support/halves.ts';
 
-function calling(name: string, env = {}): RunSpec {
+function calling(name: string): RunSpec {
   const action = { type: 'bundle', bundle: 'b', export: name, sourceName: 'f.ts' } as const;
   return {
-    ...spec([module('f', [], { action, env, retry: { attempts: 3 } })]),
+    ...spec([module('f', [], { action, retry: { attempts: 3 } })]),
     bundles: { b: '' },
   };
 }
@@ -34,10 +33,4 @@ test('from level 9 on, neither a final failure nor the refused result of a task 
     assert.equal(restored.phase, phase);
     assert.equal(restored.outcome?.isFinal === true, phase === 'failed');
   }
-});
-
-test('a cluster below level 9 refuses the names of errors', () => {
-  const named = calling(TASK_EXPORT, { [FINAL_ERRORS_VARIABLE]: 'Declined' });
-  assert.match(unknownAt(8, named)!, /retry\.never/);
-  assert.equal(unknownAt(9, named) ?? unknownAt(8, calling(TASK_EXPORT)), undefined);
 });

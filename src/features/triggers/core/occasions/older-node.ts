@@ -2,7 +2,7 @@
 import { filesOfParam } from '../../../../core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 
-const FIELDS = ['packages', 'publishes', 'rows'] as const;
+const FIELDS = ['packages', 'publishes', 'rows', 'hasFinalErrors'] as const;
 
 /** Whether an older node has taken the empty stand-in for files on a share as the real input. */
 export function keepsStandIn(stored: RunSpec, given: RunSpec): boolean {
