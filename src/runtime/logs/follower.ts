@@ -263,6 +263,8 @@ export class LogFollower {
       phase === 'failed' ||
       executions.some(({ fence }) => fence > followed.fence);
     if (!replaced && at - this.#missingSince < LOG_RECORD_WAIT_MS) this.#later();
+    // A full node may decline a round, which has then printed nothing.
+    else if (lastRound !== -1 && this.#offset === 0) this.#finished();
     else this.#lost(followed, 'dropped');
   }
 

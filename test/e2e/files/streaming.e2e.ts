@@ -238,7 +238,7 @@ scenario('`publish` works in rounds if the results do not fit', {}, async (clust
 
   await step('all results are published, and the run says once that it streams', async () => {
     const text = await desk.run('skein run p.yaml --logs');
-    assert.doesNotMatch(text, /was stopped|publish.*attempt 1/);
+    assert.doesNotMatch(text, /^publish convert +\| ---/m);
     assert.equal(text.match(STREAMS)?.length, 1, text);
     assert.match(text, /30 files written to share:nas\/converted, 0 up to date/);
     desk.assertHas('nas/converted/%.out', films);
