@@ -43,6 +43,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'hand-over-apart',
   'history-apart',
   'history-survives',
+  'jobs-apart',
+  'jobs-failover',
   'hub-chained',
   'hub-constrained',
   'hub-quorum-loss',

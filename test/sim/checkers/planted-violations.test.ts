@@ -40,6 +40,7 @@ import { progressOf } from '../../../src/features/triggers/core/occasions/progre
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { succeeded } from '../../core/cell/support/cells.ts';
 import { CELL, entry } from './fakes.ts';
+import { jobsFailover } from '../../../sim/scenarios/scheduling/job-options.ts';
 
 const ONE_NODE: StageSetup = { nodes: 1 };
 
@@ -299,6 +300,17 @@ test('L26: reports an approval that can no longer be answered [full]', () => {
     };
     if (isPlanted) process.setTimer(2000, cancel);
     longApproval.play(scene);
+  });
+});
+
+test('S240: reports a job that misses its due time [full]', () => {
+  assertDetects(/^S240: .* ms late/, jobsFailover.scenery, (scene, isPlanted) => {
+    const bootAll = scene.bootAll.bind(scene);
+    scene.bootAll = () => {
+      if (isPlanted) scene.run(35_000);
+      bootAll();
+    };
+    jobsFailover.play(scene);
   });
 });
 
