@@ -17,6 +17,7 @@ import { DIVERGED_AHEAD_MS, mergeNeeds, readNeeds, type Need, type NeedsAnswer }
 import { withoutRun } from './owners.ts';
 import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
+import { isSpentCopy } from './spent.ts';
 import type { BlobUsage } from './eviction.ts';
 
 type NeedsQuery = 'blobNeeds' | 'blobOwners';
@@ -65,9 +66,8 @@ export function* blobUsages(
   // Treat blobs that the log does not record yet as needed. Some may have been recorded during the
   // query, so merge them with the leader's response.
   for (const { cid, tree, copyAgeMs } of unrecorded) {
-    // The log has recorded a spent result, but a later copy may be for an equal one.
-    const spentAt = needs.get(cid)?.spent?.at ?? -Infinity;
-    if (copyAgeMs !== undefined && startedAt - copyAgeMs <= spentAt) continue;
+    if (copyAgeMs !== undefined && isSpentCopy(needs.get(cid)?.spent, copyAgeMs, startedAt))
+      continue;
     needs.set(cid, mergeNeeds(needs.get(cid), { live: true, finishedAt: 0, tree }));
   }
   for (const cid of lost) {

@@ -20,6 +20,9 @@ interface NeedFacts {
   readonly spent?: Spent;
 }
 
+/** How long a spent file is protected by a copy that was completed after its delivery. */
+const LATE_COPY_MS = 5000;
+
 const NOTHING_SPENT: ReadonlyMap<Cid, Spent> = new Map();
 
 /**
@@ -55,6 +58,15 @@ export function mergeSpent(a: NeedFacts, b: NeedFacts): Spent | undefined {
   // A reference to a list as a plain blob does not concern the files in it.
   if (spent === undefined || (tree && !other.tree) || other.removed === true) return spent;
   return other.live ? undefined : { ...spent, isRetained: true };
+}
+
+/**
+ * Whether a copy for another node no longer protects its files. One that follows the delivery may be
+ * for an equal result that the log is about to record. More often its request was only late, and
+ * a few of those would fill a small disk.
+ */
+export function isSpentCopy(spent: Spent | undefined, ageMs: number, now: number): boolean {
+  return spent !== undefined && (now - ageMs <= spent.at || ageMs >= LATE_COPY_MS);
 }
 
 export function readSpent(value: Json | undefined): Spent | undefined {
