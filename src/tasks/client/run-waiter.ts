@@ -67,7 +67,7 @@ export class RunWaiter {
 
   async wait(run: AwaitedRun, signal?: AbortSignal): Promise<Ending> {
     this.#hasWaited = true;
-    if (this.#shared.isActive || this.#ownStreams === OWN_STREAMS_MAX)
+    if (this.#shared.isOpen || this.#ownStreams === OWN_STREAMS_MAX)
       return this.#onSharedStream(run, signal);
     this.#ownStreams++;
     try {

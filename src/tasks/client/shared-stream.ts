@@ -54,8 +54,8 @@ export class SharedStream {
     this.#client = client;
   }
 
-  get isActive(): boolean {
-    return this.#stop !== undefined;
+  get isOpen(): boolean {
+    return this.#socket !== undefined;
   }
 
   get awaitedRuns(): number {
