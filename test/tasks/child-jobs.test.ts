@@ -1,6 +1,7 @@
 /** How a task starts jobs. `runLocally` and a node share this code. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect, defineTasks, runLocally, type TriggeredJob } from '../../src/tasks/index.ts';
 import { ChildJobs } from '../../src/tasks/node/child-jobs.ts';
 
@@ -69,4 +70,18 @@ test('a task ends only after its unawaited requests, and starts nothing later', 
   await jobs.end();
   assert.equal(sent, 200);
   await assert.rejects(jobs.trigger({}, 'mail'), /the task has ended/);
+});
+
+test('the last job with a `debounce` key follows the earlier ones, even if one fails', async () => {
+  const settled: string[] = [];
+  const jobs = new ChildJobs('parent', async (_, input) => {
+    if (input === '1') await nextTurn();
+    settled.push(input);
+    if (input === '1') throw new Error('refused');
+    return 'id';
+  });
+  const start = (input: number, debounce: string) =>
+    jobs.trigger({}, 'index', input, { delay: '1h', debounce });
+  await Promise.allSettled([start(1, 'page'), start(2, 'page'), start(3, 'other')]);
+  assert.deepEqual(settled, ['3', '1', '2']);
 });

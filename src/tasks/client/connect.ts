@@ -12,6 +12,7 @@ import { abortable } from './abortable.ts';
 import { ClusterRun, type Origin } from './cluster-run.ts';
 import type { Batchable } from './batcher.ts';
 import { Connection, type Started } from './connection.ts';
+import { DebounceOrder } from './debounce-order.ts';
 import { inputParams } from '../results.ts';
 import { httpClientFor } from './http-client.ts';
 import { mapInRuns } from './map-in-runs.ts';
@@ -46,6 +47,7 @@ export function connect(options: ConnectOptions = {}): TaskClient {
 class ClusterClient {
   readonly #connection: Connection;
   readonly #options: ConnectOptions;
+  readonly #order = new DebounceOrder();
   #submitter: Promise<Submitter> | undefined;
 
   constructor(connection: Connection, options: ConnectOptions) {
@@ -104,6 +106,7 @@ class ClusterClient {
     const jobs = localJobs();
     if (jobs !== undefined) return jobs.trigger(this.#options, name, input, options);
     const body = triggerBody(name, input, options);
+    const { key } = options;
     const { client, waiter } = this.#connection;
     const send = (requestKey: string): Promise<AcceptedJson> =>
       client.call('POST /api/v1/triggers/{trigger}:run', {
@@ -122,8 +125,8 @@ class ClusterClient {
           body: { jobs: batch },
         }),
     };
-    const started = await waiter.starting(name, false, () =>
-      this.#connection.start(options.key, send, job),
+    const started = await this.#order.send(name, body.debounce, () =>
+      waiter.starting(name, false, () => this.#connection.start(key, send, job)),
     );
     const { task } = started;
     return this.#runOf(
@@ -179,8 +182,11 @@ class ClusterClient {
       return accepted;
     };
     if (work.kind !== 'task') return this.#connection.start(key, send);
-    return this.#connection.waiter.starting(work.task.name, isAwaited, () =>
-      this.#connection.start(key, send, this.#batchable(work, signal)),
+    const { name } = work.task;
+    return this.#order.send(name, work.options.debounce, () =>
+      this.#connection.waiter.starting(name, isAwaited, () =>
+        this.#connection.start(key, send, this.#batchable(work, signal)),
+      ),
     );
   }
 

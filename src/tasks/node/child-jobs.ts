@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { CHILD_JOBS_AT_ONCE_MAX, type ChildJob } from '../../ports/task-host.ts';
+import { DebounceOrder } from '../client/debounce-order.ts';
 import { Semaphore } from '../client/semaphore.ts';
 import { triggerBody } from '../client/trigger-body.ts';
 import type { ConnectOptions, JobOptions, Run } from '../client/types.ts';
@@ -23,6 +24,7 @@ export class ChildJobs {
   readonly #send: SendJob;
   readonly #equalCalls = new Map<string, EqualCalls>();
   readonly #permits = new Semaphore(CHILD_JOBS_AT_ONCE_MAX);
+  readonly #order = new DebounceOrder();
   readonly #pending = new Set<Promise<string>>();
   #hasEnded = false;
 
@@ -60,7 +62,9 @@ export class ChildJobs {
     );
     const equal = getOrCreate(this.#equalCalls, digest, () => ({ count: 0, failed: [] }));
     const key = ownKey ?? equal.failed.pop() ?? `job-${digest.slice(0, 32)}-${equal.count++}`;
-    const request = this.#permits.run(() => this.#send({ trigger, key, body }, text, copy));
+    const request = this.#order.send(trigger, debounce, () =>
+      this.#permits.run(() => this.#send({ trigger, key, body }, text, copy)),
+    );
     this.#pending.add(request);
     try {
       return startedRun(await request);
