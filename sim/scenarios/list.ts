@@ -94,7 +94,7 @@ import { rowsWithoutRuns } from './automation/rows-without-runs.ts';
 import { triggerInLastLog } from './automation/trigger-in-last-log.ts';
 import { cancelResent } from './merges/cancel-resent.ts';
 import { publishedApart } from './merged-runs/published-apart.ts';
-import { jobsApart, jobsFailover } from './scheduling/job-options.ts';
+import { jobsApart, jobsFailover, jobsStartedApart } from './scheduling/job-options.ts';
 import { groupApart } from './merged-runs/group-apart.ts';
 import { overtakenApart } from './merged-runs/overtaken-apart.ts';
 import { duplicateEnds } from './merged-runs/requests/duplicate-ends.ts';
@@ -302,6 +302,7 @@ export const scenarios: readonly Scenario[] = [
   publishedApart,
   groupApart,
   jobsApart,
+  jobsStartedApart,
   jobsFailover,
   overtakenApart,
   duplicateApart,

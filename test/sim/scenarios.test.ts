@@ -44,6 +44,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'history-apart',
   'history-survives',
   'jobs-apart',
+  'jobs-started-apart',
   'jobs-failover',
   'hub-chained',
   'hub-constrained',

@@ -25,6 +25,7 @@ import { counterpart, hasBegun, isInProgress, lastFence, sameResults } from './p
 import { hasUsedOwnResult } from './used-results.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
 import { hasNoteCode } from '../state/notes/note-codes.ts';
+import { isReplacedTooLate } from '../rules/requests/debounce.ts';
 
 export interface Fate {
   /** The record that is kept. */
@@ -46,9 +47,9 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
   const isOver = runs.every(({ summary, phase }) => summary && phase !== 'failed');
   const full = isOver ? undefined : (fullSpecOf(state, own) ?? fullSpecOf(state, foreign));
   const spec = full ?? own.spec;
-  const cancelled = runs.find(
-    (one) => one.cancelCode !== 'duplicate' && cancelledFor(one) !== undefined,
-  );
+  const isCancelIgnored = (one: RunRecord): boolean =>
+    one.cancelCode === 'duplicate' || isReplacedTooLate(one, one === own ? foreign : own);
+  const cancelled = runs.find((one) => !isCancelIgnored(one) && cancelledFor(one) !== undefined);
   const isRerun =
     runs.every((one) => isReplacedByRerun(state, one)) &&
     !mutant(state.hooks, 'rerun-original-reopened');
@@ -64,7 +65,7 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
   const merits = (one: Verdict, rival: Verdict): boolean[] => [
     waitsOf(one.run).some((module) => isRejected(module) && hasNoPlace(module, rival.run)),
     one.run.phase === 'succeeded',
-    one.run.cancelCode !== 'duplicate',
+    !isCancelIgnored(one.run),
     cancelled === undefined && isRerun && one.run.summary,
     cancelled === undefined && one.prevails && !rival.fails,
     // A list or a condition that could not be evaluated would fail again with the same inputs.

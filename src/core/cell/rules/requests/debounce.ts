@@ -6,9 +6,10 @@ import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { cancelledFor, liveRunsWith } from '../../state/accessors.ts';
 import type { CellState, RunRecord } from '../../state/state.ts';
-import { isDelayed } from '../../waits/status.ts';
+import { isDelay, isDelayed } from '../../waits/status.ts';
 import { cancelRun } from '../finish.ts';
 import { isOlder } from './group-order.ts';
+import { isQueued } from '../../state/trigger-runs.ts';
 
 /** Cancels the delayed jobs that have the `debounce` key of `newest`. */
 export function replaceDelayed(state: CellState, newest: RunRecord, events: CellEvent[]): void {
@@ -32,4 +33,19 @@ export function debounceAfterMerge(state: CellState, events: CellEvent[]): void 
     if (known === undefined || isOlder(state, known, run)) newestByKey.set(debounce, run);
   }
   for (const newest of newestByKey.values()) replaceDelayed(state, newest, events);
+}
+
+/**
+ * Whether `debounce` has cancelled one copy of a job, although another side of a partition has
+ * started it. A merge ignores such a cancel.
+ */
+export function isReplacedTooLate(run: RunRecord, copy: RunRecord): boolean {
+  const { debounce, concurrency } = run.spec;
+  if (debounce === undefined || run.cancelCode !== 'replaced') return false;
+  // A concurrency group and `overlap` also replace runs, and may interrupt them.
+  if (concurrency !== undefined || isQueued(run)) return false;
+  return (
+    cancelledFor(copy) === undefined &&
+    copy.modules.some((module) => !isDelay(module) && module.fence !== 0)
+  );
 }
