@@ -157,7 +157,7 @@ const retry = struct({
  * A concurrency limit. The module is claimed only while fewer than `max` claims in the cell hold
  * `key`.
  */
-const limit = struct({ key: name, max: whole(1, limits.PARALLEL_MAX) });
+export const limit = struct({ key: name, max: whole(1, limits.PARALLEL_MAX) });
 
 const modulePolicy = struct({
   /** Priority from 1 to 10, or 0 to inherit the priority of the run. */

@@ -5,7 +5,7 @@
  */
 import * as limits from './limits.ts';
 import { atLevel, changed } from './level.ts';
-import { moduleTemplate, type ModuleSpec } from './module.ts';
+import { limit, moduleTemplate, type ModuleSpec } from './module.ts';
 import {
   choice,
   flag,
@@ -280,6 +280,8 @@ export const runRest = struct({
   delivers: added(9, flag, drop('the run then keeps all of its files')),
   /** The digest of a job's task and `debounce` key. The job replaces delayed ones that have the same. */
   debounce: added(9, name, refuse('`debounce`')),
+  /** The options `mutex` and `limit` of a job, which its pipeline file lacks when it is compiled again. */
+  jobLimits: added(9, list(limit, limits.LIMITS_PER_MODULE_MAX), drop('its task has them too')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

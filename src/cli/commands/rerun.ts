@@ -20,7 +20,7 @@ import { defineCommand } from '../command.ts';
 import { oneLine } from '../output/format.ts';
 import { isHumanReadable } from '../output/output.ts';
 import type { RunJson } from '../../http/views/runs.ts';
-import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
+import { isJob } from '../client/is-job.ts';
 
 const JOB_NOTE =
   "This rerun uses the job's old code, and skips `delay` and `debounce`. To use the current code, start a new job.";
@@ -111,15 +111,6 @@ async function originNotes(client: Client, run: string, named?: string): Promise
   if (named === undefined || base === '' || isLatest(named) || base.startsWith(named.toLowerCase()))
     return [origin];
   return [`Continuing from run ${base.split('-')[0]}, the newest rerun of ${named}.`, origin];
-}
-
-/** Only the spec shows that a run is of tasks. It may be large, so it is read last. */
-async function isJob(client: Client, { runId, name, moduleList }: RunJson): Promise<boolean> {
-  if (!moduleList.some((module) => module.name === name)) return false;
-  const spec = await client
-    .call('GET /api/v1/runs/{run}/spec', { run: runId })
-    .catch(() => undefined);
-  return spec !== undefined && submittedTaskOf(spec) !== undefined;
 }
 
 function originNote(runId: string, view: RunJson | undefined): string {

@@ -40,6 +40,7 @@ import {
 import { formats } from '../output/output.ts';
 import { warnIfUndone } from '../client/writes/undone-write.ts';
 import { failureAdvice } from '../hints/failure-advice.ts';
+import { isFailedJob } from '../client/is-job.ts';
 
 const cancel = defineCommand({
   usage: 'cancel <run>',
@@ -197,11 +198,12 @@ const wait = defineCommand({
       timeoutMs: flags.timeout,
     });
     const advice = await failureAdvice(client, found);
+    const isJob = await isFailedJob(client, found);
     const report = (output: CliIo['stdout']): string => {
       const paint = painter(hasColour(io, output));
       return [
         ...failureBlocks(found, paint, { advice }),
-        summaryBlock(found, io.now(), paint),
+        summaryBlock(found, io.now(), paint, { isJob }),
       ].join('\n\n');
     };
     // Scripts read the one line on stdout, so the reasons for a failure go to stderr.

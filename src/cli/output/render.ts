@@ -215,13 +215,15 @@ interface SummaryOptions {
   /** The command that adds the run's trigger again and runs it, if all its options are known. */
   readonly triggerUpdate?: string | undefined;
   readonly isLocal?: boolean;
+  /** Whether the run is of a task, which need not be the default export of its file. */
+  readonly isJob?: boolean;
 }
 
 export function summaryBlock(
   run: RunJson,
   now: number,
   paint: Paint,
-  { file = 'FILE', triggerUpdate, isLocal = false }: SummaryOptions = {},
+  { isLocal = false, ...origin }: SummaryOptions = {},
 ): string {
   const colour: Colour =
     run.phase === 'succeeded' ? 'green' : run.phase === 'failed' ? 'red' : 'yellow';
@@ -240,7 +242,7 @@ export function summaryBlock(
     );
   if (run.reason !== '' && run.phase !== 'succeeded' && !isExplained)
     lines.push(`   Reason: ${oneLine(run.reason)}`);
-  if (run.phase === 'failed' && !isLocal) lines.push(...retryLines(run, file, triggerUpdate));
+  if (run.phase === 'failed' && !isLocal) lines.push(...retryLines(run, origin));
   return lines.join('\n');
 }
 
@@ -254,7 +256,8 @@ function execRetryLines({ shortId, moduleList, streams }: RunJson): string[] {
   ];
 }
 
-function retryLines(run: RunJson, file: string, triggerUpdate: string | undefined): string[] {
+function retryLines(run: RunJson, origin: SummaryOptions): string[] {
+  const { triggerUpdate, isJob = false, file = isJob ? `FILE#${run.name}` : 'FILE' } = origin;
   const { shortId, git, trigger, rebuildRef, command } = run;
   if (command !== undefined) return execRetryLines(run);
   if (trigger !== undefined && rebuildRef !== undefined)
@@ -265,6 +268,12 @@ function retryLines(run: RunJson, file: string, triggerUpdate: string | undefine
   const resume = `skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
   if (trigger === undefined)
     return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];
+  if (isJob && triggerUpdate === undefined && trigger.name === run.name)
+    return [
+      '   After an edit: repeat your deployment, such as `skein trigger add FILE --all`',
+      `   Retry with the old code: ${rerun}`,
+      `   Retry with the new code: ${resume}`,
+    ];
   const update = oneLine(triggerUpdate ?? updateTriggerCommand(trigger.name, run.name, file));
   const test = `   Then test it: skein trigger run ${oneLine(shellQuote(trigger.name))}`;
   return [

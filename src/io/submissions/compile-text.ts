@@ -12,6 +12,7 @@ import type { BlobPlace } from '../../pipeline/files/params/param-files.ts';
 import type { LocalFiles } from './local-files.ts';
 import { sentFilesOf } from './sent-files.ts';
 import { withGiven } from '../../pipeline/params/given.ts';
+import { withJobLimits } from '../../pipeline/jobs/with-job-options.ts';
 
 /**
  * Compiles the text of a pipeline file into a run.
@@ -47,7 +48,11 @@ export function compileTextWith(
       onTableWarning,
     });
     return withOrigin(
-      withGiven(spec, params, options.beside?.defaultFiles),
+      withGiven(
+        withJobLimits(spec, options.beside?.jobLimits),
+        params,
+        options.beside?.defaultFiles,
+      ),
       pipeline,
       params,
       place,

@@ -35,6 +35,8 @@ export interface AttachedFiles {
   readonly git?: RunSpec['git'];
   /** The trigger that started the run. */
   readonly trigger?: RunSpec['trigger'];
+  /** The `mutex` and `limit` that the run was given as a job. */
+  readonly jobLimits?: RunSpec['jobLimits'];
   /** What was found out about these files for cached modules, by module name. */
   readonly cacheHints?: Readonly<Record<string, CacheHints>>;
   /** The legacy names of modules, which the stored text of an expanded pipeline lacks. */
@@ -133,7 +135,7 @@ export function registeredParams(
 }
 
 export function attachedFilesOf(spec: RunSpec): AttachedFiles {
-  const { modules, params, git, trigger } = spec;
+  const { modules, params, git, trigger, jobLimits } = spec;
   const sources = Object.entries(params).filter(([param]) => isSourceParam(param));
   const hints = modules.flatMap(({ name, cacheHints }) =>
     cacheHints === undefined ? [] : [[name, cacheHints] as const],
@@ -153,6 +155,7 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
     sources: Object.fromEntries(sources),
     ...(git && { git }),
     ...(trigger && { trigger }),
+    ...(jobLimits && { jobLimits }),
     ...(hints.length === 0 ? {} : { cacheHints: Object.fromEntries(hints) }),
   };
 }

@@ -29,9 +29,10 @@ export function withJobOptions(spec: RunSpec, options: JobFields, { name, now }:
   const task = submittedTaskOf(spec)!;
   const { delay, debounce, mutex, limit } = options;
   const limits = [mutex === undefined ? [] : { key: mutex, max: 1 }, limit ?? []].flat();
-  const modules = spec.modules.map((one) => (one === task ? withLimits(task, limits) : one));
+  const limited = withJobLimits(spec, limits);
+  const { modules } = limited;
   return {
-    ...spec,
+    ...limited,
     modules: delay === undefined ? modules : delayed(modules, delayMsOf(spec, delay, now)),
     ...(debounce !== undefined && {
       debounce: new Hasher().text(task.action.sourceName).text(name).text(debounce).hex(),
@@ -49,7 +50,23 @@ export function checkTakesOptions(spec: RunSpec, options: JobFields): void {
   );
 }
 
-/** Gives a job that was compiled again the `mutex` and `limit` of the one that it repeats. */
+/**
+ * Adds a job's `mutex` and `limit` to its task, and records them for the runs that repeat it.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function withJobLimits(spec: RunSpec, jobLimits: readonly Limit[] = []): RunSpec {
+  if (jobLimits.length === 0) return spec;
+  const task = submittedTaskOf(spec);
+  if (task === undefined)
+    throw optionError(
+      'mutex',
+      `The job has a \`mutex\` or \`limit\`, but no task is named ${spec.name}; give the pipeline the name of its task, or start a new run`,
+    );
+  const modules = spec.modules.map((one) => (one === task ? withLimits(task, jobLimits) : one));
+  return { ...spec, modules, jobLimits };
+}
+
+/** Copies all limits of an unedited task. This also works below level 9, which drops `jobLimits`. */
 export function withLimitsOf(earlier: ModuleSpec, spec: RunSpec): RunSpec {
   const { limits } = modulePolicy(earlier);
   const modules = spec.modules.map((one) =>

@@ -73,6 +73,27 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.deepEqual(modules[0]!.policy?.limits, [{ key: 'user', max: 1 }]);
   });
 
+  await step('a failed job names its task, and keeps its mutex after an edit', async () => {
+    deploy(JOBS.replace("'first'", "JSON.parse('')"));
+    const job = await skein.trigger('version', 1, { delay: '1ms', mutex: 'user' });
+    await assert.rejects(job.result());
+    for (const text of [cli(`runs view ${job.id}`), cli(`runs rerun ${job.id}`, 1)])
+      assert.match(text, /trigger add FILE --all[^]*skein run 'FILE#version' --resume/);
+    const assertMutex = async (): Promise<void> => {
+      const { modules } = await node.get<RunSpec>('/api/v1/runs/latest/spec');
+      assert.deepEqual(modules[0]!.policy?.limits, [{ key: 'user', max: 1 }]);
+    };
+
+    const { text } = await node.get<{ text: string }>(`/api/v1/runs/${job.id}/pipeline`);
+    const edited = await node.ask('POST', '/api/v1/runs', { pipeline: text, from: job.id });
+    assert.equal(edited.status, 202);
+    await assertMutex();
+
+    writeFileSync(join(cwd, 'jobs.ts'), JOBS);
+    assert.match(cli(`run jobs.ts#version --resume ${job.id}`), /result: "first"/);
+    await assertMutex();
+  });
+
   await step('a token with a scope needs each option', async () => {
     const created = cli('token create app --start now --param delay');
     assert.doesNotMatch(created, /warning/);

@@ -25,6 +25,7 @@ import type { FlagsOf } from '../../flags.ts';
 import { logsOption, outputOption, timeoutOptions } from '../../options.ts';
 import { writer } from '../writes/write.ts';
 import { failureAdvice } from '../../hints/failure-advice.ts';
+import { isFailedJob } from '../is-job.ts';
 
 export interface FollowOptions {
   readonly format: Format;
@@ -398,7 +399,9 @@ class Follower {
       isLocal,
     }))
       line(io.stdout, block);
-    line(io.stdout, `\n${summaryBlock(final, io.now(), paint, { file, triggerUpdate, isLocal })}`);
+    const isJob = file === undefined && (await isFailedJob(this.#client, final));
+    const summary = summaryBlock(final, io.now(), paint, { file, triggerUpdate, isLocal, isJob });
+    line(io.stdout, `\n${summary}`);
     const result = spec && taskResultLine(spec, final);
     if (result !== undefined) line(io.stdout, result);
     if (isLocal) return;

@@ -42,6 +42,7 @@ import { availableRun, reportUnavailable } from '../../client/available.ts';
 import { withNamedRun } from '../../client/names/named-run.ts';
 import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
+import { withJobLimits } from '../../../pipeline/jobs/with-job-options.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
@@ -169,7 +170,8 @@ export class Resumption {
    * @param unsent The files of a dry run, which no node has.
    * @throws SkeinError OPTION_INVALID, MODULE_NOT_FOUND
    */
-  async link(spec: RunSpec, unsent?: HashedFiles): Promise<RunSpec> {
+  async link(compiled: RunSpec, unsent?: HashedFiles): Promise<RunSpec> {
+    const spec = withJobLimits(compiled, this.#spec.jobLimits);
     const { runId, shortId } = this.#view;
     this.#useNamesOf(spec);
     this.#check(spec);

@@ -25,6 +25,7 @@ import { describeExpired } from '../../../features/history/cli/history.ts';
 import { askWaits } from '../../client/waits/active-runs.ts';
 import { waitLines } from '../../output/work-rows.ts';
 import { failureAdvice } from '../../hints/failure-advice.ts';
+import { isFailedJob } from '../../client/is-job.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;
@@ -168,12 +169,13 @@ async function viewRun(
     moduleList: withProgress(found.moduleList, progress),
   };
   const advice = people ? await failureAdvice(client, found) : undefined;
+  const isJob = people && (await isFailedJob(client, found));
   print(whole, found.runId, () =>
     describeRun(
       io,
       found,
       explained,
-      advice,
+      { advice, isJob },
       moduleColumns(progress, found.moduleList, io.now()),
       flags.output === 'wide',
     ),
@@ -190,7 +192,7 @@ function describeRun(
   io: CliIo,
   run: RunJson,
   explained: RunExplanationJson | undefined,
-  advice: FailureAdvice | undefined,
+  { advice, isJob }: { advice: FailureAdvice | undefined; isJob: boolean },
   columns: Column<ModuleJson>[],
   wide: boolean,
 ): string {
@@ -219,7 +221,7 @@ function describeRun(
     ...failureBlocks(run, paint, { advice }),
     ...(explained === undefined ? [] : explainedBlocks(explained)),
     ...usageBlock(run.moduleList),
-    summaryBlock(run, now, paint),
+    summaryBlock(run, now, paint, { isJob }),
   ];
   return blocks.join('\n\n');
 }

@@ -69,6 +69,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'origin',
   'concurrency',
   'debounce',
+  'jobLimits',
   'deadlineMs',
   'resumes',
   'paths',
