@@ -61,11 +61,15 @@ export async function startChildJob(
       const request = { trigger, body, caller, requestKey, isAbandoned: hasEnded };
       return (await runByHand(services, request)).runId;
     } catch (error) {
-      if (!isSkeinError(error) || !TRANSIENT_ERRORS.has(error.code)) throw error;
+      if (!isSkeinError(error) || !isWorthRepeating(error)) throw error;
       await sleep(RESEND_MS, undefined, { ref: false });
       if (hasEnded()) throw error;
     }
   }
+}
+
+function isWorthRepeating({ code, data }: SkeinError): boolean {
+  return TRANSIENT_ERRORS.has(code) || data['retryable'] === true;
 }
 
 /**
