@@ -130,7 +130,8 @@ test("a running module's log can be read from any offset, and reports truncated 
   const bytes = Buffer.from(Array.from({ length: 20_000 }, (_, i) => i & 255));
   await write(log, bytes, 700);
   assert.ok(await until(() => (live()?.firstSegment ?? 0) > 1));
-  await until(() => !log.full);
+  // A segment that is deleted during the reads would make a second gap.
+  while ((await readLog(live()!, bytes.length - 1, 1, sizes)).bytes.byteLength === 0);
   const got: { offset: number; bytes: Uint8Array }[] = [];
   for (let at = 0; at < 20_000;) {
     const piece = await readLog(live()!, at, 500, sizes);
