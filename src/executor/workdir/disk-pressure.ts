@@ -13,6 +13,10 @@ const SAMPLES_MAX = 64;
 /** The C library's text for ENOSPC, which most programs print. */
 const NO_SPACE = /no space left on device/i;
 
+export function reportsNoSpace(printed: string): boolean {
+  return NO_SPACE.test(printed);
+}
+
 function spaceOf(folder: string): DiskSpace {
   return diskSpaceFromStatfs(statfsSync(folder));
 }
@@ -58,7 +62,7 @@ export class DiskPressure {
   shortageSince(since: number, printed = ''): string {
     this.sample();
     if (this.#shortAt >= since) return this.#said;
-    return NO_SPACE.test(printed) ? this.#shortageBetweenSamples() : '';
+    return reportsNoSpace(printed) ? this.#shortageBetweenSamples() : '';
   }
 
   /**

@@ -11,6 +11,7 @@ import type { CommandExit } from './launcher.ts';
 import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
 import type { JobHead, StagedFile } from '../../shared/messages.ts';
+import { reportsNoSpace } from '../../workdir/disk-pressure.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import { hasBomBeforeShebang, isExecFailure, whyMisread, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
@@ -110,6 +111,13 @@ async function success(command: EndedCommand): Promise<Verdict> {
   if (!read.ok) return { code: 'MODULE_OUTPUT', message: read.message };
   const values = stringify(read.values);
   if (!files.hasAfterExit) return { code: '', message: '', values };
+  // ffmpeg exits with 0 if the disk fills while it writes the end of a file.
+  if (reportsNoSpace(command.printed()) && lackOf(command) !== '')
+    return failure(
+      command,
+      'MODULE_OUTPUT',
+      'the command reported a lack of space, so its files may be incomplete',
+    );
   try {
     return { code: '', message: '', values, taken: await files.afterSuccess() };
   } catch (error) {
