@@ -116,10 +116,10 @@ interface Place {
 }
 
 async function loadFile(name: string): Promise<Pipeline> {
-  const named = currentBoundary() === undefined ? parseTaskPath(name) : undefined;
-  if (named !== undefined && !(await isFile(name)))
-    return loadPipeline((await exportedTask(named.file, named.task)).pipeline);
   const file = await findFile(name);
+  const named = currentBoundary() === undefined ? parseTaskPath(name) : undefined;
+  if (named !== undefined && !(await isFile(file)))
+    return loadPipeline((await exportedTask(named.file, named.task)).pipeline);
   const place = { file, directory: path.dirname(path.resolve(baseDirectory(), file)) };
   if (scriptPattern.test(file) && currentBoundary() !== undefined)
     refuseFile(file, 'the pipeline of a followed repository must be YAML or JSON');

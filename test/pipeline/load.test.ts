@@ -246,6 +246,13 @@ test('loading a directory loads the pipeline file inside it', async (t) => {
   assert.match(error.message, /the directory contains none of pipeline\.yaml, /);
 });
 
+test('a directory that is named like FILE#TASK is still a directory', async (t) => {
+  const folder = await folderWith(t, {
+    'next.js#12/pipeline.yml': '{ name: ci, modules: { a: { run: a } } }',
+  });
+  assert.equal((await loadPipeline(path.join(folder, 'next.js#12'))).name, 'ci');
+});
+
 test('rejects pipeline files that are missing, too large or not UTF-8', async (t) => {
   const folder = await folderWith(t, {
     'large.yaml': `# ${'x'.repeat(16 * 1024 * 1024)}`,
