@@ -294,7 +294,7 @@ class NeedsIndex {
     // The client of any other failed run may still be downloading.
     const isAbandoned = phase === 'cancelled' || (phase === 'failed' && streams);
     if (!isAbandoned || submittedAt <= lastDivergence(this.#state)) return undefined;
-    return { at: finishedAt, held: [], isRetained: true };
+    return { at: finishedAt, held: [], isRetained: true, isAbandoned: true };
   }
 
   #removalOf(cid: Cid): Need | undefined {

@@ -10,6 +10,8 @@ export type Spent = {
   readonly held: readonly number[];
   /** Whether a finished run retains the files too, so that they go only when space is short. */
   readonly isRetained: boolean;
+  /** Set if no run has delivered the files. Any other run that shares them then protects them. */
+  readonly isAbandoned?: true;
 };
 
 /** The fields of a `Need` that matter here. */
@@ -53,11 +55,12 @@ export function mergeSpent(a: NeedFacts, b: NeedFacts): Spent | undefined {
       at: Math.max(a.spent.at, b.spent.at),
       held: [...a.spent.held, ...b.spent.held],
       isRetained: a.spent.isRetained || b.spent.isRetained,
+      ...(a.spent.isAbandoned && b.spent.isAbandoned && { isAbandoned: true }),
     };
   const [{ spent, tree }, other] = a.spent === undefined ? [b, a] : [a, b];
   // A reference to a list as a plain blob does not concern the files in it.
   if (spent === undefined || (tree && !other.tree) || other.removed === true) return spent;
-  return other.live ? undefined : { ...spent, isRetained: true };
+  return other.live || spent.isAbandoned ? undefined : { ...spent, isRetained: true };
 }
 
 /**
@@ -70,7 +73,14 @@ export function isSpentCopy(spent: Spent | undefined, ageMs: number, now: number
 }
 
 export function readSpent(value: Json | undefined): Spent | undefined {
-  const { at, held, isRetained } = (value ?? {}) as Readonly<Record<string, Json | undefined>>;
+  const { at, held, isRetained, isAbandoned } = (value ?? {}) as Readonly<
+    Record<string, Json | undefined>
+  >;
   if (typeof at !== 'number' || !Array.isArray(held)) return undefined;
-  return { at, held: held as number[], isRetained: isRetained === true };
+  return {
+    at,
+    held: held as number[],
+    isRetained: isRetained === true,
+    ...(isAbandoned === true && { isAbandoned }),
+  };
 }

@@ -123,7 +123,7 @@ function slowNeeds(state: CellState): Map<Cid, Need> {
   const needs = new Map<Cid, Need>();
   for (const run of state.runs.values()) {
     const logs = new Set(run.modules.flatMap((one) => Array.from(logRefs(one), ({ cid }) => cid)));
-    const spent = { at: run.finishedAt, held: [], isRetained: true };
+    const spent = { at: run.finishedAt, held: [], isRetained: true, isAbandoned: true } as const;
     for (const { cid, tree } of blobRefs(run))
       needs.set(
         cid,
