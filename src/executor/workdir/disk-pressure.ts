@@ -10,6 +10,8 @@ import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 
 /** How many samples of the working disk show how far its free space moves. */
 const SAMPLES_MAX = 64;
+/** An idle node takes no samples, so its last ones may describe a disk that was cleaned long ago. */
+const SAMPLE_AGE_MS_MAX = 60_000;
 /** The C library's text for ENOSPC, which most programs print. */
 const NO_SPACE = /no space left on device/i;
 
@@ -23,7 +25,7 @@ function spaceOf(folder: string): DiskSpace {
 
 export class DiskPressure {
   readonly #measure: typeof spaceOf;
-  readonly #samples: DiskSpace[] = [];
+  readonly #samples: (DiskSpace & { readonly at: number })[] = [];
   readonly #folders: readonly string[];
   #shortAt = -Infinity;
   #said = '';
@@ -42,7 +44,7 @@ export class DiskPressure {
       try {
         const room = this.#measure(folder);
         const isWork = folder === this.#folders[0];
-        if (isWork) this.#samples.push(room);
+        if (isWork) this.#samples.push({ ...room, at: performance.now() });
         if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
         if (!isDiskLow(room)) continue;
         this.#shortAt = performance.now();
@@ -71,7 +73,8 @@ export class DiskPressure {
    * filled some other disk.
    */
   #shortageBetweenSamples(): string {
-    const sorted = this.#samples.toSorted((a, b) => a.free - b.free);
+    const recent = this.#samples.filter(({ at }) => performance.now() - at <= SAMPLE_AGE_MS_MAX);
+    const sorted = recent.toSorted((a, b) => a.free - b.free);
     const [least] = sorted;
     if (least === undefined || sorted.at(-1)!.free - least.free <= least.free) return '';
     return fullWorkDiskText(this.#folders[0]!, least);

@@ -16,3 +16,12 @@ for (const [title, samples, printed, isBlamed] of [
     for (free of samples) pressure.sample();
     assert.match(pressure.shortageSince(0, printed), isBlamed ? /disk of \/modules is full/ : /^$/);
   });
+
+test('does not blame a disk that was full an hour before the command', (t) => {
+  let [now, free] = [0, 10];
+  t.mock.method(performance, 'now', () => now);
+  const pressure = new DiskPressure('/modules', () => ({ free, total: 1000 }));
+  pressure.sample();
+  [now, free] = [3_600_000, 900];
+  assert.equal(pressure.shortageSince(now, NO_SPACE), '');
+});
