@@ -1,4 +1,5 @@
 import { addAbortListener } from 'node:events';
+import { checkNodejs } from './check-nodejs.ts';
 
 /**
  * Calls `work`, and throws the signal's reason as soon as it aborts. `work` gets a signal of its
@@ -8,6 +9,7 @@ export async function abortable<T>(
   given: AbortSignal | undefined,
   work: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
+  checkNodejs();
   if (given === undefined) return work(undefined);
   given.throwIfAborted();
   const signal = AbortSignal.any([given]);

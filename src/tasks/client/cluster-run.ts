@@ -7,6 +7,7 @@ import { RESULT_OUTPUT } from '../names.ts';
 import { finalModule, resultModules, resultOf, showsNoValues } from '../results.ts';
 import { decode } from '../values/decode.ts';
 import { abortable } from './abortable.ts';
+import { checkNodejs } from './check-nodejs.ts';
 import type { Connection } from './connection.ts';
 import { throwWithHint, withHint } from './hints.ts';
 import { logLines } from './log-lines.ts';
@@ -90,6 +91,7 @@ export class ClusterRun<R> implements Run<R> {
   }
 
   async #progress(signal: AbortSignal | undefined): Promise<RunProgress> {
+    checkNodejs();
     const { reader } = this.#connection;
     const { phase, modules } = await reader.summary(this.id, signal);
     const running = hasEnded(phase) ? [] : (await reader.progress(this.id, signal)).modules;

@@ -9,6 +9,7 @@ import type { AnyTask } from '../types.ts';
 import { decode } from '../values/decode.ts';
 import { encode } from '../values/encode.ts';
 import { abortable } from './abortable.ts';
+import { checkNodejs } from './check-nodejs.ts';
 import { ClusterRun, type Origin } from './cluster-run.ts';
 import type { Batchable } from './batcher.ts';
 import { Connection, type Started } from './connection.ts';
@@ -105,6 +106,7 @@ class ClusterClient {
   async trigger(name: string, input?: unknown, options: JobOptions = {}): Promise<Run<unknown>> {
     const jobs = localJobs();
     if (jobs !== undefined) return jobs.trigger(this.#options, name, input, options);
+    checkNodejs();
     const body = triggerBody(name, input, options);
     const { key } = options;
     const { client, waiter } = this.#connection;
@@ -175,6 +177,7 @@ class ClusterClient {
 
   #submit(work: Work, { key, signal }: RunOptions, isAwaited = false): Promise<Started> {
     if (localJobs() !== undefined) refuseInTask();
+    checkNodejs();
     const send = async (requestKey: string): Promise<AcceptedJson> => {
       signal?.throwIfAborted();
       const accepted = await (await this.#loadSubmitter()).submit(work, requestKey, signal);

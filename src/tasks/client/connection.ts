@@ -4,6 +4,7 @@ import { newRequestKey } from '../../client/request-key.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import { Batcher, type Batchable } from './batcher.ts';
+import { checkNodejs } from './check-nodejs.ts';
 import { withHint } from './hints.ts';
 import { RunReader } from './run-reader.ts';
 import { RunWaiter } from './run-waiter.ts';
@@ -62,6 +63,7 @@ export class Connection {
   }
 
   async cancel(run: string): Promise<void> {
+    checkNodejs();
     const input = { run, body: {}, requestKey: newRequestKey(Date.now()), isRepeatable: true };
     try {
       await this.#writes.run(() => this.client.call('POST /api/v1/runs/{run}:cancel', input));

@@ -58,3 +58,20 @@ test('sends its token only to a server with a trusted certificate', async () => 
   await connect({ api, token: 'issued', ca: Buffer.from(cert) }).trigger('a');
   assert.deepEqual(received, ['Bearer pinned', 'Bearer issued']);
 });
+
+test('names the required version of Node.js at the first request', async (t) => {
+  const original = Object.getOwnPropertyDescriptor(Promise, 'withResolvers')!;
+  t.after(() => void Object.defineProperty(Promise, 'withResolvers', original));
+  Reflect.deleteProperty(Promise, 'withResolvers');
+  const skein = connect({ dataDir: home });
+  const run = skein.attach('abcd');
+  for (const request of [
+    () => skein.trigger('report'),
+    () => skein.submitFile('report.yaml'),
+    () => run.result(),
+    () => run.progress(),
+    () => run.download(home),
+    () => run.cancel(),
+  ])
+    await assert.rejects(request, /needs Node\.js 22\.18 or later/);
+});
