@@ -17,6 +17,8 @@ export interface Notification extends Occurrence {
    * `other` files. It affects only the text for people.
    */
   readonly triggerFiles?: 'failed' | 'other';
+  /** Set with `triggerFiles` if the run is that of a task. */
+  readonly isJob?: boolean;
   /** Set if Skein generated the run. It affects only the text for people. */
   readonly generated?: {
     readonly by: 'exec' | 'python';

@@ -18,7 +18,7 @@ import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/following/tracker.ts';
 import { beginsAs, valuesIn, warningIn } from '../../core/cell/spec/sentences.ts';
 import { runTitle } from '../../core/text/run-title.ts';
-import { updateTriggerCommand } from '../../core/text/trigger-command.ts';
+import { REDEPLOY_TASKS, updateTriggerCommand } from '../../core/text/trigger-command.ts';
 
 export type Paint = (colour: Colour, text: string) => string;
 
@@ -270,7 +270,7 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
     return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];
   if (isJob && triggerUpdate === undefined && trigger.name === run.name)
     return [
-      '   After an edit: repeat your deployment, such as `skein trigger add FILE --all`',
+      `   After an edit: ${REDEPLOY_TASKS}`,
       `   Retry with the old code: ${rerun}`,
       `   Retry with the new code: ${resume}`,
     ];

@@ -12,7 +12,7 @@ import { sanitize } from '../../../terminal/sanitize.ts';
 import { TITLE_BYTES_MAX } from './limits.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
 import { withUserPaths } from '../../../core/lib/paths/exec-item.ts';
-import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
+import { REDEPLOY_TASKS, updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 
 type Unstarted = NonNullable<Notification['unstarted']>;
 
@@ -169,12 +169,16 @@ function summaryText({ count, since, named }: NonNullable<Notification['summary'
   ].join('\n');
 }
 
-function adviceOf({ event, node, run, triggerFiles }: Notification): string {
+function adviceOf({ event, node, run, triggerFiles, isJob = false }: Notification): string {
   // The message may leave the node just as its network returns.
   if (event === 'stalled')
     return `This is what node ${node} saw at the time below. The stall may be over, and other nodes may still be working, so check \`skein status\` on them before you act.`;
   if (run === undefined || triggerFiles === undefined) return '';
-  const command = updateTriggerCommand(run.trigger, run.pipeline);
+  const file = isJob ? `FILE#${run.pipeline}` : 'FILE';
+  const command =
+    isJob && run.trigger === run.pipeline
+      ? REDEPLOY_TASKS
+      : updateTriggerCommand(run.trigger, run.pipeline, file);
   return triggerFiles === 'failed'
     ? `The trigger runs its own copy of the files. After an edit: ${command}`
     : `The trigger's next run will not have the files of this run. To update it: ${command}`;

@@ -9,7 +9,9 @@ import { receiverRow } from '../core/receivers.ts';
 import { read, valueOf } from '../core/rows.ts';
 import { shownError } from '../../../core/cell/spec/sentences.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
-import type { CellState } from '../../../core/cell/state/state.ts';
+import { fullSpecOf } from '../../../core/cell/rules/reopen.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type {
   Notification,
@@ -185,11 +187,20 @@ function generatedField(state: CellState, { run }: Occurrence): Pick<Notificatio
 function triggerFilesField(
   state: CellState,
   { event, run }: Occurrence,
-): Pick<Notification, 'triggerFiles'> {
+): Pick<Notification, 'triggerFiles' | 'isJob'> {
   const found = run && findRun(state, run.id);
   // In a followed repository, changed files arrive with the next push.
   if (found?.spec.trigger === undefined || found.spec.git?.event !== undefined) return {};
-  if (event === 'failure') return { triggerFiles: 'failed' };
+  if (event === 'failure') return { triggerFiles: 'failed', ...jobField(state, found) };
   const isSuccess = event === 'recovery' || event === 'success';
-  return isSuccess && hasOtherFiles(state, found) ? { triggerFiles: 'other' } : {};
+  return isSuccess && hasOtherFiles(state, found)
+    ? { triggerFiles: 'other', ...jobField(state, found) }
+    : {};
+}
+
+/** Only the full spec shows that a run is of tasks. It may be large, so it is read last. */
+function jobField(state: CellState, run: RunRecord): Pick<Notification, 'isJob'> {
+  if (!run.spec.modules.some(({ name }) => name === run.spec.name)) return {};
+  const spec = fullSpecOf(state, run);
+  return spec !== undefined && submittedTaskOf(spec) !== undefined ? { isJob: true } : {};
 }

@@ -1,6 +1,7 @@
 /** Causes every kind of trigger problem, and follows it through the leader's duties to a receiver. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { jobSpec } from '../../../../sim/workload/job-spec.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { messageOf } from '../../../../src/features/notifications/io/message.ts';
@@ -19,7 +20,7 @@ import { failed, module, spec, succeeded } from '../../../core/cell/support/cell
 import { goOn } from '../../../core/cell/support/halves.ts';
 import { branch, Following, pull } from '../../repositories/runtime/following.ts';
 import { cron, HOUR, MINUTE, type Schedules } from '../../triggers/runtime/schedules.ts';
-import { Reporting } from '../core/reporting.ts';
+import { Reporting, runOf } from '../core/reporting.ts';
 import { leading } from './leading.ts';
 
 const node = nodeId('a');
@@ -216,5 +217,25 @@ test('a failed `skein exec` is reported without its arguments or internal paths'
     assert.equal(sent.error?.message, error.message, 'the fields of a webhook stay as stored');
     assert.equal(messageOf(sent).title, title);
     assert.doesNotMatch(messageOf(sent).details, /bafk|000001/);
+  }
+});
+
+test('the failure of a trigger names the command that updates its task or pipeline', () => {
+  const { modules, ...rest } = jobSpec({});
+  const job = { ...rest, modules: [module('job', [], { action: modules[0]!.action })] };
+  for (const [name, run, expected] of [
+    ['job', job, /trigger add FILE --all/],
+    ['other', job, /trigger add '?FILE#job'? --name other/],
+    ['job', spec([module('job')], 'job'), /trigger add FILE \(/],
+  ] as const) {
+    const ci = watched();
+    const { cell } = ci;
+    ci.put({}, run, name);
+    const number = runOf(ci.fire('1', { name, kind: 'manual' }));
+    cell.result(number, 0, cell.claim(number, 0, cell.open('b')), failed());
+    assert.equal(cell.phase(number), 'failed');
+    const { notifications, pass } = leading(ci, (leader) => [new Delivery(leader)]);
+    pass(MINUTE);
+    assert.match(messageOf(notifications[0]!).details, expected);
   }
 });
