@@ -30,6 +30,12 @@ function sendTwice(scene: Scene, node: SimNode, options: JobFields, durationMs?:
   return key;
 }
 
+/** Sends a job that the other side of a partition has accepted. */
+function resend(node: SimNode, key: string, options: JobFields, durationMs?: number): void {
+  const { process, runtime } = node.incarnation!;
+  process.run(() => runtime.submit(jobSpec(options, durationMs), key, () => undefined));
+}
+
 function sendThree(scene: Scene, node: SimNode, options: JobFields): string[] {
   return Array.from({ length: 3 }, () => sendTwice(scene, node, options));
 }
@@ -125,8 +131,21 @@ export const jobsApart: Scenario = {
     const both = sendTwice(scene, first, { delay, debounce: 'both' });
     scene.run(TOLERANCE_MS);
     kept.push(sendTwice(scene, second, { delay: '0s', debounce: 'running' }, 30_000));
-    const { process, runtime } = second.incarnation!;
-    process.run(() => runtime.submit(jobSpec({ delay, debounce: 'both' }), both, () => undefined));
+    resend(second, both, { delay, debounce: 'both' });
+    for (const [here, there] of [pair, [second, first]] as const) {
+      // A late resend replaces the newer job, which the other side may have accepted too.
+      for (const isCrossed of [true, false]) {
+        const options = { delay, debounce: `late ${here.name} ${isCrossed}` };
+        const older = sendTwice(scene, here, options);
+        scene.run(TOLERANCE_MS);
+        const newer = sendTwice(scene, isCrossed ? here : there, options);
+        resend(there, newer, options);
+        scene.run(50);
+        resend(there, older, options);
+        replaced.push(older);
+        kept.push(newer);
+      }
+    }
     const locked = pair.flatMap((node) => sendThree(scene, node, { delay, ...MUTEX }));
     const limited = pair.flatMap((node) => sendThree(scene, node, { delay, ...LIMIT }));
     const { phase } = scene.runOf(dueApart, second)!;
@@ -162,8 +181,7 @@ export const jobsStartedApart: Scenario = {
     const resent = pair.map(({ name }) => {
       const options = { delay: '30s', debounce: `resent ${name}` };
       const key = sendTwice(scene, first, options, durationMs);
-      const { process, runtime } = second.incarnation!;
-      process.run(() => runtime.submit(jobSpec(options, durationMs), key, () => undefined));
+      resend(second, key, options, durationMs);
       return key;
     });
     scene.run(1000);

@@ -25,7 +25,6 @@ import { counterpart, hasBegun, isInProgress, lastFence, sameResults } from './p
 import { hasUsedOwnResult } from './used-results.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
 import { hasNoteCode } from '../state/notes/note-codes.ts';
-import { isReplacedTooLate } from '../rules/requests/debounce.ts';
 
 export interface Fate {
   /** The record that is kept. */
@@ -48,7 +47,8 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
   const full = isOver ? undefined : (fullSpecOf(state, own) ?? fullSpecOf(state, foreign));
   const spec = full ?? own.spec;
   const isCancelIgnored = (one: RunRecord): boolean =>
-    one.cancelCode === 'duplicate' || isReplacedTooLate(one, one === own ? foreign : own);
+    one.cancelCode === 'duplicate' ||
+    (one.cancelCode === 'debounced' && runs.some((copy) => copy.cancelCode !== 'debounced'));
   const cancelled = runs.find((one) => !isCancelIgnored(one) && cancelledFor(one) !== undefined);
   const isRerun =
     runs.every((one) => isReplacedByRerun(state, one)) &&

@@ -74,7 +74,7 @@ import { importsFrom, trackSource } from './source-cell.ts';
 import { fateOf } from './fate.ts';
 import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
-import { debounceAfterMerge } from '../rules/requests/debounce.ts';
+import { debounceAfterMerge } from './debounce.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 

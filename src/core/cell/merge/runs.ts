@@ -13,7 +13,7 @@ import { unlistFinished } from '../rules/retention.ts';
 import { insertRun } from '../snapshot/restore.ts';
 import { REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { sentence } from '../spec/sentences.ts';
-import type { CellEvent, RunPhase } from '../spec/types.ts';
+import type { CellEvent, RunSpec, RunPhase } from '../spec/types.ts';
 import { cancelledFor, isRejected, moduleName } from '../state/accessors.ts';
 import { isFault } from '../state/conditions.ts';
 import { lastTurn } from '../state/scheduling/groups.ts';
@@ -50,6 +50,18 @@ export function importRun(
   editRun(state, run).turn = run.summary ? 0 : lastTurn(state, run);
   insertRun(state, run);
   raiseFences(state, run);
+  settle(state, run, true, events);
+}
+
+/** Takes back the cancel of a run that never started. */
+export function reopenCancelled(
+  state: CellState,
+  run: RunRecord,
+  spec: RunSpec,
+  events: CellEvent[],
+): void {
+  editRun(state, run).cancelCode = '';
+  reopenRun(state, run, spec, new Set(), events);
   settle(state, run, true, events);
 }
 

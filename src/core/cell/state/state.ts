@@ -355,10 +355,10 @@ export interface PinnedImage extends ImagePin {
 }
 
 /**
- * Why a run was cancelled: by a user, for a newer run of its group or trigger, or because a
- * duplicate has ended. The first two apply to its duplicates too. Any other cause is ''.
+ * Why a run was cancelled: by a user, for a newer run of its group or trigger, because a duplicate
+ * has ended, or by `debounce`. The first two apply to its duplicates too. Any other cause is ''.
  */
-export const cancelCodes = ['', 'user', 'replaced', 'duplicate'] as const;
+export const cancelCodes = ['', 'user', 'replaced', 'duplicate', 'debounced'] as const;
 export type CancelCode = (typeof cancelCodes)[number];
 
 /** The state of one run, live or finished. */

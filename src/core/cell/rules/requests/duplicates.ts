@@ -28,7 +28,6 @@ import {
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { stopIfRerun } from './reruns.ts';
-import { isReplacedTooLate } from './debounce.ts';
 
 /** Settles the request of a run that is part of the state, and has just been imported or changed. */
 export function settleRequest(state: CellState, changed: RunRecord, events: CellEvent[]): void {
@@ -87,9 +86,7 @@ function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): vo
     return endsDuplicates(other, run) || mutant(state.hooks, 'twins-end-each-other');
   });
   const cancel = cancelOf(state, run);
-  const replaced = others.find(
-    (other) => other.cancelCode === 'replaced' && !isReplacedTooLate(other, run),
-  );
+  const replaced = others.find((other) => other.cancelCode === 'replaced');
   const cause = cancel?.reason ?? (replaced && cancelledFor(replaced));
   if (cause !== undefined && isWanted(run)) {
     const isOwn = cancel !== undefined && hasId(state, run, cancel.runId);

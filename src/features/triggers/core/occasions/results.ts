@@ -118,7 +118,9 @@ export function resultOf(runs: readonly RunRecord[]): RunResult | undefined {
   if (runs.some(({ phase }) => phase === 'failed')) return 'failed';
   const cancelled = runs.filter(({ cancelCode }) => cancelCode !== 'duplicate');
   if (cancelled.length === 0) return undefined;
-  return cancelled.every(({ cancelCode }) => cancelCode === 'replaced') ? 'replaced' : 'cancelled';
+  return cancelled.every(({ cancelCode }) => ['replaced', 'debounced'].includes(cancelCode))
+    ? 'replaced'
+    : 'cancelled';
 }
 
 /** Records the results of the runs that finished before the log's level allowed it. */
