@@ -18,6 +18,9 @@ import type { Replica } from '../member/replica.ts';
 import type { Duty, Holds } from './duties/duty.ts';
 
 const RETIRE_EVERY_MS = 1000;
+/** Each pass ranks all finished runs, so with many of them the passes are further apart. */
+const PAUSE_MS_PER_RUN = 0.5;
+const PAUSE_MS_MAX = 5000;
 const RETIRED_PER_ENTRY = 1000;
 const WARN_EVERY_MS = 3_600_000;
 const CHECK_KEPT_EVERY_MS = 60_000;
@@ -61,7 +64,11 @@ export class Retirement implements Duty {
     const uncached = withExpiredResults(state, ageOf)
       .slice(0, RETIRED_PER_ENTRY)
       .map(({ number }) => number);
-    if (due.length + uncached.length === 0) return RETIRE_EVERY_MS;
+    const pauseMs = Math.max(
+      RETIRE_EVERY_MS,
+      Math.min(PAUSE_MS_MAX, PAUSE_MS_PER_RUN * state.finished.size),
+    );
+    if (due.length + uncached.length === 0) return pauseMs;
     const batch = due.slice(0, RETIRED_PER_ENTRY);
     const overrides = overridesIn(batch);
     if (overrides.length > 0) this.#warn(now, overrides);
@@ -75,7 +82,7 @@ export class Retirement implements Duty {
     const answer = yield* wait<unknown>((done) => this.#replica.propose(command, done));
     // The rest follows at the next tick, or runs could finish faster than they are removed.
     const hasMore = answer !== undefined && due.length > batch.length;
-    return hasMore ? 0 : RETIRE_EVERY_MS;
+    return hasMore ? 0 : pauseMs;
   }
 
   /** Reports the runs that a user believes to be deleted, although a keep has saved them. */
