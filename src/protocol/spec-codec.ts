@@ -45,6 +45,7 @@ import { SlicedReader } from './encoding/sliced-reader.ts';
 import { SlicedWriter } from './encoding/sliced-writer.ts';
 import { isTaskModule } from '../core/cell/spec/task-modules.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
+import { TaskSpecs } from './task-specs.ts';
 import { readValues, valuesFields } from './values-codec.ts';
 import { wireCbor, CborCursor } from './encoding/wire-cbor.ts';
 import { containsMarkBytes, hasLeadingMark } from '../core/lib/byte-order-mark.ts';
@@ -58,6 +59,8 @@ const REST_FIELDS_MAX = Object.keys(runRest.fields).length;
 export const capabilitiesCodec = codecOf(nodeCapabilities);
 
 const encodedSpecs = new WeakMap<RunSpec, Uint8Array>();
+const encodedTasks = new TaskSpecs();
+const decodedTasks = new TaskSpecs();
 
 /** Encoding one module costs 40 steps of the `Slice` work budget. */
 const MODULE_STEPS = 40;
@@ -105,7 +108,7 @@ export function encodedSpec(spec: RunSpec): EncodedSpec {
 }
 
 export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<undefined, Uint8Array> {
-  const known = encodedSpecs.get(spec);
+  const known = encodedSpecs.get(spec) ?? encodedTasks.encode(spec);
   if (known !== undefined) return known;
   const templates = new Map<string, number>();
   const table: unknown[] = [];
@@ -143,6 +146,7 @@ export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<unde
   for (const field of rest) writer.value(field);
   const bytes = yield* writer.bytes(slice);
   encodedSpecs.set(spec, bytes);
+  encodedTasks.remember(spec, bytes);
   return bytes;
 }
 
@@ -180,9 +184,20 @@ export function* decodeSpecInSlices(
 ): Generator<undefined, RunSpec> {
   const surplus: Surplus = { found: false };
   const reader = new SlicedReader(bytes, surplus);
-  const head = reader.fields(5);
-  const name = head.string();
-  const params = head.record((field) => field.json());
+  const first = reader.fields(2);
+  const name = first.string();
+  const params = first.record((field) => field.json());
+  // Check the CIDs of submitted files here. The reducer validates the other fields of a `FilesRef`,
+  // but it cannot parse CIDs.
+  for (const { cid } of submittedFiles(params).values())
+    if (readCid(cid) === undefined) throw invalid(`${JSON.stringify(cid)} is not a valid CID`);
+  const earlier = decodedTasks.withSameBytes(name, bytes, reader.position);
+  if (earlier !== undefined && !surplus.found && !containsMarkBytes(bytes)) {
+    const copy = { ...earlier, params };
+    encodedSpecs.set(copy, bytes);
+    return copy;
+  }
+  const head = reader.fields(3);
   const env = head.record((field) => field.string(VALUE_BYTES_MAX));
   const texts = head.record((field) => field.string(4 * VALUE_BYTES_MAX), 1024);
   const blobs = head.record((field) => readFilesRef(field.sub()), 1024);
@@ -203,16 +218,15 @@ export function* decodeSpecInSlices(
     modules,
     ...rest,
   };
-  // Check the CIDs of submitted files here. The reducer validates the other fields of a `FilesRef`,
-  // but it cannot parse CIDs.
-  for (const { cid } of submittedFiles(params).values())
-    if (readCid(cid) === undefined) throw invalid(`${JSON.stringify(cid)} is not a valid CID`);
   // Do not cache bytes with unknown fields from a later version. They do not match the decoded
   // specification and must not enter the log.
   if (surplus.found) return spec;
   // Nor do the bytes match if an older version has written a byte order mark only once.
   if (containsMarkBytes(bytes)) yield* encodeSpecInSlices(spec, slice);
-  else encodedSpecs.set(spec, bytes);
+  else {
+    encodedSpecs.set(spec, bytes);
+    decodedTasks.remember(spec, bytes);
+  }
   return spec;
 }
 

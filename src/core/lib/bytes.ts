@@ -2,7 +2,9 @@ import type { Slice } from './slice.ts';
 
 /** Whether two byte arrays have the same length and contents. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.byteLength === b.byteLength && a.every((byte, i) => byte === b[i]);
+  if (a.byteLength !== b.byteLength) return false;
+  for (let at = 0; at < a.byteLength; at++) if (a[at] !== b[at]) return false;
+  return true;
 }
 
 /** Copies byte arrays into one new array. */

@@ -26,6 +26,11 @@ export class SlicedReader {
     this.#remaining = this.#cursor.list();
   }
 
+  /** The offset of the next field. */
+  get position(): number {
+    return this.#cursor.position;
+  }
+
   /** Decodes the next `count` fields without yielding. */
   fields(count: number): Reader {
     if (this.#remaining < count)

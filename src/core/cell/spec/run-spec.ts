@@ -4,6 +4,7 @@
  * bounded, acyclic and unchanged by encoding.
  */
 import { requiredNodeName } from './builtin-tools.ts';
+import { isTaskModule } from './task-modules.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import { filesOfParam, inputsProblem } from './files/files.ts';
 import { foreachProblem, itemNameProblem, runsOnEveryNode } from './lists/foreach-spec.ts';
@@ -40,6 +41,8 @@ export interface SpecProblem {
 
 const moduleCheck = checkOf(moduleTemplate);
 const restCheck = checkOf(runRest);
+/** The length of the text of each valid module of a task, which many runs may share. */
+const checkedTasks = new WeakMap<ModuleSpec, number>();
 
 /** Tracks the totals of a run while its spec is checked. */
 class SpecCheck extends TextCheck {
@@ -115,12 +118,15 @@ class SpecCheck extends TextCheck {
     const checked = this.#checked;
     if (checked !== undefined && sharesTemplate(module, checked.module))
       return this.count(checked.length);
+    const length = checkedTasks.get(module);
+    if (length !== undefined) return this.count(length);
     const before = this.length;
     moduleCheck(module, this, ` of module ${module.name}`);
     const contradiction = contradictionIn(module);
     if (contradiction !== '')
       throw new Problem('PIPELINE_INVALID', `module ${module.name} ${contradiction}`);
     this.#checked = { module, length: this.length - before };
+    if (isTaskModule(module)) checkedTasks.set(module, this.#checked.length);
   }
 
   *needsOf({ name, needs }: ModuleSpec, index: number, slice: Slice): Generator<undefined, void> {
