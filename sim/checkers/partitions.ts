@@ -2,7 +2,8 @@
  * Checks execution during partitions.
  *
  * @invariant S42 One side of a partition starts no run that it yielded, and no exclusive module
- *   while the other side may have a leader.
+ *   while the other side may have a leader. A run that only a merge source had remains its own
+ *   while the merge target waits for it.
  * @invariant S43 An effectful module does not start again after its success was recorded by a cell
  *   that waited for no other.
  */
@@ -159,6 +160,7 @@ export class PartitionChecker implements Checker {
       if (replica?.cell !== id || !replica.mayPlan() || replica.state.closedFor !== '') continue;
       const copy = findRun(replica.state, runId);
       if (copy?.requestKey !== requestKey || !continues(copy)) continue;
+      if (!module.run.shared && this.#isLeftToSource(replica.state, copy, cell)) continue;
       // A successor that takes the runs over, by itself or on request, raises its generation.
       const isLeft = distance === 0 && copy.number === number && lineage.generation === generation;
       if (isLeft || isExclusive(module))
@@ -168,6 +170,16 @@ export class PartitionChecker implements Checker {
           confirmations.isContradicted() ? 'confirmed-off' : undefined,
         );
     }
+  }
+
+  /**
+   * Whether a merge target has a run only because `source` has sent it, and still waits for that
+   * cell. The source owns the run until it closes, and `#compareWithRecords` checks the target.
+   */
+  #isLeftToSource(target: CellState, { number, shared }: RunRecord, source: CellId): boolean {
+    const diverged = target.lineage.divergedCells.get(source);
+    const waits = shared && diverged?.yields === true && number > diverged.after;
+    return waits && this.#sent.has(`${target.cellId} ${source} ${number}`);
   }
 }
 

@@ -80,6 +80,12 @@ class Side extends TestCell {
     this.result(this.run, 0, fence, outcome);
   }
 
+  lead(): void {
+    this.open(this.node.name);
+    const replica = { ...this.node.replica, cell: this.id, mayPlan: () => true };
+    Object.defineProperty(this.node, 'replica', { value: replica });
+  }
+
   cancel(): void {
     this.apply({ type: 'cancel', run: this.run, reason: '' });
   }
@@ -221,10 +227,41 @@ test('S43: counts a repeat of a success that was recorded during a partition as 
 
 test('S42 reports a cell that stops tracking its still-active predecessor', () => {
   const { server, laptop, reports } = partition(true);
-  server.open('server');
-  const replica = { ...server.node.replica, cell: server.id, mayPlan: () => true };
-  Object.defineProperty(server.node, 'replica', { value: replica });
+  server.lead();
   laptop.state.lineage.divergedCells.clear();
+  laptop.execute();
+  reports.only('S42');
+});
+
+/** The run counts as the laptop's own, and the server waits for the laptop to finish a merge. */
+function interruptedMerge({ isSent = true } = {}): ReturnType<typeof partition> {
+  const sides = partition(true);
+  const { server, laptop } = sides;
+  server.lead();
+  const diverged = laptop.state.lineage.divergedCells.get(server.id)!;
+  server.state.lineage.divergedCells.set(laptop.id, { ...diverged, cell: laptop.id, yields: true });
+  Object.assign(laptop.state.runs.get(laptop.run)!, { shared: false });
+  const { runId } = Object.assign(server.state.runs.get(server.run)!, { shared: true });
+  const events = [{ type: 'runSubmitted', run: server.run, runId, at: 0 }] as const;
+  if (isSent) server.show({ type: 'adopt', cell: laptop.id }, { events });
+  return sides;
+}
+
+test('S42 lets a source continue its own run after an interrupted merge', () => {
+  const { laptop, reports } = interruptedMerge();
+  laptop.execute();
+  reports.none();
+});
+
+test('S42 reports a source that continues a run after its target has stopped waiting', () => {
+  const { server, laptop, reports } = interruptedMerge();
+  server.state.lineage.divergedCells.clear();
+  laptop.execute();
+  reports.only('S42');
+});
+
+test('S42 reports a source that continues a run that its target had before the merge', () => {
+  const { laptop, reports } = interruptedMerge({ isSent: false });
   laptop.execute();
   reports.only('S42');
 });
