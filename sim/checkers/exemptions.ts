@@ -31,6 +31,8 @@ export const exemptions = {
   S24: {
     'damaged-copy': 'A fault deleted or corrupted the copy, and its node may not have noticed.',
     'expired-copy': 'The retention of a copy that the node stored for another node has passed.',
+    'resent-holder':
+      'The report of a copy was checked before, and is applied again after its run has finished, when the copy may be evicted.',
     'reused-effect': 'The result of an effectful module is reused even if its files are lost.',
     'undetected-rot':
       'A bit flipped after the running process had hashed the file, and that hash is still recent.',

@@ -9,7 +9,8 @@
  * @invariant S24 A result's files are on as many synced disks as required. No module starts without
  *   its files and code. Large values and short logs survive packing, takeovers and merges.
  */
-import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   FilesRef,
@@ -27,12 +28,21 @@ import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { firstThatApplies } from '../exemptions.ts';
 import { Receivers } from './receivers.ts';
 
+interface Holding {
+  /** Whether the holder stores a copy for another node. Such copies may expire. */
+  readonly isCopy: boolean;
+  /** Whether the same report was checked before, and the run no longer prevents an eviction. */
+  readonly isOutdated?: boolean;
+}
+
 export class CopyChecker implements Checker {
   readonly #report: Report;
   readonly #receivers: Receivers;
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   /** Submitted specs by cell and run, kept here because a finished run drops its spec. */
   readonly #specs = new Map<string, RunSpec>();
+  /** The copies that `holders` commands have reported, each with the time of its report. */
+  readonly #reported = new Set<string>();
   /** Counts of committed results with files, and of results rejected for having too few copies. */
   committed = 0;
   sentBack = 0;
@@ -105,21 +115,7 @@ export class CopyChecker implements Checker {
           );
       }
     }
-    if (command?.type === 'holders') {
-      for (const { run, module, generation, node: holder, on } of command.items) {
-        const record = state.runs.get(run)?.modules[module];
-        if (!on || record?.generation !== generation || record.outcome?.files === undefined)
-          continue;
-        if (!this.#isReceived(state.runs.get(run), module))
-          this.#holds(
-            holder,
-            Object.values(record.outcome.files),
-            `module ${module} of run ${run}`,
-            true,
-          );
-        this.#unseen.get(`${cell} ${run}`)?.delete(module);
-      }
-    }
+    if (command?.type === 'holders') this.#holdersChanged(state, cell, command);
     for (const event of events) {
       if (event.type !== 'runFinal') continue;
       const key = `${cell} ${event.run}`;
@@ -133,6 +129,25 @@ export class CopyChecker implements Checker {
           );
       this.#unseen.delete(key);
       this.#specs.delete(key);
+    }
+  }
+
+  #holdersChanged(state: CellState, cell: CellId, { now, items }: CommandOf<'holders'>): void {
+    for (const { run: number, module, generation, node: holder, on } of items) {
+      const run = state.runs.get(number);
+      if (!on || run === undefined) continue;
+      const record = run.modules[module];
+      if (record?.generation !== generation || record.outcome?.files === undefined) continue;
+      const key = `${cell} ${now} ${number} ${module} ${generation} ${holder}`;
+      const isOutdated = this.#reported.has(key) && isRunFinal(run.phase);
+      this.#reported.add(key);
+      const name = `module ${module} of run ${number}`;
+      if (!this.#isReceived(run, module))
+        this.#holds(holder, Object.values(record.outcome.files), name, {
+          isCopy: true,
+          isOutdated,
+        });
+      this.#unseen.get(`${cell} ${number}`)?.delete(module);
     }
   }
 
@@ -189,14 +204,16 @@ export class CopyChecker implements Checker {
       );
     // The first holder is the node that ran the module.
     for (const [position, holder] of holders.entries())
-      this.#holds(holder, Object.values(outcome.files), name, position > 0);
+      this.#holds(holder, Object.values(outcome.files), name, { isCopy: position > 0 });
   }
 
-  /**
-   * Reports a violation if `holder` lacks any of these files.
-   * @param isCopy Whether the holder stores a copy for another node. Such copies may expire.
-   */
-  #holds(holder: NodeId, refs: readonly FilesRef[], name: string, isCopy: boolean): void {
+  /** Reports a violation if `holder` lacks any of these files. */
+  #holds(
+    holder: NodeId,
+    refs: readonly FilesRef[],
+    name: string,
+    { isCopy, isOutdated = false }: Holding,
+  ): void {
     const shelf = this.#nodeOf(holder)?.blobs;
     const lacking = refs.flatMap((ref) => (shelf === undefined ? ref.cid : lackingOf(shelf, ref)));
     for (const cid of lacking)
@@ -206,6 +223,7 @@ export class CopyChecker implements Checker {
         firstThatApplies({
           'damaged-copy': shelf?.harmed.has(cid) === true,
           'expired-copy': isCopy && shelf?.expired.has(cid) === true,
+          'resent-holder': isOutdated,
         }),
       );
   }

@@ -194,6 +194,26 @@ test('S24: a replica added after the result was recorded is also checked', () =>
   story.reports.only('S24');
 });
 
+test('S24: excuses an evicted replica only if its report is resent after the run has finished', () => {
+  for (const [phase, secondAt, isExcused] of [
+    ['cancelled', 1, true],
+    ['cancelled', 2, false],
+    ['running', 1, false],
+  ] as const) {
+    const story = new Story();
+    const record = { generation: 1, outcome: { files: { o: story.ref } } };
+    Object.assign(story.nodes[0]!.state.runs.get(5)!, { phase, modules: [record] });
+    const items = [{ run: 5, module: 0, generation: 1, node: nodeId('b'), on: true }];
+    story.has('b');
+    story.applied([], { command: { type: 'holders', now: 1, items } });
+    story.nodes[1]!.blobs.whole.delete(story.file.cid);
+    story.applied([], { command: { type: 'holders', now: secondAt, items } });
+    assert.deepEqual(story.reports.excused, isExcused ? ['S24/resent-holder'] : []);
+    if (isExcused) story.reports.none();
+    else story.reports.only('S24');
+  }
+});
+
 test('S24: reports a run that succeeds before its cached artifacts are confirmed to exist', () => {
   for (const [holder, phase, reusedFrom, bad] of [
     ['b', 'succeeded', 3, false],
