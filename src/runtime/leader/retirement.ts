@@ -18,9 +18,13 @@ import type { Replica } from '../member/replica.ts';
 import type { Duty, Holds } from './duties/duty.ts';
 
 const RETIRE_EVERY_MS = 1000;
-/** Each pass ranks all finished runs, so with many of them the passes are further apart. */
-const PAUSE_MS_PER_RUN = 0.5;
-const PAUSE_MS_MAX = 5000;
+/**
+ * Each pass ranks all finished runs. With this many, the next pass waits until `REST_MS` have passed
+ * or `REST_RUNS` more have finished.
+ */
+const MANY_RUNS = 5000;
+const REST_MS = 5000;
+const REST_RUNS = 250;
 const RETIRED_PER_ENTRY = 1000;
 const WARN_EVERY_MS = 3_600_000;
 const CHECK_KEPT_EVERY_MS = 60_000;
@@ -34,6 +38,7 @@ export class Retirement implements Duty {
   readonly #mayRetire: (run: RunRecord) => boolean;
   #warnAt = -Infinity;
   #checkKeptAt = 0;
+  #rest = { until: -Infinity, runsMax: 0 };
   /** The kept runs whose deletion has been reported. */
   readonly #reported = new WeakSet<RunRecord>();
 
@@ -57,6 +62,7 @@ export class Retirement implements Duty {
   *tick(now: number): Flow<number> {
     this.#warnOfDeleted(now);
     const { state, ages } = this.#replica;
+    if (now < this.#rest.until && state.finished.size < this.#rest.runsMax) return RETIRE_EVERY_MS;
     const ageOf = (finishedAt: number): number => ages.of(finishedAt);
     const due = retirable(state, ageOf, this.#pendingBytes()).filter(({ run }) =>
       this.#mayRetire(run),
@@ -64,11 +70,7 @@ export class Retirement implements Duty {
     const uncached = withExpiredResults(state, ageOf)
       .slice(0, RETIRED_PER_ENTRY)
       .map(({ number }) => number);
-    const pauseMs = Math.max(
-      RETIRE_EVERY_MS,
-      Math.min(PAUSE_MS_MAX, PAUSE_MS_PER_RUN * state.finished.size),
-    );
-    if (due.length + uncached.length === 0) return pauseMs;
+    if (due.length + uncached.length === 0) return this.#beginRest(now);
     const batch = due.slice(0, RETIRED_PER_ENTRY);
     const overrides = overridesIn(batch);
     if (overrides.length > 0) this.#warn(now, overrides);
@@ -80,9 +82,16 @@ export class Retirement implements Duty {
     };
     const command = { type: 'retire', now: this.#replica.stamp(), ...fields } as const;
     const answer = yield* wait<unknown>((done) => this.#replica.propose(command, done));
-    // The rest follows at the next tick, or runs could finish faster than they are removed.
-    const hasMore = answer !== undefined && due.length > batch.length;
-    return hasMore ? 0 : pauseMs;
+    if (answer === undefined) return RETIRE_EVERY_MS;
+    // The others follow at the next tick, or runs could finish faster than they are removed.
+    return due.length > batch.length ? 0 : this.#beginRest(now);
+  }
+
+  /** Returns the time until the next tick. */
+  #beginRest(now: number): number {
+    const { size } = this.#replica.state.finished;
+    if (size >= MANY_RUNS) this.#rest = { until: now + REST_MS, runsMax: size + REST_RUNS };
+    return RETIRE_EVERY_MS;
   }
 
   /** Reports the runs that a user believes to be deleted, although a keep has saved them. */

@@ -294,7 +294,7 @@ export class UntrackedCopies {
     const hasFiles = (node: NodeId): boolean =>
       wanted.isOfTask === true &&
       wanted.refs.every((ref) => requests.recentKeepers(ref).includes(node));
-    if (state().sessionOfNode.keys().every(hasFiles)) return;
+    if ([...state().sessionOfNode.keys()].every(hasFiles)) return;
     const nodes = this.#nodesFor(wanted).filter((node) => !hasFiles(node));
     for (const node of nodes) {
       const end = (isWhole: boolean): void => {
