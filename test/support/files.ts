@@ -8,6 +8,8 @@ const TIMED = [
   'test/architecture/lint.test.ts',
   'test/build/',
   'test/cli/',
+  'test/tasks/child-jobs.',
+  'test/tasks/client/concurrent-calls.',
   'test/tasks/client/connect.',
   'test/differential/',
   'test/docker/',

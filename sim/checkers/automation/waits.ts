@@ -21,7 +21,7 @@ import {
 import { ancestorsOf, waitsOf } from '../../../src/core/cell/waits/status.ts';
 import type { CellId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
-import { yieldProblem } from '../../../src/core/cell/state/lineage/remote-executions.ts';
+import { triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 
 export class WaitChecker implements Checker {
   readonly #report: Report;
@@ -85,9 +85,15 @@ export class WaitChecker implements Checker {
     if (type !== 'answer' && (type !== 'waits' || needsAnswer || state.now < from + dueMs))
       this.#report('S75', `${name} ${phase} without an answer and before its time`);
     const others = [...state.lineage.divergedCells.values()];
-    const isLeft = isDelay
-      ? yieldProblem(state, run) !== ''
-      : others.some(({ exclusive }) => exclusive);
+    const isLeft = others.some(({ exclusive, yields, after, imports }) => {
+      if (!isDelay) return exclusive;
+      if (!yields || run.number <= after) return false;
+      return (
+        imports === undefined ||
+        imports.runs.has(run.number) ||
+        imports.triggers.has(triggerIdOf(run))
+      );
+    });
     if (run.shared && isLeft)
       this.#report('S77', `${name} ${phase} although another cell may be answering it`);
     if (isRejected(module)) this.#rejected.add(`${state.cellId} ${name}`);

@@ -40,7 +40,7 @@ import { progressOf } from '../../../src/features/triggers/core/occasions/progre
 import { encodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { succeeded } from '../../core/cell/support/cells.ts';
 import { CELL, entry } from './fakes.ts';
-import { jobsFailover } from '../../../sim/scenarios/scheduling/job-options.ts';
+import { jobsFailover } from '../../../sim/scenarios/scheduling/jobs-failover.ts';
 
 const ONE_NODE: StageSetup = { nodes: 1 };
 
