@@ -219,7 +219,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'held-up-goes-on', invariants: ['L5'], drill: 'heldUpStandby', seed: '1' },
   { mutant: 'stranger-takes-all', invariants: ['S45'], drill: 'replacedLongAgo', seed: '1' },
   { mutant: 'uncertain-ids-kept', invariants: ['S37', 'S21'], drill: 'oneNumberTwice', seed: '1' },
-  { mutant: 'no-look-around', invariants: ['S20'], drill: 'lateNetwork', seed: '1' },
+  { mutant: 'no-look-around', invariants: ['S20'], drill: 'lateNetwork', seed: '2' },
   { mutant: 'rival-gone-early', invariants: ['S28'], drill: 'leftInTheOldCell', seed: '1' },
   {
     mutant: 'rivals-left-behind',

@@ -691,15 +691,15 @@ export const policyMutants = [
     breaks:
       'One failed execution of a hedged module ends the attempt, although the other is still running.',
   },
+] as const;
+
+/** The mutants of triggers. See src/features/triggers/DESIGN.md. */
+export const triggerMutants = [
   {
     name: 'final-failure-retried',
     rule: 'claims: retries',
     breaks: 'A failure that a task has reported as final is retried.',
   },
-] as const;
-
-/** The mutants of triggers. See src/features/triggers/DESIGN.md. */
-export const triggerMutants = [
   {
     name: 'withdrawn-time-runs',
     rule: 'triggers',

@@ -1,16 +1,48 @@
 /** The route that starts many runs of one compiled task. */
 import * as z from 'zod';
+import { anyRequires } from '../../core/cell/spec/matching.ts';
+import { TASK_EXPORT } from '../../core/cell/spec/task-modules.ts';
 import { jobFields } from '../../pipeline/jobs/job-fields.ts';
 import { withJobOptions } from '../../pipeline/jobs/with-job-options.ts';
 import { callerOf } from '../auth/guard.ts';
 import { operation } from '../server/operation.ts';
-import { runSpecSchema } from '../server/schemas.ts';
+import { CID_EXAMPLE, runSpecSchema } from '../server/schemas.ts';
 import {
   BATCH_DESCRIPTION,
   batchAnswerSchema,
   jobsSchema,
   startJobs,
 } from '../submissions/job-batch.ts';
+
+const example = {
+  spec: {
+    name: 'mail',
+    params: {},
+    env: {},
+    bundles: {
+      [CID_EXAMPLE]: { kind: 'file', cid: CID_EXAMPLE, size: 40_000, name: 'jobs.ts', count: 1 },
+    },
+    modules: [
+      {
+        name: 'mail',
+        needs: [],
+        action: {
+          type: 'bundle',
+          bundle: CID_EXAMPLE,
+          export: TASK_EXPORT,
+          sourceName: './jobs.ts',
+        },
+        env: { _SKEIN_TASK: 'mail' },
+        requires: anyRequires,
+        timeoutMs: 60_000,
+        retry: { attempts: 1, backoffMs: 5000, factor: 2, jitter: true, capMs: 300_000 },
+        effectful: false,
+        durationMs: 0,
+      },
+    ],
+  },
+  jobs: [{ requestKey: 'welcome-7', params: { input: '7' } }],
+};
 
 export const batchOperations = [
   operation('POST /api/v1/runs:batch', {
@@ -20,7 +52,7 @@ export const batchOperations = [
     isAudited: false,
     description: BATCH_DESCRIPTION,
     isWrite: true,
-    body: z.strictObject({ spec: runSpecSchema, jobs: jobsSchema }),
+    body: z.strictObject({ spec: runSpecSchema, jobs: jobsSchema }).meta({ examples: [example] }),
     answer: batchAnswerSchema,
     status: 202,
     hasOwnRoute: true,
