@@ -3,7 +3,7 @@
  * from that run's record, and never from the task's process.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../../errors.ts';
 import { actorOf } from '../../../http/auth/authenticator.ts';
 import { mayCall, type Identity } from '../../../http/auth/roles.ts';
