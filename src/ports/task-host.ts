@@ -9,7 +9,7 @@ export const TASK_HOST = Symbol.for('skein.taskHost');
 export interface TaskHost {
   /** Forbids a retry if the call now fails. */
   markFinal(): void;
-  /** Starts a job with the rights of whoever started the calling run. */
+  /** Starts a job with the rights of the calling run's submitter. */
   startJob(job: ChildJob): Promise<ChildJobReply>;
 }
 

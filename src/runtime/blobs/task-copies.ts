@@ -18,7 +18,7 @@ import { run } from '../flow.ts';
 import type { CopyRequests } from './copy-requests.ts';
 import { copyToAny } from './copy-to-any.ts';
 
-/** A submission that has waited this long is told to come again, before its client times out. */
+/** A submission that has waited this long gets a retryable error, before its client times out. */
 export const TASK_COPY_WAIT_MS = 15_000;
 
 export interface TaskCopiesInit {

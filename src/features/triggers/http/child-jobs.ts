@@ -1,5 +1,5 @@
 /**
- * Starts a job for a task, as if whoever started the task's run had called the API. The rights come
+ * Starts a job for a task, as if the submitter of the task's run had called the API. The rights come
  * from that run's record, and never from the task's process.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
