@@ -13,7 +13,7 @@ const PROGRAM = 'src/web/main.tsx';
  * Longer files are stored only in compressed form. The uncompressed simulator would be half of the
  * total, and no browser requests it.
  */
-const PLAIN_LENGTH_MAX = 20_000;
+const PLAIN_LENGTH_MAX = 16_000;
 
 /**
  * Makes every lazily loaded chunk import the main program. esbuild then emits the whole first page
