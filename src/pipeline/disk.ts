@@ -16,10 +16,15 @@ export interface Boundary {
   readonly tsconfigs: readonly string[];
 }
 
-const boundaries = new AsyncLocalStorage<Boundary>();
+const boundaries = new AsyncLocalStorage<Boundary | undefined>();
 
 export function confinedTo<T>(boundary: Boundary, compile: () => Promise<T>): Promise<T> {
   return boundaries.run(boundary, compile);
+}
+
+/** Starts something that outlives the current compilation, and must not inherit its boundary. */
+export function unconfined<T>(start: () => T): T {
+  return boundaries.run(undefined, start);
 }
 
 /** Returns undefined unless a node is compiling a commit. */

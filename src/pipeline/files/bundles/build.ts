@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { BuildFailure, BuildOptions, Message, Metafile, Plugin } from 'esbuild';
 import { firstLines } from '../../../core/text/list.ts';
 import { errorMessage, SkeinError } from '../../../errors.ts';
-import { readFile } from '../../disk.ts';
+import { currentBoundary, readFile, unconfined } from '../../disk.ts';
 import { decodeText } from '../../text/decode-text.ts';
 import { boundaryPlugins, confinedFailure } from './confined-bundler.ts';
 import { SkeinStub } from './skein-stub.ts';
@@ -48,7 +48,9 @@ async function runBundler(
   options: BuildOptions,
   stub: Plugin,
 ): Promise<Built & { readonly warnings: readonly Message[] }> {
-  const { build } = await import('esbuild');
+  const { build, transform } = await import('esbuild');
+  // The plugin callbacks of every later build inherit the context that starts the bundler's process.
+  if (currentBoundary() !== undefined) await unconfined(() => transform(''));
   const { outputFiles, metafile, warnings } = await build({
     entryPoints: options.stdin === undefined ? [file] : [],
     bundle: true,

@@ -21,7 +21,7 @@ export function boundaryPlugins(): Plugin[] {
   };
   const setup: Plugin['setup'] = (bundler) =>
     bundler.onLoad({ filter: /.*/, namespace: 'file' }, ({ path: file }) =>
-      // The callback has the context of the thread's first build.
+      // A plugin callback does not inherit the boundary of its build.
       confinedTo(boundary, () => check(file)).catch((error: unknown) => ({
         errors: [{ text: errorMessage(error) }],
       })),

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
+import { stop } from 'esbuild';
 import { anyRequires, lacking, requirementOf } from '../../../../src/core/cell/spec/matching.ts';
 import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
@@ -249,4 +250,18 @@ test('the packages of tasks are sent, but a workspace package that defines tasks
   });
   const { modules } = await compile(['steps.ts#runSkeinTask']);
   assert.deepEqual(modules[0]!.npmPackages?.names, ['towns']);
+});
+
+test('compiling a followed repository does not confine later compilations [full]', async (t) => {
+  // The confined compilation must be the one that starts the bundler's process.
+  await stop();
+  const followed = project(t, TOWNS);
+  const root = fs.realpathSync(followed.directory);
+  await confinedTo({ root, pointers: new Set(), tsconfigs: [] }, () => followed.compile());
+  const { compile, call } = project(t, {
+    ...TOWNS,
+    'node_modules/towns/index.js': `require('../roads/index.js'); ${TOWNS['node_modules/towns/index.js']}`,
+    'node_modules/roads/index.js': '',
+  });
+  assert.deepEqual(await call(await compile()), { town: 'Lindau' });
 });
