@@ -31,6 +31,8 @@ export class NodeImports {
   readonly #resolved = new Map<string, Import>();
   /** The imports of each file that has been read, by `importKey`. */
   readonly #imports = new Map<string, Map<string, NodeImport>>();
+  /** Searches run one at a time, because a file that is being read has only some of its imports. */
+  #lastSearch: Promise<unknown> = Promise.resolve();
 
   constructor(graph: ImportGraph) {
     this.#graph = graph;
@@ -55,7 +57,13 @@ export class NodeImports {
   }
 
   /** Returns the imports of these files and of all that they reach, short of the function's file. */
-  async reachedFrom(files: readonly string[]): Promise<NodeImport[]> {
+  reachedFrom(files: readonly string[]): Promise<NodeImport[]> {
+    const search = this.#lastSearch.then(() => this.#search(files));
+    this.#lastSearch = search;
+    return search;
+  }
+
+  async #search(files: readonly string[]): Promise<NodeImport[]> {
     for (;;) {
       const reached = new Set(files);
       const imports: NodeImport[] = [];
