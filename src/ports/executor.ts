@@ -65,6 +65,8 @@ export interface Execution {
   readonly env: Readonly<Record<string, string>>;
   /** Whether to keep the working directory if the module fails. */
   readonly keepFailed?: boolean;
+  /** Whether the run streams, so that the node's disk is expected to be nearly full. */
+  readonly streams?: boolean;
   /** Whether the run replaces cached results, so that no process of an earlier run may serve it. */
   readonly replacesResults?: boolean;
   /** For an item of `skein exec` on a share: whether it is certain that no node has run it yet. */

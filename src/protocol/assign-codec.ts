@@ -94,14 +94,17 @@ export interface AssignItem {
   readonly isFirstExecution?: true;
   /** For a publisher in a run that streams, what it does with each of its `inputs`, from level 9 on. */
   readonly round?: Round;
+  /** Set for the other modules of a run that streams, from level 9 on. */
+  readonly streams?: true;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
   const needs = item.needs.map((values) => valuesFields(values));
   // An older node discards a publisher's fields if the fields of a row follow them.
   assert(
-    item.submittedAt === undefined || (item.booleanColumns ?? item.isFirstExecution) === undefined,
-    'a publisher must not be an item of a foreach',
+    item.submittedAt === undefined ||
+      (item.booleanColumns ?? item.isFirstExecution ?? item.streams) === undefined,
+    'a publisher must not have the fields of other modules',
   );
   const fields: unknown[] = [
     item.run,
@@ -125,7 +128,7 @@ export function assignFields(item: AssignItem): unknown[] {
 function withTrailingFields(fields: unknown[], claim: AssignItem): unknown[] {
   const { needEnds, memory, idempotencyKey, secrets, reusablePackages, submitter, needsKey } =
     claim;
-  const { submittedAt, inputItems, booleanColumns, isFirstExecution = false } = claim;
+  const { submittedAt, inputItems, booleanColumns, isFirstExecution = false, streams = false } = claim;
   const source = claim.item?.source.type === 'value' ? claim.item.source : undefined;
   const written = source?.written ?? null;
   return new TrailingFields(fields)
@@ -143,6 +146,7 @@ function withTrailingFields(fields: unknown[], claim: AssignItem): unknown[] {
     .row(booleanColumns !== undefined, booleanColumns ?? [])
     .row(isFirstExecution, isFirstExecution)
     .row(claim.round !== undefined, claim.round ? roundFields(claim.round) : null)
+    .row(streams, streams)
     .cut();
 }
 
@@ -212,6 +216,7 @@ export function readAssign(r: Reader): AssignItem {
   const booleanColumns = r.remaining === 0 ? undefined : readNames(r.sub());
   const isFirstExecution = r.remaining > 0 && r.boolean();
   const round = r.remaining === 0 ? null : r.maybe(readRound);
+  const streams = r.remaining > 0 && r.boolean();
   const hasLaterField = booleanColumns !== undefined && round === null;
   // A time of 0 only fills the place before a later field.
   const isPublisher = submittedAt !== undefined && (submittedAt !== 0 || !hasLaterField);
@@ -229,6 +234,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(booleanColumns !== undefined && booleanColumns.length > 0 && { booleanColumns }),
     ...(isFirstExecution && { isFirstExecution }),
     ...(round && { round }),
+    ...(streams && { streams }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

@@ -168,6 +168,7 @@ export class SupervisedExecutions {
         ...request.head,
         ...headOf(execution.spec),
         wholeTimeoutMs: execution.wholeTimeoutMs,
+        ...(execution.streams === true && { streams: true }),
         ...(active.outputs === undefined ? {} : { outputs: active.outputs }),
         ...(execution.keepFailed === true && {
           keepAs: keptName(execution.runId, execution.spec.name, execution.module),

@@ -78,6 +78,8 @@ export interface JobHead {
   readonly graceMs?: number;
   readonly exclusive: boolean;
   readonly effectful: boolean;
+  /** See `Execution.streams`. */
+  readonly streams?: boolean;
   /** The reserved CPU slots. It is set only if limits are enforced. */
   readonly cpu?: number;
   /** The reserved bytes, or 0 for none. It is set only if limits are enforced. */

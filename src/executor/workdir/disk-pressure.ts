@@ -59,20 +59,17 @@ export class DiskPressure {
   /**
    * Describes the shortage if a disk was nearly full at any sample after `since`, or returns ''.
    * @param since A time from `performance.now`.
-   * @param printed The end of the failed command's output.
    */
-  shortageSince(since: number, printed = ''): string {
+  shortageSince(since: number): string {
     this.sample();
-    if (this.#shortAt >= since) return this.#said;
-    return reportsNoSpace(printed) ? this.#shortageBetweenSamples() : '';
+    return this.#shortAt >= since ? this.#said : '';
   }
 
   /**
-   * A streaming run frees space so often that the disk may be full only between two samples. That
-   * is plausible if its free space has moved by more than was left. Otherwise the command has
-   * filled some other disk.
+   * Describes a shortage that may have come and gone between two samples, or returns ''. This is a
+   * guess: the free space has recently moved by more than was left.
    */
-  #shortageBetweenSamples(): string {
+  suspectedShortage(): string {
     const recent = this.#samples.filter(({ at }) => performance.now() - at <= SAMPLE_AGE_MS_MAX);
     const sorted = recent.toSorted((a, b) => a.free - b.free);
     const [least] = sorted;

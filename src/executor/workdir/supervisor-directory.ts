@@ -54,14 +54,9 @@ export class SupervisorDirectory {
  * Describes any node condition that may explain an execution's failure, such as a full disk, or
  * returns ''.
  * @param made The time that `folder.ensure` returned when the execution started.
- * @param printed The end of the execution's output.
  */
-export function nodeConditionSince(
-  folder: SupervisorDirectory,
-  made: number,
-  printed = '',
-): string {
+export function nodeConditionSince(folder: SupervisorDirectory, made: number): string {
   return folder.lostSince(made)
     ? "the node's work directory was deleted while the module was running"
-    : folder.diskPressure.shortageSince(made, printed);
+    : folder.diskPressure.shortageSince(made);
 }

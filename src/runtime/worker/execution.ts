@@ -90,6 +90,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     }),
     ...(item.reusablePackages && { reusablePackages: item.reusablePackages }),
     ...(spec.keepFailed === true && { keepFailed: true }),
+    ...(item.streams && { streams: true }),
     ...((spec.noCache === true || spec.repeats !== undefined) && { replacesResults: true }),
     needs,
     ...(template.action.type === 'python' &&

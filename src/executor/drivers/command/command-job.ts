@@ -513,10 +513,11 @@ export class CommandJob implements Job {
   }
 
   #report(process: CommandProcess | undefined, verdict: Verdict): void {
-    const { values, taken } = verdict;
+    const { values, taken, remark } = verdict;
     const { code, message } = (OOM_SYMPTOMS.has(verdict.code) && this.#memoryFailure) || verdict;
     const began = process !== undefined && process.exit.error === undefined;
     if (began && !code.startsWith('NODE_')) this.#reportSummary(process);
+    if (remark !== undefined) this.#tools.onRemark(this.id, { remark });
     // A requeue with a tail counts against the module, which has not even started here.
     const isBlameless = process === undefined && code === 'NODE_EXHAUSTED' && this.#hasCompanions;
     const head: EndHead = {

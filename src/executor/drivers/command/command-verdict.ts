@@ -17,6 +17,8 @@ import { hasBomBeforeShebang, isExecFailure, whyMisread, whyNotExecuted } from '
 import { readOutput } from '../../workdir/output-file.ts';
 import { stringify } from '../../../core/lib/values/output-values.ts';
 
+const INCOMPLETE = 'the command reported a lack of space, so its files may be incomplete';
+
 export interface Verdict {
   /** The error code, or '' on success. */
   readonly code: ErrorCode | '';
@@ -24,6 +26,8 @@ export interface Verdict {
   /** The output values as JSON text. */
   readonly values?: string;
   readonly taken?: readonly StagedFile[];
+  /** A warning about a successful command. */
+  readonly remark?: string;
 }
 
 /** The facts about an exited command from which its result is determined. */
@@ -112,14 +116,11 @@ async function success(command: EndedCommand): Promise<Verdict> {
   const values = stringify(read.values);
   if (!files.hasAfterExit) return { code: '', message: '', values };
   // ffmpeg exits with 0 if the disk fills while it writes the end of a file.
-  if (reportsNoSpace(command.printed()) && lackOf(command) !== '')
-    return failure(
-      command,
-      'MODULE_OUTPUT',
-      'the command reported a lack of space, so its files may be incomplete',
-    );
+  const isDoubtful = command.head.outputs.length > 0 && reportsNoSpace(command.printed());
+  if (isDoubtful && lackOf(command) !== '') return failure(command, 'MODULE_OUTPUT', INCOMPLETE);
+  const warning = isDoubtful && suspicionOf(command) !== '' && { remark: INCOMPLETE };
   try {
-    return { code: '', message: '', values, taken: await files.afterSuccess() };
+    return { code: '', message: '', values, taken: await files.afterSuccess(), ...warning };
   } catch (error) {
     return afterExitFailure(error);
   }
@@ -138,8 +139,18 @@ function failure(command: Circumstances, code: ErrorCode, cause: string): Verdic
   return { code, message };
 }
 
-function lackOf({ tools, madeAt, printed }: Circumstances): string {
-  return nodeConditionSince(tools.root, madeAt, printed?.());
+/**
+ * A streaming run keeps the disk nearly full and frees space many times a second, so the samples
+ * miss some shortages. Its commands are taken at their word. Any other command needs a sample.
+ */
+function lackOf(command: Circumstances): string {
+  const { tools, madeAt, head } = command;
+  const measured = nodeConditionSince(tools.root, madeAt);
+  return measured === '' && head.streams === true ? suspicionOf(command) : measured;
+}
+
+function suspicionOf({ tools, printed }: Circumstances): string {
+  return reportsNoSpace(printed?.() ?? '') ? tools.root.diskPressure.suspectedShortage() : '';
 }
 
 /** Explains the exit codes that have a special meaning in shells. */

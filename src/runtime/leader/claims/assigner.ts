@@ -140,7 +140,12 @@ export class Assigner {
     const claim = assignItemOf(state, module, fence, origin, session.shortage !== undefined);
     const isFirst =
       supports(level, 'firstExecutions') && this.#init.isFirstExecution?.(module) === true;
-    const whole = withItemText(isFirst ? { ...claim, isFirstExecution: true } : claim);
+    const streams = run.streams && claim.submittedAt === undefined && supports(level, 'streams');
+    const whole = withItemText({
+      ...claim,
+      ...(isFirst && { isFirstExecution: true }),
+      ...(streams && { streams }),
+    });
     this.#pacer.count(whole.item?.text?.length ?? 0);
     if (!supports(level, 'booleanColumns') && testsBooleanCell(module, whole))
       return this.#init.refused(whole, MISREADS_BOOLEANS);

@@ -11,23 +11,57 @@ import { DiskPressure } from '../../../../src/executor/workdir/disk-pressure.ts'
 
 const NO_SPACE = 'Error writing trailer of a.mp4: No space left on device';
 
-for (const [title, free, expected] of [
-  ['requeues a command that exits with 0 after it has filled the disk', 0, 'NODE_EXHAUSTED'],
-  ['accepts a command that only prints the text of that error', 500, ''],
-] as const)
+/** The free space of a disk of 1,000 bytes at each sample. */
+const [FULL, BUSY, STEADY] = [
+  [500, 10, 500],
+  [500, 100, 300],
+  [120, 100, 110],
+];
+
+const cases = [
+  ['requeues a success that has filled the disk', { samples: FULL }, 'NODE_EXHAUSTED'],
+  ['accepts such a command if it has no files', { samples: FULL, outputs: [] }, 'accepted'],
+  ['accepts a command that only prints the text of that error', { samples: STEADY }, 'accepted'],
+  ['only warns if no sample shows a full disk', { samples: BUSY }, 'warned'],
+  ['does not repeat a failure without such a sample', { samples: BUSY, code: 1 }, 'MODULE_EXIT'],
+  [
+    'requeues an item of a stream whose disk has filled between two samples',
+    { samples: BUSY, streams: true },
+    'NODE_EXHAUSTED',
+  ],
+  [
+    'does not blame the busy disk of a stream for another error',
+    { samples: BUSY, streams: true, code: 1, printed: 'Invalid data' },
+    'MODULE_EXIT',
+  ],
+  [
+    'does not blame the steady disk of a stream when a share is full',
+    { samples: STEADY, streams: true, code: 1 },
+    'MODULE_EXIT',
+  ],
+] as const;
+
+for (const [title, given, expected] of cases)
   test(title, async (t) => {
+    const usual = { code: 0, streams: false, outputs: ['a.mp4'], printed: NO_SPACE };
+    const { samples, code, streams, outputs, printed } = { ...usual, ...given };
     const directory = mkdtempSync(join(tmpdir(), 'skein-verdict-'));
     t.after(() => rmSync(directory, { recursive: true }));
     const output = join(directory, 'output');
     writeFileSync(output, '');
+    let free = 0;
     const diskPressure = new DiskPressure(directory, () => ({ free, total: 1000 }));
+    for (free of samples) diskPressure.sample();
+    const collect = { afterSuccess: () => [], afterFailure: () => [] };
     const command = {
-      exit: { code: 0, signal: null },
-      head: { effectful: false },
-      files: { output, verify: () => undefined, hasAfterExit: true, afterSuccess: () => [] },
-      printed: () => NO_SPACE,
+      exit: { code, signal: null },
+      memory: { oomKilled: false },
+      head: { effectful: false, streams, outputs },
+      files: { output, work: directory, verify: () => undefined, hasAfterExit: true, ...collect },
+      printed: () => printed,
       madeAt: 0,
       tools: { root: { diskPressure, lostSince: () => false } },
     };
-    assert.equal((await verdictOn(command as unknown as EndedCommand)).code, expected);
+    const verdict = await verdictOn(command as unknown as EndedCommand);
+    assert.equal(verdict.code || (verdict.remark === undefined ? 'accepted' : 'warned'), expected);
   });
