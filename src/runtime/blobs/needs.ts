@@ -289,8 +289,8 @@ class NeedsIndex {
 
   /** Lets the next run take the space of a run that has stopped before anyone received its results. */
   #abandonmentOf({ phase, streams, spec, submittedAt, finishedAt }: RunRecord): Spent | undefined {
-    // `skein exec --resume` cancels such a run before it collects the last results.
-    if (streams && spec.delivers === true) return undefined;
+    // `skein exec` cancels its run before it collects the last results.
+    if (spec.delivers === true) return undefined;
     // The client of any other failed run may still be downloading.
     const isAbandoned = phase === 'cancelled' || (phase === 'failed' && streams);
     if (!isAbandoned || submittedAt <= lastDivergence(this.#state)) return undefined;
