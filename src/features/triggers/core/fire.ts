@@ -312,9 +312,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const isJob =
     kind === 'manual' && overlap === 'allow' && !build && supports(state.level, 'jobBacklog');
   if (isJob && state.runs.size - state.finished.size >= JOB_BACKLOG_MAX)
-    return skip(state, command, 'refused', {
-      detail: `the cluster has ${JOB_BACKLOG_MAX} unfinished runs; try again when some have finished`,
-    });
+    return skip(state, command, 'full', { detail: String(JOB_BACKLOG_MAX) });
   const live = isAlone || isJob ? [] : liveRunsOf(state, row.id);
   const earlier = live.find((run) => overlaps(command, run) && !isInTransit(state, run.number));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))

@@ -19,6 +19,7 @@ import { repositoryView } from '../../repositories/runtime/views.ts';
 import { problemView } from './problem-views.ts';
 import { watchView } from './watch-queries.ts';
 import { hasOtherFiles } from './other-files.ts';
+import { JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
 
 /**
  * Says why an occasion started no run.
@@ -37,7 +38,9 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
     case 'duplicate':
       return 'left to an equal trigger with the same name';
     case 'full':
-      return `the trigger had reached its limit of ${detail} unfinished runs`;
+      return detail === String(JOB_BACKLOG_MAX)
+        ? `the cluster had ${detail} unfinished runs; try again when some have finished`
+        : `the trigger had reached its limit of ${detail} unfinished runs`;
     case 'refused':
       return `the run was refused: ${detail}`;
     case 'fetching':

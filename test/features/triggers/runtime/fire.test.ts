@@ -84,7 +84,7 @@ test('a backlog of jobs leaves capacity for other occasions [full]', () => {
   clock.put({});
   for (let at = 1; at < JOB_BACKLOG_MAX; at++) clock.cell.submit([module('a')]);
   runOf(clock, clock.fire('last', { kind: 'manual' }));
-  assert.equal(reasonOf(clock.fire('more', { kind: 'manual' })), 'refused');
+  assert.equal(reasonOf(clock.fire('more', { kind: 'manual' })), 'full');
   runOf(clock, clock.fire('delivery'));
 });
 
