@@ -1,5 +1,6 @@
 /** The `trigger` of a client that is used inside a task, on a node or in `runLocally`. */
 import { hash } from 'node:crypto';
+import { childJobKey } from '../../core/lib/child-job-key.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { CHILD_JOBS_AT_ONCE_MAX, type ChildJob } from '../../ports/task-host.ts';
 import { DebounceOrder } from '../client/debounce-order.ts';
@@ -61,7 +62,7 @@ export class ChildJobs {
       JSON.stringify([this.#parentKey, trigger, text, ownKey, debounce, mutex]),
     );
     const equal = getOrCreate(this.#equalCalls, digest, () => ({ count: 0, failed: [] }));
-    const key = ownKey ?? equal.failed.pop() ?? `job-${digest.slice(0, 32)}-${equal.count++}`;
+    const key = ownKey ?? equal.failed.pop() ?? childJobKey(digest, equal.count++);
     const request = this.#order.send(trigger, debounce, () =>
       this.#permits.run(() => this.#send({ trigger, key, body }, text, copy)),
     );

@@ -3,6 +3,7 @@
  * its client may still retry. The others are ordered by their own timestamps, so a key from a fast
  * clock stays too: advancing the horizon that far would lock out other clients.
  */
+import { isChildJobKey } from '../../../lib/child-job-key.ts';
 import { uuidV7Time } from '../../../lib/uuid-v7.ts';
 import { supports } from '../../spec/level.ts';
 import { RECENT_KEYS_KEPT, REQUEST_KEYS_KEPT, REQUEST_KEYS_MAX } from '../../spec/limits.ts';
@@ -14,11 +15,12 @@ type KeyAndEntry = readonly [key: string, entry: RequestEntry];
 /** Whether a trigger was run under a generated key. Its request key has only a digest of that. */
 export function hasGeneratedOccasion({ level }: CellState, run: RunRecord): boolean {
   const { trigger, occasion } = run.spec;
+  const key = occasion?.id ?? '';
   return (
     supports(level, 'ownKeysLast') &&
     trigger?.kind === 'manual' &&
     isFired(run) &&
-    uuidV7Time(occasion?.id ?? '') !== undefined
+    (uuidV7Time(key) !== undefined || isChildJobKey(key))
   );
 }
 
