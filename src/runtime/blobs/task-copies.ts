@@ -21,6 +21,9 @@ import { copyToAny } from './copy-to-any.ts';
 /** A submission that has waited this long gets a retryable error, before its client times out. */
 export const TASK_COPY_WAIT_MS = 15_000;
 
+/** A node that has failed to take a copy is asked last for this long. */
+export const FAILED_NODE_BACKOFF_MS = 60_000;
+
 export interface TaskCopiesInit {
   readonly context: NodeContext;
   readonly requests: Pick<CopyRequests, 'ask' | 'recentKeepers'>;
@@ -32,6 +35,8 @@ export class TaskCopies {
   readonly #init: TaskCopiesInit;
   /** The submissions that wait for each copy in progress. A burst of runs shares one. */
   readonly #waiting = new Map<string, Set<() => void>>();
+  /** When each node last failed to take a copy, in monotonic ms. */
+  readonly #failedAt = new Map<NodeId, number>();
 
   constructor(init: TaskCopiesInit) {
     this.#init = init;
@@ -69,14 +74,26 @@ export class TaskCopies {
   }
 
   #copy(key: string, refs: readonly BlobRef[], bytes: number): void {
-    const { context, requests, candidates } = this.#init;
-    run(copyToAny(requests, { refs, holders: [context.self], urgent: true }, candidates(bytes)), {
-      done: () => {
+    const { context, requests } = this.#init;
+    const nodes = this.#candidates(bytes);
+    run(copyToAny(requests, { refs, holders: [context.self], urgent: true }, nodes), {
+      done: ([keeper]) => {
+        const failed = keeper === undefined ? nodes : nodes.slice(0, nodes.indexOf(keeper));
+        for (const node of failed) this.#failedAt.set(node, context.now());
         const waiting = this.#waiting.get(key)!;
         this.#waiting.delete(key);
         for (const finish of waiting) finish();
       },
     });
+  }
+
+  /** A node whose disk hangs stays connected, and would delay each job until its copy times out. */
+  #candidates(bytes: number): NodeId[] {
+    const { context, candidates } = this.#init;
+    for (const [node, at] of this.#failedAt)
+      if (context.now() - at >= FAILED_NODE_BACKOFF_MS) this.#failedAt.delete(node);
+    const rank = (node: NodeId): number => Number(this.#failedAt.has(node));
+    return candidates(bytes).toSorted((a, b) => rank(a) - rank(b));
   }
 }
 

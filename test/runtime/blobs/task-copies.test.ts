@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { nodeId, type Cid, type NodeId } from '../../../src/core/lib/ids.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { COPY_TRUSTED_MS, CopyRequests } from '../../../src/runtime/blobs/copy-requests.ts';
-import { TASK_COPY_WAIT_MS, TaskCopies } from '../../../src/runtime/blobs/task-copies.ts';
+import { FAILED_NODE_BACKOFF_MS, TASK_COPY_WAIT_MS, TaskCopies } from '../../../src/runtime/blobs/task-copies.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const peers = [nodeId('one'), nodeId('two')] as const;
@@ -53,6 +53,19 @@ test('a run is accepted with one copy only once every other node has refused', (
   assert.deepEqual(answers, []);
   reply(peers[1], code, 'full');
   assert.deepEqual(answers, ['accepted']);
+});
+
+test('a node that did not answer is asked last for a while', () => {
+  const { fake, asked, submit, reply } = setUp();
+  submit();
+  while (asked.at(-1)![0] !== peers[1]) fake.pass(500);
+  reply(peers[1], code, 'whole');
+  submit(true);
+  assert.deepEqual(asked.at(-1), [peers[1], input]);
+  reply(peers[1], input, 'whole');
+  fake.pass(FAILED_NODE_BACKOFF_MS);
+  submit();
+  assert.deepEqual(asked.at(-1), [peers[0], code]);
 });
 
 test('a slow copy continues while its client sends the run again', () => {
