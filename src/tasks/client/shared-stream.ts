@@ -47,6 +47,8 @@ export class SharedStream {
   #users = 0;
   #unusedEnds = 0;
   #linger: NodeJS.Timeout | undefined;
+  /** Whether the last stream never opened, as at a node's limit or behind a proxy that buffers. */
+  #hasFailedToOpen = false;
   /** Resolves once the stream is open, or has taken too long. */
   opening: Promise<void> | undefined;
 
@@ -119,7 +121,10 @@ export class SharedStream {
 
   async #follow(name: string | undefined, signal: AbortSignal): Promise<void> {
     const opened = Promise.withResolvers<void>();
-    this.opening = Promise.race([opened.promise, pause(OPENING_MS_MAX, undefined, { ref: false })]);
+    this.opening = this.#hasFailedToOpen
+      ? undefined
+      : Promise.race([opened.promise, pause(OPENING_MS_MAX, undefined, { ref: false })]);
+    this.#hasFailedToOpen = true;
     const query = name === undefined ? '' : `?valuesOf=${encodeURIComponent(name)}`;
     const events = this.#client.subscribe(`/api/v1/events${query}`, {
       signal,
@@ -128,6 +133,7 @@ export class SharedStream {
       patience: { ms: Infinity, alsoRetries: () => true },
       onConnection: (isOpen, socket) => {
         if (signal.aborted) return;
+        if (isOpen) this.#hasFailedToOpen = false;
         if (this.#users === 0) return this.#close();
         this.#connectionChanged(isOpen ? socket : undefined);
         opened.resolve();
