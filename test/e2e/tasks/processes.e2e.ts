@@ -55,7 +55,7 @@ scenario('the processes of tasks', { size: 1 }, async (cluster, step) => {
     const env = { URL: 'db://${{ secrets.API_KEY }}', OWN: '1' };
     const modules = { f: { uses: './f.js#f', secrets: ['API_KEY'], env } };
     const file = join(directory, 'plain.json');
-    writeFileSync(file, JSON.stringify({ name: 'plain', env: { ALL: '1' }, modules }));
+    writeFileSync(file, JSON.stringify({ name: 'plain', env: { ALL: '1', OWN: '0' }, modules }));
     const run = await skein.submitFile(file);
     assert.deepEqual(await run.result(), { f: { value: ['ALL', 'API_KEY', 'URL'] } });
   });

@@ -17,7 +17,8 @@ export function processVariablesOf({ execution, env }: Task): Pick<CallHead, 'pr
   const ofModule = Object.keys(spec.env).filter((name) =>
     isTaskModule(spec) ? !name.startsWith(TASK_PREFIX) : READS_SECRET.test(spec.env[name]!),
   );
-  const declared = [...Object.keys(execution.env), ...ofModule, ...(spec.variableSecrets ?? [])];
+  const ofPipeline = Object.keys(execution.env).filter((name) => !Object.hasOwn(spec.env, name));
+  const declared = [...ofPipeline, ...ofModule, ...(spec.variableSecrets ?? [])];
   if (declared.length === 0) return {};
   const names = [...new Set(declared)].filter((name) => Object.hasOwn(env, name)).sort();
   const digest = hash('sha256', JSON.stringify(names.map((name) => [name, env[name]])));
