@@ -110,6 +110,11 @@ export class Raft {
     return contradicts(this.#core, index, term);
   }
 
+  /** The oldest entry that has not been compacted. */
+  get firstIndex(): LogIndex {
+    return this.#core.log.firstIndex;
+  }
+
   get lastIndex(): LogIndex {
     return this.#core.log.lastIndex;
   }
@@ -180,6 +185,11 @@ export class Raft {
   /** Returns the entries from `from` to `to` inclusive that are still in the log. */
   entries(from: LogIndex, to: LogIndex): Entry[] {
     return this.#core.log.slice(from, to);
+  }
+
+  /** Returns the last entry up to `upTo` whose term is not later than `term`. */
+  lastWithTermAtMost(upTo: LogIndex, term: Term): LogIndex {
+    return this.#core.log.lastWithTermAtMost(upTo, term);
   }
 
   termAt(index: LogIndex): Term | undefined {

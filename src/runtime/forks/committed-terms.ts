@@ -17,8 +17,14 @@ export function committedTerms({ cell, state, raft }: Replica): TermHistory {
   const own = history.find((terms) => terms.cell === cell);
   const firstInLog = raft.snapshot.index + 1;
   const from = own !== undefined && own.starts[0]!.index <= firstInLog ? own.upTo + 1 : firstInLog;
-  for (const entry of raft.entries(from, raft.keptIndex))
-    recordEntry(history, cell, entry, raft.configAt(entry.index));
+  // This runs during a failover, so it visits only the first entry of each term.
+  for (let index = Math.max(from, raft.firstIndex); index <= raft.keptIndex;) {
+    const term = raft.termAt(index)!;
+    const last = raft.lastWithTermAtMost(raft.keptIndex, term);
+    recordEntry(history, cell, { index, term }, raft.configAt(index));
+    history.findLast((terms) => terms.cell === cell)!.upTo = last;
+    index = last + 1;
+  }
   return history;
 }
 
