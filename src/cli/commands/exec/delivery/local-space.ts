@@ -5,6 +5,7 @@
  */
 import { rmSync, statfsSync } from 'node:fs';
 import { tryOr } from '../../../../errors.ts';
+import { isDiskFull } from '../../../../ports/disk.ts';
 import { line, type CliIo } from '../../../io.ts';
 
 /** Free space that originals never take, as a share of the disk and at most. */
@@ -12,6 +13,11 @@ const RESERVE_SHARE = 0.02;
 const RESERVE_BYTES_MAX = 1024 * 1024 * 1024;
 /** Their share of the free space once the nodes are short of it, because one may be on this disk. */
 const STREAMING_SHARE = 0.25;
+
+/** Whether a result could not be saved because the user's disk is full. */
+export function isOutOfSpace(error: unknown): boolean {
+  return error instanceof Error && (isDiskFull(error) || isOutOfSpace(error.cause));
+}
 
 export interface LocalSpaceInit {
   readonly io: CliIo;

@@ -4,7 +4,7 @@ import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { totalSize } from '../../../../core/lib/total-size.ts';
 import { formatCount } from '../../../../core/text/count.ts';
 import { firstLines } from '../../../../core/text/list.ts';
-import { errorMessage, isSkeinError, usageError } from '../../../../errors.ts';
+import { errorMessage, isSkeinError, SkeinError, usageError } from '../../../../errors.ts';
 import type { ModuleJson } from '../../../../http/views/runs.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
 import type { DownloadFile } from '../../../../io/results/result-tree.ts';
@@ -23,7 +23,7 @@ import {
   type RunTask,
   type SentFile,
 } from './layout.ts';
-import { LocalSpace } from './local-space.ts';
+import { isOutOfSpace, LocalSpace } from './local-space.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
@@ -219,9 +219,20 @@ export class Delivery {
         });
       }
     } catch (error) {
+      if (isOutOfSpace(error)) throw this.#fullDiskError(error);
       if (isSkeinError(error) || this.staging.signal.aborted) throw error;
       throw usageError(`A result cannot be saved: ${errorMessage(error)}`);
     }
+  }
+
+  #fullDiskError(cause: unknown): SkeinError {
+    const { home, stagesIn = home } = this.#init;
+    return new SkeinError(
+      'OPTION_INVALID',
+      `Some results are not saved, because the disk of ${stagesIn} is full`,
+      { hint: 'Free some space there before you continue.' },
+      { cause },
+    );
   }
 
   /**
