@@ -265,6 +265,8 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
   const rerun = `skein runs rerun ${shortId} --failed`;
   // In a followed repository, changed files arrive with the next push.
   if (git?.event !== undefined) return [`   Retry: ${rerun}`];
+  // The file has neither the inputs of a `map`, nor a parameter for an input that was sent as a file.
+  if (isJob && typeof run.params['input'] !== 'string') return [`   Retry: ${rerun}`];
   const resume = `skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
   if (trigger === undefined)
     return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];

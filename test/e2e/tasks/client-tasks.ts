@@ -44,3 +44,9 @@ export const site = task('site', {
     for (const name of ['a', 'b']) writeFileSync(`site/${name}.html`, name);
   },
 });
+
+export const failing = task('failing', {
+  fn: (input: unknown) => {
+    if (input !== undefined) throw new Error('refused');
+  },
+});

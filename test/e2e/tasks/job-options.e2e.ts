@@ -7,7 +7,7 @@ import { connect } from 'skein/tasks';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { repository } from '../../docs/support/pages.ts';
 import { scenario } from '../support/scenario.ts';
-import { doubledRoot, echo } from './client-tasks.ts';
+import { doubledRoot, echo, failing } from './client-tasks.ts';
 
 const JOBS = `
 import { defineTasks } from 'skein/tasks';
@@ -92,6 +92,24 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     writeFileSync(join(cwd, 'jobs.ts'), JOBS);
     assert.match(cli(`run jobs.ts#version --resume ${job.id}`), /result: "first"/);
     await assertMutex();
+  });
+
+  await step('a failed map or large input is not resumed with another input', async () => {
+    const tasks = join(import.meta.dirname, 'client-tasks.ts');
+    await assert.rejects(skein.map(failing, ['a', 'b']));
+    assert.doesNotMatch(cli('runs view latest'), /--resume/);
+    assert.match(cli(`run ${tasks}#failing --resume latest`, 2), /is a `map`/);
+
+    await assert.rejects(skein.run(failing, 'x'.repeat(100_000)));
+    assert.doesNotMatch(cli('runs view latest'), /--resume/);
+    assert.match(cli(`run ${tasks}#failing --resume latest`, 2), /input/);
+  });
+
+  await step('the command line says when a delayed job is due', async () => {
+    const job = await skein.trigger('now', undefined, { delay: '2h' });
+    for (const command of [`runs view ${job.id}`, 'runs list', 'queue'])
+      assert.match(cli(command), /due /, command);
+    await job.cancel();
   });
 
   await step('a token with a scope needs each option', async () => {

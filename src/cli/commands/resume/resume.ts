@@ -42,6 +42,7 @@ import { availableRun, reportUnavailable } from '../../client/available.ts';
 import { withNamedRun } from '../../client/names/named-run.ts';
 import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { withJobLimits } from '../../../pipeline/jobs/with-job-options.ts';
 
 export interface ResumeFlags {
@@ -175,6 +176,7 @@ export class Resumption {
     const { runId, shortId } = this.#view;
     this.#useNamesOf(spec);
     this.#check(spec);
+    this.#checkMap(spec);
     const earlier = {
       ...successesOf(this.#view),
       stale: staleResultsOf(this.#view, this.#spec),
@@ -298,6 +300,16 @@ export class Resumption {
       if (rerun.has(module) && reuse.has(module))
         throw new SkeinError('OPTION_INVALID', `${module} is named in both --rerun and --reuse`);
     }
+  }
+
+  /** A file of tasks does not have the inputs of a `map`, so its task would run once without any. */
+  #checkMap(spec: RunSpec): void {
+    const isMap = (run: RunSpec): boolean => submittedTaskOf(run)?.foreach?.source.type === 'list';
+    if (isMap(this.#spec) && !isMap(spec) && spec.given?.includes('input') !== true)
+      throw usageError(
+        `--resume: run ${this.#view.shortId} is a \`map\`, whose inputs are not in the file`,
+        `Call \`map\` again, or repeat its failed items with \`skein runs rerun ${this.#view.shortId} --failed\`.`,
+      );
   }
 
   /**
