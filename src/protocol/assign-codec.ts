@@ -128,7 +128,13 @@ export function assignFields(item: AssignItem): unknown[] {
 function withTrailingFields(fields: unknown[], claim: AssignItem): unknown[] {
   const { needEnds, memory, idempotencyKey, secrets, reusablePackages, submitter, needsKey } =
     claim;
-  const { submittedAt, inputItems, booleanColumns, isFirstExecution = false, streams = false } = claim;
+  const {
+    submittedAt,
+    inputItems,
+    booleanColumns,
+    isFirstExecution = false,
+    streams = false,
+  } = claim;
   const source = claim.item?.source.type === 'value' ? claim.item.source : undefined;
   const written = source?.written ?? null;
   return new TrailingFields(fields)

@@ -67,7 +67,11 @@ test('claims have the bytes of 0.5.0', () => {
 });
 
 test("a claim cannot have both a publisher's fields and a row's", () => {
-  for (const row of [{ booleanColumns: ['ok'] }, { isFirstExecution: true }, { streams: true }] as const)
+  for (const row of [
+    { booleanColumns: ['ok'] },
+    { isFirstExecution: true },
+    { streams: true },
+  ] as const)
     assert.throws(() => assignFields({ ...claim, submittedAt: 7, ...row }), /publisher/);
 });
 

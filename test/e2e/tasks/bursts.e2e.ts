@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { ClientRequest } from 'node:http';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -47,6 +48,15 @@ scenario('bursts of jobs', { size: 3, profile: 'default' }, async (cluster, step
     requests.length = 0;
     await checkBurst(skein, 200);
     assert.ok(requests.filter((path) => /(?:\/runs|:run|:batch)$/.test(path)).length <= 10);
+  });
+
+  await step('get their results from one stream, also one at a time', async () => {
+    requests.length = 0;
+    for (const n of range(20)) assert.equal(await skein.run(echo, n), n);
+    assert.deepEqual(
+      requests.filter((path) => path.startsWith('/api/v1/runs/')),
+      [],
+    );
   });
 
   await step('keep their own keys, options, refusals and cancellations', async () => {
@@ -110,11 +120,21 @@ scenario('bursts of jobs', { size: 3, profile: 'default' }, async (cluster, step
 
   await step('of the last release work on these nodes', async () => {
     if (old.skip !== undefined) return;
+    const directory = cluster.newDirectory();
+    mkdirSync(join(directory, 'node_modules'));
+    symlinkSync(dirname(dirname(old.program)), join(directory, 'node_modules/skein'));
+    writeFileSync(
+      join(directory, 'tasks.mjs'),
+      `import { defineTasks } from 'skein/tasks';
+      export const same = defineTasks(import.meta.filename)('same', { fn: (n) => n });`,
+    );
     const program = `import { connect } from 'skein/tasks';
+      import { same } from './tasks.mjs';
       const skein = connect({ api: process.argv[1] });
-      const call = async (_, n) => (await skein.trigger('echo', n)).result();
+      const call = async (_, n) =>
+        n % 2 === 0 ? skein.run(same, n) : (await skein.trigger('echo', n)).result();
       console.log((await Promise.all(Array.from({ length: 50 }, call))).join());`;
-    const { stdout } = await evaluate(dirname(old.program), program, api[0]!);
+    const { stdout } = await evaluate(directory, program, api[0]!);
     assert.equal(stdout.trim(), range(50).join());
   });
 

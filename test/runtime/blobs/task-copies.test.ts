@@ -4,7 +4,11 @@ import fc from 'fast-check';
 import { nodeId, type Cid, type NodeId } from '../../../src/core/lib/ids.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { COPY_TRUSTED_MS, CopyRequests } from '../../../src/runtime/blobs/copy-requests.ts';
-import { FAILED_NODE_BACKOFF_MS, TASK_COPY_WAIT_MS, TaskCopies } from '../../../src/runtime/blobs/task-copies.ts';
+import {
+  FAILED_NODE_BACKOFF_MS,
+  TASK_COPY_WAIT_MS,
+  TaskCopies,
+} from '../../../src/runtime/blobs/task-copies.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const peers = [nodeId('one'), nodeId('two')] as const;

@@ -7,6 +7,7 @@ import {
   REQUEST_KEYS_MAX,
 } from '../../../../src/core/cell/spec/limits.ts';
 import { rememberForeignKeys } from '../../../../src/core/cell/state/requests/requests.ts';
+import { childJobKey } from '../../../../src/core/lib/child-job-key.ts';
 import { uuidV7 } from '../../../../src/core/lib/uuid-v7.ts';
 import { Schedules } from '../../../features/triggers/runtime/schedules.ts';
 import { cellName, module, spec, start, TestCell } from '../support/cells.ts';
@@ -59,7 +60,7 @@ test("recent generated keys stay, however many users' keys there are", () => {
 test("a trigger's generated keys go first too, also on a restored member", () => {
   const clock = new Schedules('2026-05-01T00:00', newCell());
   clock.put({});
-  const keys = [own(1), generated(clock.wall)].map((key) => {
+  const keys = [own(1), generated(clock.wall), childJobKey('a'.repeat(64), 0)].map((key) => {
     const reply = clock.fire(key, { kind: 'manual' });
     assert.ok(reply.type === 'run');
     clock.cell.apply({ type: 'cancel', run: reply.run, reason: '' });
@@ -70,7 +71,7 @@ test("a trigger's generated keys go first too, also on a restored member", () =>
     addKeys(cell, REQUEST_KEYS_MAX, generated);
     assert.deepEqual(
       keys.map((key) => cell.state.requests.has(key)),
-      [true, false],
+      [true, false, false],
     );
   }
 });
