@@ -108,7 +108,7 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
   await step('the command line says when a delayed job is due', async () => {
     const job = await skein.trigger('now', undefined, { delay: '2h' });
     for (const command of [`runs view ${job.id}`, 'runs list', 'queue'])
-      assert.match(cli(command), /due /, command);
+      assert.match(cli(command), /delayed until \d{4}-/, command);
     await job.cancel();
   });
 
