@@ -6,6 +6,11 @@ import {
 } from '../../../../src/runtime/leader/results/exhausted.ts';
 import type { CellState } from '../../../../src/core/cell/state/state.ts';
 import type { ResultItem } from '../../../../src/core/cell/spec/types.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { INPUT_BYTES_OUTPUT } from '../../../../src/ports/executor.ts';
+import { module, TestCell } from '../../../core/cell/support/cells.ts';
+
+const GIB = 1024 ** 3;
 
 function item(code: string, exitCode: number | null, tail: string): ResultItem {
   return {
@@ -53,4 +58,46 @@ test('fails a module that repeatedly runs out of resources', () => {
 test('the limit on out-of-resources requeues ignores other failures and executions that never started', () => {
   for (const result of [item('MODULE_EXIT', 1, 'x'), item('NODE_EXHAUSTED', null, '')])
     assert.equal(attributeExhaustion(after(EXHAUSTED_MAX), result), result);
+});
+
+/** Returns a cell with the nodes `a` and `b`, and a result that reports no space for 5 GiB of inputs. */
+function withLargeInputs(): { cell: TestCell; result: ResultItem } {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: LEVEL });
+  for (const node of ['a', 'b']) cell.open(node);
+  const { outcome, ...rest } = item('NODE_EXHAUSTED', null, '');
+  const values = { [INPUT_BYTES_OUTPUT]: 5 * GIB };
+  const run = cell.submit([module('encode')]);
+  return { cell, result: { ...rest, run, outcome: { ...outcome, values } } };
+}
+
+test("fails a module whose inputs exceed every member's quota, and states both sizes", () => {
+  const { cell, result } = withLargeInputs();
+  const { outcome } = attributeExhaustion(cell.state, result, (node) =>
+    node === 'a' ? GIB : 2 * GIB,
+  );
+  assert.equal(outcome.error?.code, 'MODULE_INPUT');
+  assert.match(
+    outcome.error.message,
+    /^its inputs have 5 GiB, but the largest --blob-quota .* is 2 GiB;/,
+  );
+  assert.deepEqual(outcome.values, {});
+});
+
+test("requeues a module with large inputs if one member's quota is sufficient or unknown", () => {
+  const { cell, result } = withLargeInputs();
+  for (const quota of [5 * GIB, undefined])
+    assert.equal(
+      attributeExhaustion(cell.state, result, (node) => (node === 'a' ? GIB : quota)),
+      result,
+    );
+});
+
+test('requeues a module with large inputs while a member that could run it is offline', () => {
+  const { cell, result } = withLargeInputs();
+  cell.apply({ type: 'sessionExpire', session: cell.open('c'), reason: 'silent' });
+  assert.equal(
+    attributeExhaustion(cell.state, result, () => GIB),
+    result,
+  );
 });
