@@ -20,11 +20,14 @@ import type { Cid } from '../../../src/core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import { moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { pinFile, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
+import type { BlobDone } from '../../../src/ports/blobs.ts';
+import type { DiskSpace } from '../../../src/ports/disk.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { HousekeeperInit } from '../../../src/runtime/blobs/housekeeper.ts';
 import { NEEDS_PER_QUERY_MAX, RECENT_MS } from '../../../src/runtime/blobs/limits.ts';
 import type { Need } from '../../../src/runtime/blobs/needs.ts';
+import { run } from '../../../src/runtime/flow.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 
 const RETENTION_MS = 10 * RECENT_MS;
@@ -250,6 +253,40 @@ test('evicts least recently used blobs, but never one that was just used', async
   );
   assert.deepEqual(second.here().toSorted(), [b, c].toSorted(), 'nothing in vain');
   assert.deepEqual(readdirSync(join(second.store.path, 'new')), []);
+});
+
+/** Evicts as after an execution has filled the disk, and its removed files have left `free` bytes. */
+function evictForExecution(
+  t: TestContext,
+  { store, housekeeper }: Lab,
+  free: number,
+): Promise<boolean> {
+  t.mock.method(store, 'diskSpace', (done: BlobDone<DiskSpace>) =>
+    done(undefined, { free, total: 10_000 }),
+  );
+  return new Promise((done) => run(housekeeper.evictForExecution(), { done }));
+}
+
+test('evicts as many bytes of the oldest copies as an execution wrote before the disk was full', async (t) => {
+  const first = lab(t, { quota: { bytes: 2000 } });
+  await first.put(new Uint8Array(400).fill(1), 4 * RECENT_MS);
+  await first.put(new Uint8Array(400).fill(2), 3 * RECENT_MS);
+  const newest = await first.put(new Uint8Array(400).fill(3), 2 * RECENT_MS);
+  const second = first.again();
+  assert.equal(await evictForExecution(t, second, 750), true);
+  assert.deepEqual(second.here(), [newest]);
+});
+
+test('evicts all old copies for a larger execution, but no live or recently used blob', async (t) => {
+  const first = lab(t, { quota: { bytes: 2000 } });
+  const live = await first.put(new Uint8Array(400).fill(1), 4 * RECENT_MS);
+  await first.put(new Uint8Array(400).fill(2), 3 * RECENT_MS);
+  const recent = await first.put(new Uint8Array(400).fill(3));
+  first.needs.set(live, { live: true });
+  const second = first.again();
+  assert.equal(await evictForExecution(t, second, 5000), true);
+  assert.equal(await evictForExecution(t, second, 5000), false, 'nothing is left to evict');
+  assert.deepEqual(second.here().toSorted(), [live, recent].toSorted());
 });
 
 test('a full blob store rejects new outputs instead of evicting blobs that are in use', async (t) => {
