@@ -5,7 +5,8 @@ import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
 import { blobRefs, logRefs } from '../../../src/core/cell/state/files/blob-refs.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import type { Outcome } from '../../../src/core/cell/spec/types.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import {
@@ -18,7 +19,14 @@ import {
 } from '../../../src/runtime/blobs/needs.ts';
 import { NEEDS_PER_QUERY_MAX } from '../../../src/runtime/blobs/limits.ts';
 import { expiredRoots } from '../../../src/runtime/blobs/roots.ts';
-import { cellName, module, start, succeeded, TestCell } from '../../core/cell/support/cells.ts';
+import {
+  cellName,
+  module,
+  spec,
+  start,
+  succeeded,
+  TestCell,
+} from '../../core/cell/support/cells.ts';
 import { RandomLog, steps } from '../../core/cell/support/random-log.ts';
 
 const tree = 'tree' as Cid;
@@ -86,6 +94,33 @@ test("tracks a blob's status throughout the lifecycle of its run", () => {
     file: { live: true, finishedAt, tree: false },
     other: { ...live, tree: true },
   });
+});
+
+test("a cancelled run's files are abandoned, unless `skein exec` has yet to collect them", () => {
+  for (const delivers of [false, true]) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level: LEVEL });
+    const session = cell.open('a');
+    const source = module('a', [], {
+      files: { inputs: [], outputs: [{ name: 'p', pattern: 'p' }] },
+    });
+    const whole: RunSpec = { ...spec([source, module('b')]), ...(delivers && { delivers }) };
+    const reply = cell.apply({ type: 'submit', requestKey: 'key', spec: whole });
+    assert.ok(reply.type === 'run', JSON.stringify(reply));
+    const { run } = reply;
+    const files: Outcome['files'] = {
+      p: { kind: 'file', cid: file, name: 'p', size: 1, count: 1 },
+    };
+    const outcome = { ...succeeded(), files };
+    cell.result(run, 0, cell.claim(run, 0, session), outcome, { holders: [nodeId('a')] });
+    cell.apply({ type: 'cancel', run, reason: '' });
+    const answer = answerNeeds(cell.state, [file], clockOf(cell.state));
+    assert.ok(!(answer instanceof Error));
+    const need = new Map(readNeeds([file], answer).needs).get(file);
+    assert.equal(need?.live, false);
+    if (delivers) assert.equal(need.spent, undefined);
+    else assert.equal(need.spent?.isAbandoned, true);
+  }
 });
 
 test('artifacts of a removed run are unreferenced unless another run shares them', () => {
