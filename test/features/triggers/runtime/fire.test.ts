@@ -6,6 +6,7 @@ import type { Reply } from '../../../../src/core/cell/spec/types.ts';
 import { idempotencyKeyOf } from '../../../../src/core/cell/state/requests/idempotency.ts';
 import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
+import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { groupReason } from '../../../../src/core/plan/explain/reasons.ts';
 import {
   LIVE_RUNS_PER_TRIGGER_MAX,
@@ -78,14 +79,29 @@ test('from level 9, manual runs that may overlap do not fill their trigger', () 
   }
 });
 
-test('a backlog of jobs leaves capacity for other occasions [full]', () => {
+test('a backlog of jobs leaves capacity for other occasions, and a refused job queues no notification [full]', () => {
   const clock = new Schedules(START);
   clock.cell.apply({ type: 'level', level: 9 });
   clock.put({});
+  const value = encodeValue('receivers', {
+    sealed: 'x',
+    display: 'hook',
+    format: 'json',
+    on: ['failure'],
+    pipeline: '',
+    by: '',
+  });
+  const added = clock.cell.apply({ type: 'put', table: 'receivers', key: 'hook', row: '', value });
+  assert.notEqual(added.type, 'error');
   for (let at = 1; at < JOB_BACKLOG_MAX; at++) clock.cell.submit([module('a')]);
   runOf(clock, clock.fire('last', { kind: 'manual' }));
   assert.equal(reasonOf(clock.fire('more', { kind: 'manual' })), 'full');
+  const { outbox } = clock.cell.state.tables;
+  assert.equal(outbox.rows.size, 0);
   runOf(clock, clock.fire('delivery'));
+  // The receiver does get a notification of a fault.
+  assert.equal(reasonOf(clock.fire('broken', { spec: 'not a run' })), 'refused');
+  assert.equal(outbox.rows.size, 1);
 });
 
 test('queued runs start in order even if one of them is cancelled', () => {
