@@ -18,6 +18,9 @@ import { importModule } from './import-module.ts';
 import { inPlacePlugin, tasksPlugin } from './load-tasks.ts';
 import { installedPlugins } from './files/bundles/npm/installed-plugins.ts';
 
+const WITHOUT_SECRETS =
+  '; this command loads the file without secrets and `env`, so set any variable that it needs in your shell';
+
 /** @throws SkeinError PIPELINE_INVALID, BUNDLE_FAILED */
 export async function importPipelineScript(file: string): Promise<DefinedPipeline> {
   return findDefinition(await importScript(file), file);
@@ -27,28 +30,29 @@ export async function importPipelineScript(file: string): Promise<DefinedPipelin
 export async function importScript(file: string): Promise<Record<string, unknown>> {
   const absolute = path.resolve(file);
   if (!(await isFile(absolute))) refuseFile(file, 'no such file');
-  const code = await bundleScript(absolute);
+  const { code, hasTasks } = await bundleScript(absolute);
   const folder = await mkdtemp(path.join(tmpdir(), 'skein-pipeline-'));
   try {
     const target = path.join(folder, 'pipeline.mjs');
     await writeFile(target, code);
-    return (await importMapped(target, file)) as Record<string, unknown>;
+    const advice = hasTasks && code.includes('process.env') ? WITHOUT_SECRETS : '';
+    return (await importMapped(target, file, advice)) as Record<string, unknown>;
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
 /** Whether a file has tasks shows only while it is bundled, so such a file is bundled twice. */
-async function bundleScript(file: string): Promise<string> {
+async function bundleScript(file: string): Promise<{ code: string; hasTasks: boolean }> {
   let hasTasks = false;
   const tasks = tasksPlugin(() => (hasTasks = true));
   try {
     const code = await bundleWith(file, [tasks, ...(await installedPlugins(file))]);
-    if (!hasTasks) return code;
+    if (!hasTasks) return { code, hasTasks };
   } catch (error) {
     if (!hasTasks) throw error;
   }
-  return bundleWith(file, [tasks, inPlacePlugin]);
+  return { code: await bundleWith(file, [tasks, inPlacePlugin]), hasTasks };
 }
 
 async function bundleWith(file: string, plugins: readonly Plugin[]): Promise<string> {
@@ -116,7 +120,8 @@ const ownPlacesPlugin: Plugin = {
   },
 };
 
-async function importMapped(target: string, file: string): Promise<unknown> {
+/** @param advice Follows the message of an error. */
+async function importMapped(target: string, file: string, advice: string): Promise<unknown> {
   const before = process.sourceMapsEnabled;
   process.setSourceMapsEnabled(true);
   try {
@@ -124,7 +129,7 @@ async function importMapped(target: string, file: string): Promise<unknown> {
   } catch (error) {
     return refuseFile(
       file,
-      `the file threw an error while loading: ${errorText(error)}${frameOf(error, file)}`,
+      `the file threw an error while loading: ${errorText(error)}${frameOf(error, file)}${advice}`,
     );
   } finally {
     process.setSourceMapsEnabled(before);

@@ -23,7 +23,7 @@ import type { RunJson } from '../../http/views/runs.ts';
 import { isJob } from '../client/is-job.ts';
 
 const JOB_NOTE =
-  "This rerun uses the job's old code, and skips `delay` and `debounce`. To use the current code, start a new job.";
+  "This rerun uses the job's old code, and skips `delay` and `debounce`. It gets a new `idempotencyKey`, and starts its own jobs again. To use the current code, run `skein run FILE#TASK --resume RUN`.";
 
 export const rerun = defineCommand({
   usage: 'rerun <run>',

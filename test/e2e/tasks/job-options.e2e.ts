@@ -57,11 +57,19 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.equal(await version(), 'second');
   });
 
+  await step('explains a file that needs a secret to load, and an unused schedule', async () => {
+    assert.match(deploy(`${JOBS} new URL(process.env.DATABASE_URL);`, 2), /without secrets/);
+    writeFileSync(join(cwd, 'plain.ts'), JOBS.replace('export default nightly;', '').replaceAll("task('", "task('plain-"));
+    const warnings = cli('trigger add plain.ts --all').match(/^warning: .*/gm);
+    assert.match(warnings!.join('\n'), /^warning: `on` does not start plain-now, .*default TASK.*$/);
+  });
+
   await step('submit and run take the options, and map refuses them', async () => {
     const replaced = await skein.submit(doubledRoot, 1, { delay: '1h', debounce: 'a' });
     assert.equal(await skein.run(doubledRoot, 9, { delay: '1ms', debounce: 'a', mutex: 'a' }), 6);
     await assert.rejects(replaced.result(), { code: 'RUN_CANCELLED', message: /debounce/ });
     await assert.rejects(skein.map(echo, [1], { delay: '1s' } as object), /no option delay/);
+    await assert.rejects(skein.run(echo, 1, { priority: 9 } as object), /set it on the task/);
   });
 
   await step('a rerun starts at once, and keeps its mutex with another input', async () => {

@@ -59,11 +59,14 @@ export async function addAllTasks(session: AddSession, file: string): Promise<Tr
       'To add one task with its own settings, run `skein trigger add FILE#TASK` without --all.',
     );
   const all: Prepared[] = [];
-  for (const { name, pipeline, losesEvents } of await exportedTasks(resolve(io.cwd, file))) {
-    if (losesEvents)
-      line(io.stderr, `warning: \`on\` does not start ${name}, which is not the default export`);
-    all.push(await prepare(session, await loadPipeline(pipeline)));
-  }
+  const tasks = await exportedTasks(resolve(io.cwd, file));
+  const unstarted = tasks.filter(({ losesEvents }) => losesEvents).map(({ name }) => name);
+  if (unstarted.length > 0)
+    line(
+      io.stderr,
+      `warning: \`on\` does not start ${unstarted.join(', ')}; it applies only to a file's default export, so add \`export default TASK\`, and give each schedule a file of its own`,
+    );
+  for (const { pipeline } of tasks) all.push(await prepare(session, await loadPipeline(pipeline)));
   // New tasks go first, because the new code of the others may start them.
   all.sort((a, b) => Number(a.before !== undefined) - Number(b.before !== undefined));
   const triggers: TriggerJson[] = [];

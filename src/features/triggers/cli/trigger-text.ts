@@ -98,7 +98,7 @@ export function nextSentence(trigger: TriggerJson): string {
   if (next.length > 0) return `Its next run is at ${minuteText(next[0])} (${localZone()}).`;
   const causes = causesOf(trigger).join(', ');
   return causes === 'manual'
-    ? `Only \`skein trigger run ${name}\` starts it, because the pipeline has no schedule, webhook or watched directory.`
+    ? `Only \`skein trigger run ${name}\` or the API starts it, because the pipeline has no schedule, webhook or watched directory.`
     : `It waits for: ${causes}.`;
 }
 
