@@ -256,6 +256,13 @@ function execRetryLines({ shortId, moduleList, streams }: RunJson): string[] {
   ];
 }
 
+/** A file of tasks has neither the inputs of a `map`, nor a parameter for an input that is a file. */
+function canResumeJob({ name, params, moduleList }: RunJson): boolean {
+  const input = params['input'];
+  if (input !== undefined) return typeof input === 'string';
+  return !moduleList.some(({ item }) => item?.of === name);
+}
+
 function retryLines(run: RunJson, origin: SummaryOptions): string[] {
   const { triggerUpdate, isJob = false, file = isJob ? `FILE#${run.name}` : 'FILE' } = origin;
   const { shortId, git, trigger, rebuildRef, command } = run;
@@ -265,8 +272,7 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
   const rerun = `skein runs rerun ${shortId} --failed`;
   // In a followed repository, changed files arrive with the next push.
   if (git?.event !== undefined) return [`   Retry: ${rerun}`];
-  // The file has neither the inputs of a `map`, nor a parameter for an input that was sent as a file.
-  if (isJob && typeof run.params['input'] !== 'string') return [`   Retry: ${rerun}`];
+  if (isJob && !canResumeJob(run)) return [`   Retry: ${rerun}`];
   const resume = `skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
   if (trigger === undefined)
     return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];

@@ -46,7 +46,7 @@ export const site = task('site', {
 });
 
 export const failing = task('failing', {
-  fn: (input: unknown) => {
-    if (input !== undefined) throw new Error('refused');
+  fn: (_input: unknown) => {
+    throw new Error('refused');
   },
 });

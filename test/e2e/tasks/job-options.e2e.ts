@@ -59,9 +59,15 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
 
   await step('explains a file that needs a secret to load, and an unused schedule', async () => {
     assert.match(deploy(`${JOBS} new URL(process.env.DATABASE_URL);`, 2), /without secrets/);
-    writeFileSync(join(cwd, 'plain.ts'), JOBS.replace('export default nightly;', '').replaceAll("task('", "task('plain-"));
+    writeFileSync(
+      join(cwd, 'plain.ts'),
+      JOBS.replace('export default nightly;', '').replaceAll("task('", "task('plain-"),
+    );
     const warnings = cli('trigger add plain.ts --all').match(/^warning: .*/gm);
-    assert.match(warnings!.join('\n'), /^warning: `on` does not start plain-now, .*default TASK.*$/);
+    assert.match(
+      warnings!.join('\n'),
+      /^warning: `on` does not start plain-now, .*default TASK.*$/,
+    );
   });
 
   await step('submit and run take the options, and map refuses them', async () => {
@@ -107,6 +113,9 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     await assert.rejects(skein.map(failing, ['a', 'b']));
     assert.doesNotMatch(cli('runs view latest'), /--resume/);
     assert.match(cli(`run ${tasks}#failing --resume latest`, 2), /is a `map`/);
+
+    await assert.rejects(skein.run(failing, undefined));
+    assert.match(cli('runs view latest'), /--resume/);
 
     await assert.rejects(skein.run(failing, 'x'.repeat(100_000)));
     assert.doesNotMatch(cli('runs view latest'), /--resume/);
