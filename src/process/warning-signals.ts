@@ -10,3 +10,8 @@ export type WarningSignal = (typeof WARNING_SIGNALS)[number];
 export function ignoreWarningSignals(): void {
   for (const signal of WARNING_SIGNALS) process.on(signal, () => undefined);
 }
+
+/** Leaves out a signal that has another meaning, as it does with `--heapsnapshot-signal`. */
+export function unusedWarningSignals(): WarningSignal[] {
+  return WARNING_SIGNALS.filter((signal) => process.listenerCount(signal) === 0);
+}

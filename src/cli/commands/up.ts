@@ -25,7 +25,7 @@ import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
 import { collect } from '../options.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { OptionRow } from '../flags.ts';
-import { WARNING_SIGNALS, type WarningSignal } from '../../process/warning-signals.ts';
+import { unusedWarningSignals, type WarningSignal } from '../../process/warning-signals.ts';
 
 export const upCommand = defineCommand({
   usage: 'up',
@@ -110,7 +110,7 @@ async function up(
   const joiner = new Joiner({ io, flags, options, observer, restart: () => stopper.restart() });
   for (const message of suspectVariables(io.env))
     observer.notify({ level: 'warn', event: 'option-suspect', message });
-  const offs = (['SIGINT', 'SIGTERM', 'SIGHUP', ...WARNING_SIGNALS] as const).map((signal) =>
+  const offs = (['SIGINT', 'SIGTERM', 'SIGHUP', ...unusedWarningSignals()] as const).map((signal) =>
     io.onSignal(signal, () => stopper.signal(signal)),
   );
   try {
