@@ -257,6 +257,7 @@ function close(
     return rejected('REQUEST_INVALID', 'the merge target must be the id of another cell');
   }
   state.closedFor = senior;
+  if (state.lineage.terms.length > 0) state.lineage.importedUpTo = upTo;
   if (seniorNodes.length > 0) addAbsent(state, senior, seniorNodes);
   return { reply: ok, events: [{ type: 'closed', senior }] };
 }

@@ -68,6 +68,7 @@ export function succeed(state: CellState, succession: Succession): void {
   skip(state, state.appliedIndex + 1);
   state.cellId = succession.cellId;
   state.closedFor = '';
+  lineage.importedUpTo = 0;
   raiseLevel(state, succession.level);
   lineage.mergingInto = '';
   if (supports(state.level, 'mergeFacts')) lineage.earlierLeader = succession.earlierLeader ?? '';

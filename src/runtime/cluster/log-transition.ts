@@ -11,7 +11,6 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
 import type { Beacons } from './beacons.ts';
-import { importedIndex } from '../forks/lost-import.ts';
 import type { DueTakeover } from '../takeover/cut-off.ts';
 import { mustYield } from '../takeover/rule.ts';
 
@@ -78,13 +77,13 @@ export class LogTransition {
       return undefined;
     if (mutant(this.#context.init, 'previous-log-wiped')) return undefined;
     const { cell, commitMark } = replica;
-    const imported = importedIndex(replica);
+    const imported = replica.state.lineage.importedUpTo;
     return {
       cell,
       agreed: commitMark.index,
       target,
       targetNodes,
-      ...(imported !== undefined && { imported }),
+      ...(imported !== 0 && { imported }),
     };
   }
 

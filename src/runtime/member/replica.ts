@@ -255,12 +255,7 @@ export class Replica {
   }
 
   #lastUnapplied(type: Command['type']): Command | undefined {
-    return this.lastCommand(type, this.raft.lastIndex, this.appliedIndex);
-  }
-
-  /** Returns the last command of a type among the entries up to `upTo` that follow `after`. */
-  lastCommand(type: Command['type'], upTo: LogIndex, after: LogIndex): Command | undefined {
-    for (let index = upTo; index > after; index -= 1) {
+    for (let index = this.raft.lastIndex; index > this.appliedIndex; index -= 1) {
       const { kind, data } = this.raft.entry(index)!;
       if (kind === 'command' && commandType(data) === type)
         return commandIfReadable({ index, data });

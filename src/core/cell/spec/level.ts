@@ -145,8 +145,8 @@
  *    - Modules have `requires.programs`, and nodes advertise the tools `skein:without:NAME`.
  *    - Assignments have `isFirstExecution`, and keepalive replies have `disturbedAt`.
  * 9: Version 0.6.0.
- *    - The lineage has `terms`, and a predecessor may be `isContradicted`. The merge chunk `terms`,
- *      and the message `termHistory`.
+ *    - The lineage has `terms` and `importedUpTo`, and a predecessor may be `isContradicted`. The
+ *      merge chunk `terms`, and the message `termHistory`.
  *    - A merge imports a run whose ID belongs to another run under a new ID.
  *    - An `invocation` has `umask` and `shareResults`. The warnings `resultRenamed` and
  *      `resultDoubtful` in a result's remark.

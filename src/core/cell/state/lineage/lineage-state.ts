@@ -106,6 +106,8 @@ export interface Lineage {
   earlierLeader: NodeId | '';
   /** It is empty below level 9. */
   readonly terms: TermHistory;
+  /** For a closed cell, the last entry that the merge target has imported, from level 9 on; else 0. */
+  importedUpTo: LogIndex;
 }
 
 export function emptyLineage(): Lineage {
@@ -120,5 +122,6 @@ export function emptyLineage(): Lineage {
     mergingInto: '',
     earlierLeader: '',
     terms: [],
+    importedUpTo: 0,
   };
 }

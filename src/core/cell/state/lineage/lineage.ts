@@ -221,6 +221,7 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
     mergingInto: movingTo,
     earlierLeader,
     terms,
+    importedUpTo,
   } = lineage;
   const isPlain =
     generation === 0 &&
@@ -244,6 +245,7 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
       eventShift,
       ...(earlierLeader === '' && terms.length === 0 ? [] : [earlierLeader]),
       ...(terms.length === 0 ? [] : [encodeTermHistory(terms)]),
+      ...(terms.length === 0 || importedUpTo === 0 ? [] : [importedUpTo]),
     ],
   ];
 }
@@ -281,6 +283,7 @@ export function readLineage(state: CellState, plain: readonly EncodedValue[]): v
   lineage.eventShift = reader.count();
   if (reader.remaining > 0) lineage.earlierLeader = reader.text() as NodeId;
   if (reader.remaining > 0) lineage.terms.push(...readTermHistory(reader.list()));
+  if (reader.remaining > 0) lineage.importedUpTo = reader.count();
   reader.end();
   if (lineage.former.some(({ last }, at) => last <= (lineage.former[at - 1]?.last ?? 0)))
     throw damaged('the predecessor cells are out of order');
