@@ -6,8 +6,8 @@
  * Up to one process per core starts immediately. More are added one by one, up to the maximum,
  * while jobs wait longer than GROW_MS, or wait behind calls that all take QUICK_MS or more. Idle
  * processes exit after `Language.idleMs`. If a job needs another bundle and the pool is full, a
- * process that is idle or has served its bundle for TURN_MS is replaced. Each language has its own
- * pool.
+ * process that is idle or has served its bundle for TURN_MS is replaced, unless only two bundles
+ * alternate. Each language has its own pool.
  *
  * The pool cannot tell whether a program has finished. Idle processes therefore also give way, least
  * recently used first, to new processes and when memory is scarce.
@@ -244,6 +244,20 @@ export class HostPool implements JobQueue {
     return count;
   }
 
+  /**
+   * Whether a process that was just used may stay beside those of `job`. After a deployment, a
+   * backlog mixes the jobs of the old and the new code, and each change would start a process.
+   */
+  #mayAlternate(idle: PooledHost, job: CallJob): boolean {
+    const keys = new Set([idle.poolKey, job.poolKey]);
+    const usable = [...this.#hosts].filter((host) => host.usable);
+    return (
+      usable.every(({ poolKey }) => keys.has(poolKey)) &&
+      usable.filter(({ busy }) => busy).length < this.#countMax() &&
+      !isMemoryScarce()
+    );
+  }
+
   #newHost(job: CallJob, countMax: number): PooledHost | undefined {
     const oldest = this.#firstToEvict();
     const idle = oldest?.gpus.length === 0 ? oldest : undefined;
@@ -251,8 +265,8 @@ export class HostPool implements JobQueue {
     const isFull = count >= countMax;
     // The idle processes of other programs do not entitle this one to more than `countMax`.
     if (isFull && (idle === undefined || this.#busyWith(job.poolKey) >= countMax)) return undefined;
-    if (idle !== undefined && count >= this.#language.warmCount && (isFull || isUnused(idle)))
-      idle.kill();
+    if (idle !== undefined && count >= this.#language.warmCount)
+      if (isUnused(idle) || (isFull && !this.#mayAlternate(idle, job))) idle.kill();
     this.freeMemory();
     const host = new PooledHost(`h${++hostsStarted}`, job.poolKey, this.#tools, this.#language, {
       free: (freed) => this.#freed(freed),

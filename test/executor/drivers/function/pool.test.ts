@@ -138,6 +138,16 @@ test('reuses a process only for sequential calls to the same code bundle [full]'
   assert.ok(pids.size >= 2 && pids.size <= 3, `${pids.size} processes`);
 });
 
+test('old and new code keep their processes while their calls alternate [full]', async (t) => {
+  const { run } = bench(t, { maxPooled: 1 });
+  const pidOf = async (release: number): Promise<number> =>
+    Number((await run(bundled(`${steps}\n// ${release}`, 'pid'))).values['pid']);
+  const [older, newer] = [await pidOf(1), await pidOf(2)];
+  assert.deepEqual([await pidOf(1), await pidOf(2)], [older, newer]);
+  await pidOf(3);
+  assert.ok(await until(() => !lives(older)), 'a third bundle replaces a process');
+});
+
 test('an execution that is waiting for a process can be cancelled [full]', async (t) => {
   const { run, executor } = bench(t, { maxPooled: 1, graceMs: 100 });
   const holder = bundled(steps, 'polite');
