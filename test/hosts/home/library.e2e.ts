@@ -1,10 +1,18 @@
 /** Real ffmpeg converts a library on three hosts whose disks each hold a tenth or a hundredth of it. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import test from 'node:test';
+import test, { type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../e2e/support/until.ts';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
-import { ENCODE, FilmLibrary, MIB, REMUX, START_NODE } from '../support/film-library.ts';
+import {
+  ENCODE,
+  FilmLibrary,
+  MIB,
+  REMUX,
+  START_NODE,
+  type LibrarySetup,
+} from '../support/film-library.ts';
 import { homeProblem } from '../support/home-cluster.ts';
 import type { HomeHost } from '../support/home-host.ts';
 
@@ -14,15 +22,15 @@ const skip = homeProblem || (spawnSync('ffmpeg', ['-version']).error && 'ffmpeg 
 function libraryTest(
   title: string,
   disks: number,
-  options: string,
-  body: (library: FilmLibrary) => Promise<void>,
+  film: Pick<LibrarySetup, 'options' | 'frames'>,
+  body: (library: FilmLibrary, t: TestContext) => Promise<void>,
 ): void {
-  test(title, { skip, timeout: TEST_MS_MAX }, async (t) => {
-    const setup = { diskBytes: DISK_BYTES, libraryBytes: disks * DISK_BYTES, options };
+  test(title, { skip, timeout: disks > 10 ? 4 * TEST_MS_MAX : TEST_MS_MAX }, async (t) => {
+    const setup = { diskBytes: DISK_BYTES, libraryBytes: disks * DISK_BYTES, ...film };
     const library = await FilmLibrary.create((cleanup) => t.after(cleanup), setup);
     try {
       await library.home.form(undefined, START_NODE);
-      await body(library);
+      await body(library, t);
     } catch (error) {
       for (const { name, log } of library.home.hosts)
         process.stderr.write(`${name}:\n${log.slice(-6000)}\n`);
@@ -61,7 +69,7 @@ async function killOnTheWay(library: FilmLibrary): Promise<HomeHost> {
 libraryTest(
   '`skein exec` converts a library while a worker and the leader are killed',
   10,
-  ENCODE,
+  { options: ENCODE },
   async (library) => {
     const { desk } = library.home;
     const [first, leader] = await Promise.all([
@@ -79,7 +87,7 @@ libraryTest(
 libraryTest(
   'the NAS example converts a library despite kills, and later only new films',
   10,
-  ENCODE,
+  { options: ENCODE },
   async (library) => {
     const { desk } = library.home;
     await desk.run(`${library.pipelineCommand} --detach`);
@@ -100,9 +108,22 @@ for (const command of ['execCommand', 'pipelineCommand'] as const)
   libraryTest(
     `a library ten times as large fits the same disks (${command})`,
     100,
-    REMUX,
-    async (library) => {
-      await library.home.desk.run(library[command]);
+    // Longer films save starts of ffmpeg, which would take most of the time.
+    { options: REMUX, frames: 64 },
+    async (library, t) => {
+      const progress = { hasEnded: false };
+      const conversion = library.home.desk.attempt(library[command]).finally(() => {
+        progress.hasEnded = true;
+      });
+      // The runner stops if no test ends for a while, so each tenth is a test.
+      for (let tenths = 1; tenths < 10; tenths++)
+        await t.test(`converts ${10 * tenths} %`, async () => {
+          const wanted = (tenths * library.films) / 10;
+          while (!progress.hasEnded && library.converted.length < wanted) await sleep(1000);
+          assert.ok(library.converted.length >= wanted, 'the command has ended early');
+        });
+      const { code, text } = await conversion;
+      assert.equal(code, 0, text);
       library.assertConverted();
     },
   );

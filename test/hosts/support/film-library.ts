@@ -24,6 +24,11 @@ export interface LibrarySetup {
   readonly libraryBytes: number;
   /** The output options of ffmpeg. */
   readonly options: string;
+  /**
+   * The length of a film. A frame takes 75 KiB.
+   * @default 24
+   */
+  readonly frames?: number;
 }
 
 export class FilmLibrary {
@@ -70,7 +75,8 @@ export class FilmLibrary {
     return new FilmLibrary(await makeHome(after, {}, prepare), nas, setup);
   }
 
-  private constructor(home: HomeCluster, nas: string, { libraryBytes, options }: LibrarySetup) {
+  private constructor(home: HomeCluster, nas: string, setup: LibrarySetup) {
+    const { libraryBytes, options, frames = 24 } = setup;
     this.home = home;
     this.#nas = nas;
     for (const name of ['.', 'films', 'converted']) {
@@ -82,7 +88,7 @@ export class FilmLibrary {
       return fs.readFileSync(join(nas, file));
     };
     this.#film = ffmpeg(
-      `-f lavfi -i ${NOISE} -frames:v 24 ${ENCODE} -metadata title=${PLACEHOLDER} -write_crc32 0`,
+      `-f lavfi -i ${NOISE} -frames:v ${frames} ${ENCODE} -metadata title=${PLACEHOLDER} -write_crc32 0`,
       'master.mkv',
     );
     this.#result = ffmpeg(`-i master.mkv ${options}`, 'master.mp4');
