@@ -114,8 +114,10 @@ export class RestartChecker implements Checker, LedgerWatcher {
       return this.#contact.wasLostSince(node, ago(selfFenceMs));
     const { voters, outgoing } = replica.config;
     const isMerging = replica.state.lineage.mergingInto !== '' || replica.state.closedFor !== '';
-    if (isMerging || [...voters, ...outgoing].some((voter) => voter !== replica.self))
-      return this.#contact.wasLostSince(node, ago(selfFenceMs));
+    // A new member's log may still be empty, and then names no voter.
+    const hasOnlyVote =
+      voters.length > 0 && [...voters, ...outgoing].every((voter) => voter === replica.self);
+    if (isMerging || !hasOnlyVote) return this.#contact.wasLostSince(node, ago(selfFenceMs));
     // The only voter can be replaced only by a takeover, after it has hung for the quorum timeout.
     const { paused, pausedAt } = incarnation!.process;
     const hasOthers = this.#cluster.nodes.some((other) => other !== node && other.boot > 0);
