@@ -249,6 +249,8 @@ export class HostPool implements JobQueue {
    * backlog mixes the jobs of the old and the new code, and each change would start a process.
    */
   #mayAlternate(idle: PooledHost, job: CallJob): boolean {
+    // Processes that stay warm for minutes may hold models, and have a limit of their own.
+    if (this.#language.warmCount > 0) return false;
     const keys = new Set([idle.poolKey, job.poolKey]);
     const usable = [...this.#hosts].filter((host) => host.usable);
     return (
