@@ -18,3 +18,10 @@ export async function isJob(
 export async function isFailedJob(client: Client, run: RunJson): Promise<boolean> {
   return run.phase === 'failed' && run.command === undefined && (await isJob(client, run));
 }
+
+/** A file of tasks has neither the inputs of a `map`, nor a parameter for an input that is a file. */
+export function canResumeJob({ name, params, moduleList }: RunJson): boolean {
+  const input = params['input'];
+  if (input !== undefined) return typeof input === 'string';
+  return !moduleList.some(({ item }) => item?.of === name);
+}

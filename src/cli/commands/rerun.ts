@@ -20,10 +20,11 @@ import { defineCommand } from '../command.ts';
 import { oneLine } from '../output/format.ts';
 import { isHumanReadable } from '../output/output.ts';
 import type { RunJson } from '../../http/views/runs.ts';
-import { isJob } from '../client/is-job.ts';
+import { canResumeJob, isJob } from '../client/is-job.ts';
 
 const JOB_NOTE =
-  "This rerun uses the job's old code, and skips `delay` and `debounce`. It gets a new `idempotencyKey`, and starts its own jobs again. To use the current code, run `skein run FILE#TASK --resume RUN`.";
+  "This rerun uses the job's old code, and skips `delay` and `debounce`. It gets a new `idempotencyKey`, and starts its own jobs again.";
+const RESUME_ADVICE = 'To use the current code, run `skein run FILE#TASK --resume RUN`.';
 
 export const rerun = defineCommand({
   usage: 'rerun <run>',
@@ -106,7 +107,7 @@ async function originNotes(client: Client, run: string, named?: string): Promise
   const view = await client
     .call('GET /api/v1/runs/{run}', { run, query: { consistency: 'strong' } })
     .catch(() => undefined);
-  const origin = view && (await isJob(client, view)) ? JOB_NOTE : originNote(run, view);
+  const origin = view && (await isJob(client, view)) ? jobNote(view) : originNote(run, view);
   const base = view?.rerunOf ?? '';
   if (named === undefined || base === '' || isLatest(named) || base.startsWith(named.toLowerCase()))
     return [origin];
@@ -149,4 +150,8 @@ async function newParams(
   if (text === null) return given;
   const { uploadParamFiles: sentFiles } = await import('./rerun-files.ts');
   return sentFiles(io, client, text, given);
+}
+
+function jobNote(job: RunJson): string {
+  return canResumeJob(job) ? `${JOB_NOTE} ${RESUME_ADVICE}` : JOB_NOTE;
 }

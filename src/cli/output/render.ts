@@ -17,6 +17,7 @@ import { EXPLAINED_NODES_MAX } from '../limits.ts';
 import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/following/tracker.ts';
 import { beginsAs, valuesIn, warningIn } from '../../core/cell/spec/sentences.ts';
+import { canResumeJob } from '../client/is-job.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 import { REDEPLOY_TASKS, updateTriggerCommand } from '../../core/text/trigger-command.ts';
 
@@ -254,13 +255,6 @@ function execRetryLines({ shortId, moduleList, streams }: RunJson): string[] {
     `   Retry: skein runs rerun ${shortId} --failed --out .`,
     `   Retry with changed files: repeat the command${hasList ? ' as `skein exec --resume …`' : ''} in its directory`,
   ];
-}
-
-/** A file of tasks has neither the inputs of a `map`, nor a parameter for an input that is a file. */
-function canResumeJob({ name, params, moduleList }: RunJson): boolean {
-  const input = params['input'];
-  if (input !== undefined) return typeof input === 'string';
-  return !moduleList.some(({ item }) => item?.of === name);
 }
 
 function retryLines(run: RunJson, origin: SummaryOptions): string[] {

@@ -5,7 +5,7 @@ import type { SubmitOptions } from './types.ts';
 /** A node accepts 128 characters, and a map may append an index. */
 const KEY_LENGTH_MAX = 120;
 /** Other queues take these for each job. */
-const TASK_OPTIONS: ReadonlySet<string> = new Set(['priority', 'retry', 'timeout']);
+const TASK_OPTIONS: ReadonlySet<string> = new Set(['priority', 'retry']);
 
 /** @throws SkeinError OPTION_INVALID */
 export function checkOptions(method: string, options: object, allowed: readonly string[]): void {
@@ -13,7 +13,7 @@ export function checkOptions(method: string, options: object, allowed: readonly 
   if (typeof options !== 'object' || options === null)
     throw optionError(method, `The options of ${method}() must be an object; ${usage}`);
   const unknown = Object.keys(options).find((name) => !allowed.includes(name));
-  if (unknown !== undefined && TASK_OPTIONS.has(unknown))
+  if (unknown !== undefined && TASK_OPTIONS.has(unknown) && allowed.includes('delay'))
     throw optionError(unknown, `${method}() has no option ${unknown}; set it on the task`);
   if (unknown !== undefined)
     throw optionError(unknown, `${method}() has no option ${unknown}; ${usage}`);
