@@ -129,7 +129,7 @@ scenario('bursts of jobs', { size: 3, profile: 'default' }, async (cluster, step
       export const same = defineTasks(import.meta.filename)('same', { fn: (n) => n });`,
     );
     const program = `import { connect } from 'skein/tasks';
-      import { same } from './tasks.mjs';
+      const { same } = await import(process.cwd() + '/tasks.mjs');
       const skein = connect({ api: process.argv[1] });
       const call = async (_, n) =>
         n % 2 === 0 ? skein.run(same, n) : (await skein.trigger('echo', n)).result();
