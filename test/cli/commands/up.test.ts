@@ -230,6 +230,12 @@ test('closing the terminal drains the node unless SIGHUP is ignored', async (t) 
 });
 
 test('SIGUSR1 and SIGUSR2 drain the node, and never stop it immediately', async (t) => {
+  // `node --test` listens for SIGUSR2 itself.
+  const listeners = process.listeners('SIGUSR2');
+  process.removeAllListeners('SIGUSR2');
+  t.after(() => {
+    for (const listener of listeners) process.on('SIGUSR2', listener);
+  });
   for (const first of ['SIGUSR1', 'SIGUSR2'] as const) {
     const { startNode, stops, exit } = fakeStart(false);
     const running = new TestBed(t).start([], { startNode });
@@ -241,6 +247,19 @@ test('SIGUSR1 and SIGUSR2 drain the node, and never stop it immediately', async 
     exit.resolve({ code: 0 });
     assert.equal((await running.done).code, 0);
   }
+});
+
+test('SIGUSR2 does not drain the node if an option of Node.js uses it', async (t) => {
+  const writeSnapshot = t.mock.fn();
+  process.on('SIGUSR2', writeSnapshot);
+  t.after(() => process.off('SIGUSR2', writeSnapshot));
+  const { startNode, stops, exit } = fakeStart(false);
+  const running = new TestBed(t).start([], { startNode });
+  await running.saw(/node-started/);
+  running.signal('SIGUSR2');
+  assert.deepEqual(stops, []);
+  exit.resolve({ code: 0 });
+  assert.equal((await running.done).code, 0);
 });
 
 test('a signal during startup is handled once the node has started', async (t) => {
