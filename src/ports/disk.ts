@@ -117,3 +117,8 @@ export function spaceShortageOf(message: string): 'work' | 'store' | undefined {
   const isFull = /^the disk of (?!the temporary directory ).* is full \(\d/.test(message);
   return isFull || /\((?:ENOSPC|EDQUOT)\)/.test(message) ? 'work' : undefined;
 }
+
+/** Whether a program has printed the C library's text for ENOSPC, as most do. */
+export function reportsNoSpace(printed: string): boolean {
+  return /no space left on device/i.test(printed);
+}

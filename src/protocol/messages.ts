@@ -221,6 +221,8 @@ export const workMessage = union({
     shortage: added(9, shortage),
     /** The node's quota for blobs. Absent until it has measured its disk. */
     quotaBytes: added(9, count),
+    /** The space that its blobs can have, if the disk leaves them less than the quota. */
+    capacityBytes: added(9, count),
   }),
   keepaliveReply: struct({
     cell,

@@ -455,6 +455,8 @@ export class NodeRuntime {
       takesRounds: () => this.#shortage.takesRounds && this.#elastic.isOpen,
       lackedSpace: (failure) => this.#shortage.executionFailed(failure),
       quotaBytes: () => this.housekeeper.quotaBytes,
+      capacityBytes: () => this.housekeeper.recentCapacity,
+      fullDiskSince: (time) => this.housekeeper.fullDiskSince(time),
       shortage: () => this.#shortage.report(),
       elastic: () => this.#elastic.report(),
       refused: (code, leader) => finder.refused(code, leader),

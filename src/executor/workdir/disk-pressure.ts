@@ -12,12 +12,6 @@ import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 const SAMPLES_MAX = 64;
 /** An idle node takes no samples, so its last ones may describe a disk that was cleaned long ago. */
 const SAMPLE_AGE_MS_MAX = 60_000;
-/** The C library's text for ENOSPC, which most programs print. */
-const NO_SPACE = /no space left on device/i;
-
-export function reportsNoSpace(printed: string): boolean {
-  return NO_SPACE.test(printed);
-}
 
 function spaceOf(folder: string): DiskSpace {
   return diskSpaceFromStatfs(statfsSync(folder));

@@ -92,6 +92,8 @@ export class Housekeeper {
   /** Sweeps waiting for the current one to finish. */
   readonly #queue: (() => void)[] = [];
   #sweeping = false;
+  /** The last time at which a blob did not fit, in monotonic ms. */
+  #fullAt = -Infinity;
   readonly #recentCapacity = new RecentMaximum(CAPACITY_REMEMBERED_MS);
   /** The earliest wall time at which a blob can expire, in milliseconds. */
   #expiryAt = 0;
@@ -160,7 +162,12 @@ export class Housekeeper {
    * @param done Receives BLOB_DISK_FULL if not enough space can be freed.
    */
   makeRoom(bytes: number, written: number, done: (error?: SkeinError) => void): void {
-    run(this.#makeRoom(bytes, written), { done });
+    run(this.#makeRoom(bytes, written), {
+      done: (error) => {
+        if (error !== undefined) this.#fullAt = this.#init.context.now();
+        done(error);
+      },
+    });
   }
 
   *#makeRoom(bytes: number, written: number): Flow<SkeinError | undefined> {
@@ -214,6 +221,11 @@ export class Housekeeper {
     return !(report instanceof Error) && report.bytes >= Math.min(bytes, this.#slack);
   }
 
+  /** Whether a blob was refused, or has met a full disk, since this monotonic time. */
+  fullDiskSince(time: number): boolean {
+    return this.#fullAt >= time;
+  }
+
   /** The quota in bytes, or Infinity until the disk has been measured. */
   get quotaBytes(): number {
     return this.#room?.quotaBytes ?? Infinity;
@@ -243,6 +255,7 @@ export class Housekeeper {
    * @param done Receives whether anything was freed.
    */
   #squeeze(bytes: number, done: (freed: boolean) => void): void {
+    this.#fullAt = this.#init.context.now();
     this.sweep({ dryRun: false, bytes }, (error, report) =>
       done(error === undefined && (report?.bytes ?? 0) > 0),
     );

@@ -1,12 +1,15 @@
 /**
- * Makes a run stream once its own files fill the nodes, begins the rounds of its publishers, and
- * tells the nodes when files are spent. See src/core/cell/streams/DESIGN.md.
+ * Makes a run stream once its own files fill the nodes, limits its open items, begins the rounds of
+ * its publishers, and tells the nodes when files are spent.
+ * See src/core/cell/streams/DESIGN.md.
  */
 import type { CellEvent } from '../../core/cell/spec/events.ts';
 import type { Requirement } from '../../core/cell/spec/matching.ts';
 import { findRun, sessionOf, specOf } from '../../core/cell/state/accessors.ts';
 import { sessionFits } from '../../core/cell/state/scheduling/node-capacity.ts';
 import { isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
+import { itemLimit } from '../../core/cell/streams/item-limit.ts';
+import { currentBacklog } from '../../core/cell/streams/window.ts';
 import { canStream, hasReceiver, streamedOutputs } from '../../core/cell/streams/receivers.ts';
 import { hasDueWork } from '../../core/cell/rules/streams/commands.ts';
 import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
@@ -26,6 +29,8 @@ export class Streams implements Duty {
   readonly #proposed = new Set<RunNumber>();
   /** The log index at which each run was last found to have no due work. */
   readonly #checkedAt = new WeakMap<RunRecord, LogIndex>();
+  /** The mean size of each run's undelivered results, when it last had any. */
+  readonly #resultBytes = new WeakMap<RunRecord, number>();
   #revision = 0;
   #newsUntil = -Infinity;
 
@@ -66,10 +71,23 @@ export class Streams implements Duty {
       const run = state.runs.get(number);
       if (run === undefined || isRunFinal(run.phase)) this.#runs.delete(number);
       else if (this.#checkedAt.get(run) === state.appliedIndex) continue;
-      else if (hasDueWork(state, run)) this.#propose(run);
+      else if (this.#itemLimit(run) !== run.itemsMax || hasDueWork(state, run)) this.#propose(run);
       else this.#checkedAt.set(run, state.appliedIndex);
     }
     for (const run of this.#crowdingRuns()) if (this.#doesNotFit(run)) this.#begin(run);
+  }
+
+  #itemLimit(run: RunRecord): number {
+    const { sessions, state } = this.#leadership;
+    const { items, bytes } = currentBacklog(state(), run);
+    if (items > 0) this.#resultBytes.set(run, bytes / items);
+    let totalBytes = 0;
+    for (const { capacityBytes, quotaBytes } of sessions.all())
+      totalBytes += capacityBytes ?? quotaBytes ?? Infinity;
+    return itemLimit(state(), run, {
+      capacityBytes: totalBytes / Math.max(1, this.#runs.size),
+      resultBytes: this.#resultBytes.get(run) ?? 0,
+    });
   }
 
   #crowdingRuns(): Set<RunRecord> {
@@ -117,10 +135,14 @@ export class Streams implements Duty {
     this.#propose(run);
   }
 
-  #propose({ number }: RunRecord): void {
+  #propose(run: RunRecord): void {
+    const { number } = run;
     if (this.#proposed.has(number)) return;
     this.#proposed.add(number);
-    this.#leadership.propose({ type: 'stream', run: number }, () => this.#proposed.delete(number));
+    const itemsMax = this.#itemLimit(run);
+    this.#leadership.propose({ type: 'stream', run: number, itemsMax }, () =>
+      this.#proposed.delete(number),
+    );
   }
 
   keepaliveFields({ node }: KeepaliveReceiver): KeepaliveFields {

@@ -25,6 +25,7 @@ import type { NodeContext } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
 import { FenceMemory } from './fence-memory.ts';
+import { blamingFullDisk } from './full-disk.ts';
 import { GpuPool, NO_GPUS, type GpuGrant } from './gpu-pool.ts';
 import { executorIdOf } from '../../core/lib/gpus/warm.ts';
 import { gpuListText } from '../../core/lib/gpus/text.ts';
@@ -103,6 +104,8 @@ export interface ExecutionsHooks {
   hasRoom(): boolean;
   /** Whether the node offers a slot to the round of a publisher, even if it lacks disk space. */
   takesRounds?(): boolean;
+  /** Whether the blob store has run out of space since this monotonic time. */
+  fullDiskSince?(time: number): boolean;
   lackedSpace?(failure: SpaceFailure): void;
 }
 
@@ -569,9 +572,13 @@ export class Executions {
       return this.#finished(running, opened.outcome);
     }
     const given = opened === undefined ? execution : { ...execution, secrets: opened.secrets };
+    const startedAt = this.#init.context.now();
     this.#init.hooks.inputs.start(given, filesOfClaim(item, spec), {
       mayBegin,
-      done: (outcome) => {
+      done: (reported) => {
+        const wasDiskFull = this.#init.hooks.fullDiskSince?.(startedAt) === true;
+        // An effectful module is never requeued for a lack of resources.
+        const outcome = module.effectful ? reported : blamingFullDisk(reported, wasDiskFull);
         ended?.();
         logEnd(outcome);
         this.#finished(running, namingGpus(outcome, gpus));

@@ -56,6 +56,8 @@ export interface WorkerHooks
   elastic?(): ElasticReport | undefined;
   /** Returns the quota for blobs, or Infinity if it is not known. */
   quotaBytes?(): number;
+  /** The most space that blobs could have used lately, or 0 if it is unknown. */
+  capacityBytes?(): number;
   shortage?(): Shortage | undefined;
   /** Called with another node's hint about the current leader. */
   hinted(hint: LeaderHint): void;
@@ -445,6 +447,7 @@ export class Worker {
     const elastic = this.#hooks.elastic?.();
     const link = this.#hooks.link?.();
     const quotaBytes = this.#hooks.quotaBytes?.() ?? Infinity;
+    const capacityBytes = Math.floor(this.#hooks.capacityBytes?.() ?? 0);
     const shortage = this.#hooks.shortage?.();
     this.#executions.askForSpecs();
     this.#context.sendWork(this.#leader, {
@@ -466,6 +469,7 @@ export class Worker {
       ...(link && { link }),
       ...(exited.length > 0 && { exited }),
       ...(Number.isSafeInteger(quotaBytes) && { quotaBytes }),
+      ...(capacityBytes > 0 && capacityBytes < quotaBytes && { capacityBytes }),
       ...(shortage && { shortage }),
     });
   }

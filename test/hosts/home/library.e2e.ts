@@ -125,5 +125,8 @@ for (const command of ['execCommand', 'pipelineCommand'] as const)
       const { code, text } = await conversion;
       assert.equal(code, 0, text);
       library.assertConverted();
+      // Only `skein run` reports requeues.
+      const wasted = text.match(/convert \(.*\) requeued because its node lacks/g)?.length ?? 0;
+      assert.ok(wasted < library.films / 10, `${wasted} executions ran out of space`);
     },
   );

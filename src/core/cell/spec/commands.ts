@@ -961,8 +961,8 @@ export const commands = {
     recognisedBy: 'content',
     fields: { now, run, hasFailed: flag, reason },
   },
-  /** Makes a run stream, and begins those rounds of its publishers that are due. */
-  stream: { since: 9, ...newWork, recognisedBy: 'dueWork', fields: { now, run } },
+  /** Makes a run stream, sets its `itemsMax`, and begins those rounds of its publishers that are due. */
+  stream: { since: 9, ...newWork, recognisedBy: 'dueWork', fields: { now, run, itemsMax: count } },
   /** Records that the client has saved the results of these items, so that their files are spent. */
   delivered: {
     since: 9,

@@ -152,10 +152,10 @@
  *      `resultDoubtful` in a result's remark.
  *    - Modules have `hasFinalErrors`, and outcomes have `isFinal`. The query `runStarter`.
  *    - The table `nodes` keeps the last known `tools` of each node.
- *    - Runs have `delivers` and `streams`, outcomes have a `delivery`, uploads have `windows`, and
- *      assignments have a `round` or `streams`. The commands `stream` and `delivered`, and the
- *      queries `delivery` and `streamingSlots`.
- *      Keepalives have `shortage` and `quotaBytes`, and their replies have `streams`.
+ *    - Runs have `delivers`, `streams` and `itemsMax`, outcomes have a `delivery`, uploads have
+ *      `windows`, and assignments have a `round` or `streams`. The commands `stream` and
+ *      `delivered`, and the queries `delivery` and `streamingSlots`. Keepalives have `shortage`,
+ *      `quotaBytes` and `capacityBytes`, and their replies have `streams`.
  */
 export const LEVEL = 9;
 

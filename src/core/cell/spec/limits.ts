@@ -53,6 +53,11 @@ export const REASON_LENGTH_MAX = 240;
 export const LOSSES_MAX = 3;
 /** The delay before a module that a node declined can be claimed again. */
 export const DECLINED_WAIT_MS = 250;
+/**
+ * After this many executions have ended in NODE_EXHAUSTED, the failure is attributed to the module
+ * instead of the nodes.
+ */
+export const EXHAUSTED_MAX = 4;
 /** Number of short modules that can wait in a node's queue, for each of its slots. @limit results */
 export const QUEUED_PER_SLOT_MAX = 16;
 /** Number of earlier executions per module whose logs are kept. @limit results */

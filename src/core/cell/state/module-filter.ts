@@ -35,3 +35,11 @@ export class ModuleFilter {
 
 /** The items of each streaming run that wait for their receiver (`streams/window.ts`). */
 export const undelivered = new ModuleFilter();
+/** Its items that are running. */
+export const running = new ModuleFilter();
+/** Its items that were requeued so often that they must run alone (`streams/item-limit.ts`). */
+export const requeued = new ModuleFilter();
+
+export function noteStreamEdit(module: ModuleRecord): void {
+  for (const filter of [undelivered, running, requeued]) filter.noteEdit(module);
+}

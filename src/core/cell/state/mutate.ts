@@ -16,7 +16,7 @@ import {
   TAILS_PER_RUN_LENGTH_MAX,
 } from '../spec/limits.ts';
 import { keepsTimes, historyWith } from './history/execution-history.ts';
-import { undelivered } from './module-filter.ts';
+import { noteStreamEdit } from './module-filter.ts';
 import { lowerMemory } from './scheduling/raised-memory.ts';
 import { releasePermits, takePermits } from './scheduling/permits.ts';
 import {
@@ -48,7 +48,7 @@ export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
 export function editModule(state: CellState, module: ModuleRecord): Writable<ModuleRecord> {
   editRun(state, module.run);
   preserveForReaders(module);
-  if (module.run.streams) undelivered.noteEdit(module);
+  if (module.run.streams) noteStreamEdit(module);
   return module;
 }
 

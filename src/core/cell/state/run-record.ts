@@ -93,6 +93,7 @@ export function* newRunInSlices(
     hasFailed: false,
     spared: none,
     streams: false,
+    itemsMax: 0,
     modules,
     expansions: noExpansions,
     unconfirmed: new Set(),

@@ -460,6 +460,8 @@ export interface RunRecord {
   readonly spared: readonly number[];
   /** Whether the files of each item are dropped once it is delivered (`streams/DESIGN.md`). */
   readonly streams: boolean;
+  /** The most items of a streaming run that may run or await delivery at once, or 0 for no limit. */
+  readonly itemsMax: number;
   /** The modules of the spec, followed by the items of each expansion. */
   readonly modules: readonly ModuleRecord[];
   /** The expansions by the position of their `foreach` module, in the order of their creation. */

@@ -9,7 +9,7 @@ import { totalSize } from '../../lib/total-size.ts';
 import { blobsOfOutcome } from '../spec/files/files.ts';
 import { presentHolders } from '../state/files/copies.ts';
 import { isSpent, isUnchecked } from '../state/files/delivery.ts';
-import { undelivered } from '../state/module-filter.ts';
+import { running, undelivered } from '../state/module-filter.ts';
 import { uploadOf } from '../state/requests/uploads.ts';
 import {
   countOf,
@@ -19,7 +19,7 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import { windowBytes } from './limits.ts';
-import { streamedOutputs, type StreamedOutput } from './receivers.ts';
+import { hasReceiver, streamedOutputs, type StreamedOutput } from './receivers.ts';
 
 /** The finished items of a run whose files still take up space in the cluster. */
 export interface Backlog {
@@ -114,21 +114,35 @@ export function clusterSlots({ sessions }: CellState): number {
   return Math.max(1, slots);
 }
 
+export function countRunningItems(run: RunRecord): number {
+  return running.modulesOf(run, (item) => item.phase === 'claimed' && hasReceiver(item)).length;
+}
+
 /** Whether a backlog is as large as the window allows. */
 export function fillsWindow(state: CellState, run: RunRecord, { items, bytes }: Backlog): boolean {
+  if (run.itemsMax > 0 && items >= run.itemsMax) return true;
   return items >= clusterSlots(state) && bytes > windowBytes(run);
 }
 
 /**
- * Whether no further item of a run may start until its receiver has caught up.
+ * Whether no further item of a run may start until earlier ones are delivered.
  * @param proposed The number of the run's claims that are not applied yet.
  */
 export function isWindowFull(state: CellState, run: RunRecord, proposed = 0): boolean {
   if (!run.streams || mutant(state.hooks, 'result-window-ignored')) return false;
   // These results have left their slots, and are not in the backlog yet.
   if (run.awaitingCopies >= clusterSlots(state)) return true;
-  if (!fillsWindow(state, run, currentBacklog(state, run))) return false;
+  const backlog = currentBacklog(state, run);
+  const isAtLimit =
+    run.itemsMax > 0 && countRunningItems(run) + proposed + backlog.items >= run.itemsMax;
+  if (!isAtLimit && !fillsWindow(state, run, backlog)) return false;
   // Results that wait for other items could otherwise keep those items from ever running.
   const isIdle = countOf(run, 'claimed') + proposed <= 0;
   return !(isIdle && uploadOf(state, run.requestKey)?.awaitsItems === true);
+}
+
+/** Whether a running item has the space that its run's other items would use. */
+export function runsAlone(state: CellState, { run }: ModuleRecord): boolean {
+  if (countRunningItems(run) > 1) return false;
+  return backlogOf(state, run).items === 0 || uploadOf(state, run.requestKey)?.awaitsItems === true;
 }

@@ -13,10 +13,13 @@ export function deliveryReason(state: CellState, module: ModuleRecord): Reason[]
   const { run } = module;
   if (!hasReceiver(module) || !isWindowFull(state, run)) return [];
   const { items, bytes } = currentBacklog(state, run);
-  if (!fillsWindow(state, run, { items, bytes }))
-    return [
-      { code: 'delivery', text: 'waiting for earlier results to be copied to a second node' },
-    ];
+  if (!fillsWindow(state, run, { items, bytes })) {
+    const text =
+      run.itemsMax > 0
+        ? `waiting for disk space: the nodes can hold the results of ${formatCount(run.itemsMax, 'item')} at a time`
+        : 'waiting for earlier results to be copied to a second node';
+    return [{ code: 'delivery', text }];
+  }
   const results = `the results of ${formatCount(items, 'item')} (${sizeText(bytes)})`;
   const publishers = streamedOutputs(run.spec).map(({ publisher }) => run.modules[publisher]!);
   const full = publishers.find(isShareFull);

@@ -11,7 +11,7 @@ import type { CommandExit } from './launcher.ts';
 import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
 import type { JobHead, StagedFile } from '../../shared/messages.ts';
-import { reportsNoSpace } from '../../workdir/disk-pressure.ts';
+import { reportsNoSpace } from '../../../ports/disk.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import { hasBomBeforeShebang, isExecFailure, whyMisread, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';

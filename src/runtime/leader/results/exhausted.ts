@@ -10,6 +10,7 @@ import { matchOf } from '../../../core/cell/rules/every-node/matching-nodes.ts';
 import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
 import { filesOf } from '../../../core/cell/spec/files/files.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
+import { EXHAUSTED_MAX } from '../../../core/cell/spec/limits.ts';
 import type { ModuleError } from '../../../core/cell/spec/run-types.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { childrenOf, moduleName, specOf } from '../../../core/cell/state/accessors.ts';
@@ -22,17 +23,12 @@ import {
   hasReceiver,
   outputsOfPublisher,
 } from '../../../core/cell/streams/receivers.ts';
+import { runsAlone } from '../../../core/cell/streams/window.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { sizeText } from '../../../core/text/size.ts';
 import { UPGRADE_TO_STREAM } from '../../../core/text/streaming.ts';
 import { spaceShortageOf } from '../../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
-
-/**
- * After this many executions have ended in NODE_EXHAUSTED, the failure is attributed to the module
- * instead of the nodes.
- */
-export const EXHAUSTED_MAX = 4;
 
 /** Returns the quota of a node's blobs, or undefined if the node has not reported it. */
 type QuotaOf = (node: NodeId) => number | undefined;
@@ -57,13 +53,13 @@ export function attributeExhaustion(
   const before = module?.executions.filter(
     ({ code, fence }) => code === 'NODE_EXHAUSTED' && fence !== item.fence,
   );
-  if (before === undefined || before.length + 1 < EXHAUSTED_MAX) {
+  const isSpace = outcome.error.message.startsWith(sentence('noSpace', { why: '' }));
+  if (before === undefined || !isAtFault(state, module!, before.length + 1, isSpace)) {
     if (!isPin) return item;
     // The state records, and so counts, only the executions that have a log.
     const error = { ...outcome.error, code: 'NODE_EXHAUSTED' };
     return { ...item, outcome: { ...outcome, error, tail: outcome.tail || `${error.message}\n` } };
   }
-  const isSpace = outcome.error.message.startsWith(sentence('noSpace', { why: '' }));
   const cause = isSpace
     ? outcome.error.message.slice(sentence('noSpace', { why: '' }).length)
     : outcome.error.message;
@@ -77,6 +73,20 @@ export function attributeExhaustion(
   const ownCode = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';
   const code = isPin ? outcome.error.code : ownCode;
   return { ...item, outcome: { ...outcome, values, error: { code, message } } };
+}
+
+/**
+ * The other items of a streaming run may have taken the space, so only a failure without them
+ * counts (`item-limit.ts`). The first such try may still have met files that were being dropped.
+ */
+function isAtFault(
+  state: CellState,
+  module: ModuleRecord,
+  failures: number,
+  isSpace: boolean,
+): boolean {
+  if (!isSpace || !module.run.streams || !hasReceiver(module)) return failures >= EXHAUSTED_MAX;
+  return failures > EXHAUSTED_MAX && runsAlone(state, module);
 }
 
 /** Returns a sentence to append if only the cluster's level keeps a module's run from streaming. */

@@ -84,6 +84,8 @@ export interface SoftSession {
   shortage?: Shortage | undefined;
   /** The node's quota for blobs, if it has reported one. */
   quotaBytes?: number;
+  /** The space that its blobs can have, if that is less than the quota. */
+  capacityBytes?: number | undefined;
 }
 
 /**
@@ -205,10 +207,12 @@ export class LeaderSessions {
       link,
       shortage,
       quotaBytes,
+      capacityBytes,
     }: Extract<WorkMessage, { type: 'keepalive' }>,
     now: number,
   ): void {
-    if (sequence > session.sequence) Object.assign(session, { sequence, elastic, shortage });
+    if (sequence > session.sequence)
+      Object.assign(session, { sequence, elastic, shortage, capacityBytes });
     if (quotaBytes !== undefined) session.quotaBytes = quotaBytes;
     const isFetching = new Set(fetching);
     const fetchedAt = new Map<Fence, number>();

@@ -1,14 +1,18 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import {
-  EXHAUSTED_MAX,
-  attributeExhaustion,
-} from '../../../../src/runtime/leader/results/exhausted.ts';
+import { attributeExhaustion } from '../../../../src/runtime/leader/results/exhausted.ts';
 import type { CellState } from '../../../../src/core/cell/state/state.ts';
 import type { ResultItem } from '../../../../src/core/cell/spec/types.ts';
+import { EXHAUSTED_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { INPUT_BYTES_OUTPUT } from '../../../../src/ports/executor.ts';
 import { module, TestCell } from '../../../core/cell/support/cells.ts';
+import {
+  MIB,
+  NO_SPACE,
+  PUBLISHER,
+  StreamingRun,
+} from '../../../core/cell/support/streaming-run.ts';
 
 const GIB = 1024 ** 3;
 
@@ -100,4 +104,32 @@ test('requeues a module with large inputs while a member that could run it is of
     attributeExhaustion(cell.state, result, () => GIB),
     result,
   );
+});
+
+/** Returns the code that is recorded if a module of a streaming run lacks space once more. */
+function codeAfterNoSpace({ cell, run }: StreamingRun, index: number): string | undefined {
+  const result = { ...item('', 1, ''), run, module: index, outcome: NO_SPACE };
+  return attributeExhaustion(cell.state, result).outcome.error?.code;
+}
+
+test('fails an item of a streaming run for lack of space only if no other item takes any', () => {
+  const stream = new StreamingRun({ receiver: 'client', items: 2, slots: 2 });
+  stream.exhaust(stream.first, EXHAUSTED_MAX + 2);
+  stream.start(0);
+  const fence = stream.start(1);
+  assert.equal(codeAfterNoSpace(stream, stream.first), 'NODE_EXHAUSTED');
+  stream.finish(1, MIB, fence);
+  assert.equal(codeAfterNoSpace(stream, stream.first), 'NODE_EXHAUSTED');
+  stream.confirm(1);
+  assert.equal(codeAfterNoSpace(stream, stream.first), 'MODULE_EXIT');
+});
+
+test("counts a publisher's requeues anew after each round", () => {
+  const stream = new StreamingRun({ receiver: 'publisher', items: 2, slots: 2 });
+  stream.finish(0, 20 * MIB);
+  stream.stream();
+  stream.exhaust(PUBLISHER, EXHAUSTED_MAX - 1);
+  assert.equal(codeAfterNoSpace(stream, PUBLISHER), 'MODULE_EXIT');
+  stream.publish([0]);
+  assert.equal(codeAfterNoSpace(stream, PUBLISHER), 'NODE_EXHAUSTED');
 });

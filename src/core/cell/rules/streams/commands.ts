@@ -39,11 +39,15 @@ export function hasDueWork(state: CellState, run: RunRecord): boolean {
 }
 
 /** Makes a run stream, begins the rounds that are due, and stops the items that nobody would publish. */
-function stream(state: CellState, { run: number }: CommandOf<'stream'>): Applied {
+function stream(state: CellState, { run: number, itemsMax }: CommandOf<'stream'>): Applied {
   const run = state.runs.get(number);
   const events: CellEvent[] = [];
   if (run === undefined || !canStream(state, run)) return { reply: ok, events };
   startStreaming(state, run, events);
+  if (run.itemsMax !== itemsMax) {
+    editRun(state, run).itemsMax = itemsMax;
+    events.push(streamEvent(state, run));
+  }
   for (const publisher of duePublishers(state, run)) {
     setPhase(state, publisher, 'ready', publisher.notBefore > state.now ? publisher : '');
     events.push(moduleEvent(state, publisher));

@@ -10,7 +10,7 @@ import type { CellEvent } from '../../spec/events.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { moduleName } from '../../state/accessors.ts';
 import { producersOf } from '../../state/foreach.ts';
-import { editModule, editRun, setNote, setPhase } from '../../state/mutate.ts';
+import { editModule, editRun, setExecutions, setNote, setPhase } from '../../state/mutate.ts';
 import { isRunFinal, type CellState, type ModuleRecord } from '../../state/state.ts';
 import { restPhase } from '../../state/waves.ts';
 import { SHARE_FULL_WAIT_MS } from '../../streams/limits.ts';
@@ -50,7 +50,7 @@ export function endRound(
   return false;
 }
 
-/** A round uses no attempt, and the losses of its predecessors do not count against the next. */
+/** A round uses no attempt, and what has befallen its predecessors does not count against the next. */
 function awaitNextRound(
   state: CellState,
   publisher: ModuleRecord,
@@ -63,6 +63,9 @@ function awaitNextRound(
     inputsMissed: 0,
     notBefore: isShareFull ? state.now + SHARE_FULL_WAIT_MS : 0,
   });
+  const { executions } = publisher;
+  const others = executions.filter(({ code }) => code !== 'NODE_EXHAUSTED');
+  if (others.length < executions.length) setExecutions(state, publisher, others);
   setPhase(
     state,
     publisher,
