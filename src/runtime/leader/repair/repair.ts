@@ -170,6 +170,8 @@ export class Repair implements Duty {
       case 'runFinal':
         this.#hasRunEnded = true;
         return this.#dropUnreferenced(event.run);
+      case 'streamed':
+        return this.#dropUnreferenced(event.run);
       case 'runRetired':
         for (const blob of this.#shortfall.ofRun(event.run)) this.#drop(blob);
         return;
@@ -335,8 +337,8 @@ export class Repair implements Duty {
   }
 
   /**
-   * Stops tracking the blobs that a finished run no longer refers to. Results and logs that were
-   * counted during the run may have been replaced since.
+   * Stops tracking the blobs that a run no longer refers to. Results and logs that were counted
+   * may have been replaced or delivered since.
    */
   #dropUnreferenced(number: RunNumber): void {
     const record = this.#init.state().runs.get(number);
@@ -345,6 +347,8 @@ export class Repair implements Duty {
       const roots = retainedBy(record, blob.module);
       if (roots.some(({ cid, tree }) => cid === blob.cid && tree === blob.tree)) continue;
       this.#drop(blob);
+      // The list of delivered files still needs its second copy.
+      if (record.streams) this.changed(number, blob.module);
     }
   }
 

@@ -10,6 +10,8 @@ import type { ClusterStatus } from '../../../../src/runtime/api.ts';
 import { REPAIR_BYTES_PER_SECOND } from '../../../../src/runtime/blobs/limits.ts';
 import { LARGE_BYTES, LARGE_OUTPUT } from '../../../../sim/workload/files.ts';
 import { Scene } from '../../../../sim/scenarios/scene.ts';
+import { Library } from '../../../../sim/scenarios/streams/library.ts';
+import { complete, DISK_BYTES, limitDisks } from '../../../../sim/scenarios/streams/play.ts';
 import type { SimNode } from '../../../../sim/sim-node.ts';
 import { modulesOf, type StageSetup } from '../../../../sim/runner/stage.ts';
 import { createNodeApi } from '../../../../src/runtime/node-api.ts';
@@ -228,4 +230,18 @@ test('files held only by an offline node are reported, and the download error na
   for (const { cid } of [files!['o']!, log!])
     assert.equal(messageFor(cid), 'Not found. It is stored on node n1, which is offline');
   assert.equal(messageFor('unknown' as Cid), 'Not found. The offline node n1 may have a copy');
+});
+
+test('files that a streaming run has published are no longer reported as having one copy', () => {
+  const lab = new Lab({ nodes: 1, slots: 2 });
+  limitDisks(lab, DISK_BYTES);
+  const library = new Library(lab);
+  let reportedBytes = 0;
+  const step = (): void => {
+    library.step();
+    reportedBytes = Math.max(reportedBytes, lab.status().replication?.singleCopyBytes ?? 0);
+  };
+  step();
+  complete(lab, library.submit(60, DISK_BYTES / 16), { step }, () => library.share.size);
+  assert.ok(reportedBytes > 0 && reportedBytes <= DISK_BYTES, `${reportedBytes} bytes`);
 });
