@@ -182,7 +182,7 @@ function endFields({ result, outcome, failures }: NeedEnd): unknown {
 
 function readEnd(r: Reader): NeedEnd {
   const [result, outcome] = [r.oneOf(results), r.oneOf(results)];
-  return { result, outcome, failures: r.strings(NEED_FAILURES_MAX) };
+  return { result, outcome, failures: r.strings(NEED_FAILURES_MAX, Infinity) };
 }
 
 function readNames(r: Reader): string[] {

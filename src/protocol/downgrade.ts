@@ -12,6 +12,7 @@ import { kindOf } from '../records/actions.ts';
 import { atLevel, changed } from '../records/level.ts';
 import { specAtLevel } from '../records/run.ts';
 import { uploadValue } from '../records/upload.ts';
+import { NAME_LENGTH_MAX } from './limits.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
 import {
   LEGACY_FOREACH_ITEMS_MAX,
@@ -110,6 +111,22 @@ export function withPlainValues<M extends Command | WorkMessage>(message: M): M 
       : { ...item, outcome: { ...item.outcome, values } };
   });
   return items === message.items ? message : { ...message, items };
+}
+
+/** Shortens the error messages of a claim's dependencies, because a node below level 9 would drop the claim. */
+export function withShortFailures(claim: AssignItem): AssignItem {
+  const needEnds = claim.needEnds?.map((end) => ({
+    ...end,
+    failures: end.failures.map(shortened),
+  }));
+  return needEnds === undefined ? claim : { ...claim, needEnds };
+}
+
+/** Keeps both ends, by which workers recognise `LOST_FILES_TEXT`. */
+function shortened(text: string): string {
+  if (text.length <= NAME_LENGTH_MAX) return text;
+  const half = NAME_LENGTH_MAX / 2;
+  return `${text.slice(0, half)}…${text.slice(1 - half)}`.toWellFormed();
 }
 
 export function withPlainInputs(claim: AssignItem): AssignItem {

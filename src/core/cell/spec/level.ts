@@ -156,6 +156,7 @@
  *      `windows`, and assignments have a `round` or `streams`. The commands `stream` and
  *      `delivered`, and the queries `delivery` and `streamingSlots`. Keepalives have `shortage`,
  *      `quotaBytes` and `capacityBytes`, and their replies have `streams`.
+ *    - The `failures` of an assignment's dependencies may be longer than a name.
  */
 export const LEVEL = 9;
 
@@ -408,6 +409,8 @@ export const featureLevels = {
   childJobs: 9,
   /** A run that does not fit on the nodes keeps each item's files only until it is delivered. */
   streams: 9,
+  /** Workers read the error messages of a module's dependencies at any length. */
+  longFailures: 9,
 };
 
 export type Feature = keyof typeof featureLevels;

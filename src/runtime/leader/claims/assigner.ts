@@ -30,7 +30,7 @@ import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts'
 import type { FilesRef, RunSpec } from '../../../core/cell/spec/types.ts';
 import { own } from '../../../core/lib/own.ts';
 import { absentSources } from '../../../core/plan/absent-inputs.ts';
-import { specForWorker } from '../../../protocol/downgrade.ts';
+import { specForWorker, withShortFailures } from '../../../protocol/downgrade.ts';
 import { encodeSpec } from '../../../protocol/spec-codec.ts';
 import type { AssignItem, WorkMessage } from '../../../protocol/messages.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
@@ -141,8 +141,9 @@ export class Assigner {
     const isFirst =
       supports(level, 'firstExecutions') && this.#init.isFirstExecution?.(module) === true;
     const streams = run.streams && claim.submittedAt === undefined && supports(level, 'streams');
+    const readsAll = supports(this.#levelOf(session.node), 'longFailures');
     const whole = withItemText({
-      ...claim,
+      ...(readsAll ? claim : withShortFailures(claim)),
       ...(isFirst && { isFirstExecution: true }),
       ...(streams && { streams }),
     });

@@ -42,7 +42,9 @@ export function claimBytes(item: AssignItem, level: number): number | string {
   if (isLegacy && inputBytes > LEGACY_INPUT_BYTES_MAX)
     return `the output values and file references of its dependencies${andSecrets} total ${inputBytes} bytes; the limit for one module is ${LEGACY_INPUT_BYTES_MAX} until all nodes are upgraded: ${ADVICE}`;
   const bytes =
-    inputBytes + (item.item === null ? 0 : utf8Length(item.item.text ?? JSON.stringify(item.item)));
+    inputBytes +
+    failuresBytes(item) +
+    (item.item === null ? 0 : utf8Length(item.item.text ?? JSON.stringify(item.item)));
   const encodedMax = (isLegacy ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX) - HEADER_BYTES;
   // Encoding a large claim is slow, so an upper bound is tried first.
   const mayExceed = GROWTH_MAX * (bytes - refs * REF_BYTES) + refsBytesMax(item) > encodedMax;
@@ -51,6 +53,12 @@ export function claimBytes(item: AssignItem, level: number): number | string {
   return encoded > encodedMax
     ? `its input values take ${encoded} bytes when encoded; the limit for one module is ${encodedMax}`
     : bytes;
+}
+
+function failuresBytes({ needEnds = [] }: AssignItem): number {
+  let bytes = 0;
+  for (const { failures } of needEnds) for (const text of failures) bytes += utf8Length(text);
+  return bytes;
 }
 
 /** A UTF-16 unit of a name takes at most three bytes. */
