@@ -16,6 +16,8 @@ export function diskSpaceFromStatfs({
 }: Stats): DiskSpace {
   // Blocks are counted in `frsize`. `bsize` is the transfer size, 256 times as large on virtiofs.
   const blockBytes = frsize > 0 ? frsize : bsize;
-  const bytes = { free: bavail * blockBytes, total: blocks * blockBytes };
+  // Some network file systems report exbibytes, which messages could not carry.
+  const bytesOf = (count: number): number => Math.min(count * blockBytes, Number.MAX_SAFE_INTEGER);
+  const bytes = { free: bytesOf(bavail), total: bytesOf(blocks) };
   return files > 0 ? { ...bytes, inodes: { free: ffree, total: files } } : bytes;
 }

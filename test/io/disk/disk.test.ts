@@ -152,3 +152,18 @@ test('calculates free space from the fragment size if Node.js reports it', () =>
   for (const without of [stats, { ...stats, frsize: 0 }])
     assert.equal(diskSpaceFromStatfs(without).free, 2 ** 21);
 });
+
+test('the size of a file system without a real limit stays a safe integer', () => {
+  const blocks = 2 ** 43 - 1;
+  const stats = {
+    type: 0,
+    bsize: 2 ** 20,
+    blocks,
+    bfree: blocks,
+    bavail: blocks,
+    files: 0,
+    ffree: 0,
+  };
+  const { free, total } = diskSpaceFromStatfs(stats);
+  assert.deepEqual([free, total], [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]);
+});
