@@ -442,7 +442,7 @@ export class ReadyModules {
   }
 
   private awaitsReceiver(state: CellState, { record, change }: PlannedRun): boolean {
-    return isWindowFull(state, record, change.claims);
+    return isWindowFull(state, record, change);
   }
 
   private mayNotClaim(state: CellState, { record, change }: PlannedRun): boolean {

@@ -19,6 +19,8 @@ import { isSuspect } from '../cell/state/scheduling/suspects.ts';
 export interface RunChange {
   readonly run: RunNumber;
   claims: number;
+  /** The pending claims alone, without those that pending results end. */
+  starts: number;
   milliCpu: number;
   /** Reference count of the holdings and planners that use this object. */
   users: number;
@@ -52,7 +54,7 @@ export class Unapplied {
   changeOf(run: RunNumber): RunChange {
     let change = this.runs.get(run);
     if (change === undefined)
-      this.runs.set(run, (change = { run, claims: 0, milliCpu: 0, users: 0 }));
+      this.runs.set(run, (change = { run, claims: 0, starts: 0, milliCpu: 0, users: 0 }));
     change.users++;
     return change;
   }
@@ -95,6 +97,7 @@ export class Unapplied {
     const holding = this.hold(module, session);
     this.reserved.add(session, holding.requirement);
     if (isSuspect(module)) this.suspects.add(holding);
+    holding.change.starts++;
     this.count(holding, 1);
     return holding;
   }
@@ -102,6 +105,7 @@ export class Unapplied {
   unclaim(holding: Holding): void {
     if (this.suspects.size > 0) this.suspects.delete(holding);
     this.reserved.remove(holding.session, holding.requirement);
+    holding.change.starts--;
     this.count(holding, -1);
     this.leave(holding.change);
   }

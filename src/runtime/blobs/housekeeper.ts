@@ -21,6 +21,7 @@ import {
   PART_KEPT_MS,
   SLACK_BYTES_MAX,
   SWEEP_EVERY_MS,
+  TIGHT_DISK_SHARE,
 } from './limits.ts';
 import { recentMsOf, type BlobQuota } from './quota.ts';
 import { blobUsages, type BlobUsageInit } from './blob-usage.ts';
@@ -84,6 +85,7 @@ interface Room {
   /** Free disk space, minus the reserve that blobs never use. */
   readonly freeBytes: number;
   readonly diskFreeBytes: number;
+  readonly diskBytes: number;
 }
 
 export class Housekeeper {
@@ -164,10 +166,16 @@ export class Housekeeper {
   makeRoom(bytes: number, written: number, done: (error?: SkeinError) => void): void {
     run(this.#makeRoom(bytes, written), {
       done: (error) => {
-        if (error !== undefined) this.#fullAt = this.#init.context.now();
+        if (error !== undefined && this.#isDiskTight) this.#fullAt = this.#init.context.now();
         done(error);
       },
     });
+  }
+
+  /** A refusal by a small quota on a large disk is no sign that other writes may have failed. */
+  get #isDiskTight(): boolean {
+    const { diskFreeBytes, diskBytes } = this.#room!;
+    return diskFreeBytes <= TIGHT_DISK_SHARE * diskBytes;
   }
 
   *#makeRoom(bytes: number, written: number): Flow<SkeinError | undefined> {
@@ -221,7 +229,7 @@ export class Housekeeper {
     return !(report instanceof Error) && report.bytes >= Math.min(bytes, this.#slack);
   }
 
-  /** Whether a blob was refused, or has met a full disk, since this monotonic time. */
+  /** Whether a blob has not fitted on a full or nearly full disk since this monotonic time. */
   fullDiskSince(time: number): boolean {
     return this.#fullAt >= time;
   }
@@ -318,6 +326,7 @@ export class Housekeeper {
       freeBytes:
         disk.free - Math.min(DISK_RESERVE_BYTES_MAX, Math.ceil(disk.total * DISK_RESERVE_SHARE)),
       diskFreeBytes: disk.free,
+      diskBytes: disk.total,
     };
     return this.#room;
   }

@@ -435,6 +435,8 @@ export const REPAIR_RETRY_MAX_MS = 60_000;
 export const OTHER_NODES_LISTED_MAX = 100;
 /** For one to two such periods, a node remembers how much space it has had for blobs. */
 export const CAPACITY_REMEMBERED_MS = 30 * 60_000;
+/** The free share of a disk below which a refused blob may have filled it for a moment. */
+export const TIGHT_DISK_SHARE = 1 / 3;
 /** Unfinished runs count as filling a node if their files take up this share of that space. */
 export const CROWDING_SHARE = 0.25;
 /** The number of such runs that a node names to the leader. */

@@ -8,8 +8,8 @@ import type { Requirement } from '../../core/cell/spec/matching.ts';
 import { findRun, sessionOf, specOf } from '../../core/cell/state/accessors.ts';
 import { sessionFits } from '../../core/cell/state/scheduling/node-capacity.ts';
 import { isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
-import { itemLimit } from '../../core/cell/streams/item-limit.ts';
-import { currentBacklog } from '../../core/cell/streams/window.ts';
+import { ItemLimit } from '../../core/cell/streams/item-limit.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { canStream, hasReceiver, streamedOutputs } from '../../core/cell/streams/receivers.ts';
 import { hasDueWork } from '../../core/cell/rules/streams/commands.ts';
 import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
@@ -29,8 +29,7 @@ export class Streams implements Duty {
   readonly #proposed = new Set<RunNumber>();
   /** The log index at which each run was last found to have no due work. */
   readonly #checkedAt = new WeakMap<RunRecord, LogIndex>();
-  /** The mean size of each run's undelivered results, when it last had any. */
-  readonly #resultBytes = new WeakMap<RunRecord, number>();
+  readonly #limits = new WeakMap<RunRecord, ItemLimit>();
   #revision = 0;
   #newsUntil = -Infinity;
 
@@ -79,15 +78,11 @@ export class Streams implements Duty {
 
   #itemLimit(run: RunRecord): number {
     const { sessions, state } = this.#leadership;
-    const { items, bytes } = currentBacklog(state(), run);
-    if (items > 0) this.#resultBytes.set(run, bytes / items);
     let totalBytes = 0;
     for (const { capacityBytes, quotaBytes } of sessions.all())
       totalBytes += capacityBytes ?? quotaBytes ?? Infinity;
-    return itemLimit(state(), run, {
-      capacityBytes: totalBytes / Math.max(1, this.#runs.size),
-      resultBytes: this.#resultBytes.get(run) ?? 0,
-    });
+    const limit = getOrCreate(this.#limits, run, () => new ItemLimit());
+    return limit.choose(state(), run, totalBytes / Math.max(1, this.#runs.size));
   }
 
   #crowdingRuns(): Set<RunRecord> {

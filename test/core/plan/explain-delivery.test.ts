@@ -56,6 +56,6 @@ test('explains that an item waits beside a free slot because the nodes lack spac
   stream.start(0);
   stream.stream(1);
   assert.deepEqual(deliveryTexts(stream), [
-    'waiting for disk space: the nodes can hold the results of 1 item at a time',
+    'waiting for disk space, which limits this run to 1 item at a time',
   ]);
 });

@@ -37,7 +37,7 @@ export class ModuleFilter {
 export const undelivered = new ModuleFilter();
 /** Its items that are running. */
 export const running = new ModuleFilter();
-/** Its items that were requeued so often that they must run alone (`streams/item-limit.ts`). */
+/** Its items that have often exhausted their nodes (`streams/item-limit.ts`). */
 export const requeued = new ModuleFilter();
 
 export function noteStreamEdit(module: ModuleRecord): void {

@@ -3,39 +3,73 @@
  * An item that starts without space for its result runs for nothing. Only the leader runs this.
  */
 import { EXHAUSTED_MAX } from '../spec/limits.ts';
+import { sentence } from '../spec/sentences.ts';
 import { requeued } from '../state/module-filter.ts';
-import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { sessionFits } from '../state/scheduling/node-capacity.ts';
+import {
+  countOf,
+  isFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
 import { windowBytes } from './limits.ts';
 import { hasReceiver } from './receivers.ts';
-import { clusterSlots } from './window.ts';
+import { clusterSlots, currentBacklog } from './window.ts';
 
 /** Results are spread unevenly, and the nodes also hold inputs and files that are about to be dropped. */
 const USABLE_SHARE = 0.6;
 /** A limit that differs from the recorded one by less than this share is not worth a log entry. */
 const CHANGE_MIN = 0.2;
+/** With each further result, the expected size falls at most to this share. */
+const DECAY = 0.9;
 
-export interface StreamSpace {
-  /** The space for blobs on all nodes that is this run's share. */
-  readonly capacityBytes: number;
-  /** The mean size of the latest results, or 0 if it is unknown. */
-  readonly resultBytes: number;
+export class ItemLimit {
+  /** The expected size of a result, or 0 until one is known. It rises at once and falls slowly. */
+  #resultBytes = 0;
+  /** The number of the run's succeeded modules at the last update of that size. */
+  #succeeded = 0;
+
+  /**
+   * Returns the value that `itemsMax` should have, which is 0 if the run needs no limit.
+   * @param capacityBytes The run's share of the space on all nodes, or Infinity if it is unknown.
+   */
+  choose(state: CellState, run: RunRecord, capacityBytes: number): number {
+    if (!run.streams) return 0;
+    const resultBytes = this.#expectedBytes(state, run);
+    if (requeued.modulesOf(run, isOftenExhausted).some((item) => needsAllSpace(state, item)))
+      return 1;
+    // A limit of 1 may have been for a single item, and a run without files never has a size.
+    if (resultBytes === 0 || capacityBytes === Infinity) return run.itemsMax > 1 ? run.itemsMax : 0;
+    const copies = state.sessions.size > 1 ? 2 : 1;
+    const usableBytes = (USABLE_SHARE * capacityBytes) / copies;
+    // The window of results bounds the backlog, and each slot adds a running and a finished item.
+    if (usableBytes >= windowBytes(run) + 3 * clusterSlots(state) * resultBytes) return 0;
+    const limit = Math.max(1, Math.floor(usableBytes / resultBytes));
+    return Math.abs(limit - run.itemsMax) < CHANGE_MIN * run.itemsMax ? run.itemsMax : limit;
+  }
+
+  #expectedBytes(state: CellState, run: RunRecord): number {
+    const { items, bytes } = currentBacklog(state, run);
+    const succeeded = countOf(run, 'succeeded');
+    if (bytes === 0 || succeeded === this.#succeeded) return this.#resultBytes;
+    this.#succeeded = succeeded;
+    this.#resultBytes = Math.max(bytes / items, DECAY * this.#resultBytes);
+    return this.#resultBytes;
+  }
 }
 
-/** Returns the value that `itemsMax` should have, which is 0 if the run needs no limit. */
-export function itemLimit(state: CellState, run: RunRecord, space: StreamSpace): number {
-  if (requeued.modulesOf(run, mustRunAlone).length > 0) return 1;
-  const { capacityBytes, resultBytes } = space;
-  const usableBytes = (USABLE_SHARE * capacityBytes) / Math.min(2, state.sessions.size || 1);
-  // The window of results bounds the backlog, and each slot adds a running and a finished item.
-  const unlimitedBytes = windowBytes(run) + 3 * clusterSlots(state) * resultBytes;
-  if (resultBytes === 0 || usableBytes >= unlimitedBytes) return 0;
-  const limit = Math.max(1, Math.floor(usableBytes / resultBytes));
-  return Math.abs(limit - run.itemsMax) < CHANGE_MIN * run.itemsMax ? run.itemsMax : limit;
-}
-
-/** Whether an item has exhausted its nodes so often that only a try without other items can show why. */
-function mustRunAlone(item: ModuleRecord): boolean {
+function isOftenExhausted(item: ModuleRecord): boolean {
   if (item.executions.length < EXHAUSTED_MAX - 1 || isFinal(item.phase)) return false;
   const exhausted = item.executions.filter(({ code }) => code === 'NODE_EXHAUSTED');
   return exhausted.length >= EXHAUSTED_MAX - 1 && hasReceiver(item);
+}
+
+/** Whether such an item last lacked disk space and could start, or already runs alone. */
+function needsAllSpace(state: CellState, { run, phase, note, requirement }: ModuleRecord): boolean {
+  if (phase === 'claimed') return run.itemsMax === 1;
+  if (!note.startsWith(sentence('noSpace', { why: '' }))) return false;
+  return [...state.sessions.values()].some(
+    (session) => !state.drained.has(session.nodeId) && sessionFits(session, requirement),
+  );
 }

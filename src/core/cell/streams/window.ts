@@ -114,7 +114,7 @@ export function clusterSlots({ sessions }: CellState): number {
   return Math.max(1, slots);
 }
 
-export function countRunningItems(run: RunRecord): number {
+function countRunningItems(run: RunRecord): number {
   return running.modulesOf(run, (item) => item.phase === 'claimed' && hasReceiver(item)).length;
 }
 
@@ -124,20 +124,29 @@ export function fillsWindow(state: CellState, run: RunRecord, { items, bytes }: 
   return items >= clusterSlots(state) && bytes > windowBytes(run);
 }
 
-/**
- * Whether no further item of a run may start until earlier ones are delivered.
- * @param proposed The number of the run's claims that are not applied yet.
- */
-export function isWindowFull(state: CellState, run: RunRecord, proposed = 0): boolean {
+/** What the entries that are not applied yet will do to a run. */
+export interface PendingClaims {
+  /** The change to its number of claims. */
+  readonly claims: number;
+  /** The number of new claims. */
+  readonly starts: number;
+}
+
+/** Whether no further item of a run may start until earlier ones are delivered. */
+export function isWindowFull(
+  state: CellState,
+  run: RunRecord,
+  pending: PendingClaims = { claims: 0, starts: 0 },
+): boolean {
   if (!run.streams || mutant(state.hooks, 'result-window-ignored')) return false;
   // These results have left their slots, and are not in the backlog yet.
   if (run.awaitingCopies >= clusterSlots(state)) return true;
   const backlog = currentBacklog(state, run);
   const isAtLimit =
-    run.itemsMax > 0 && countRunningItems(run) + proposed + backlog.items >= run.itemsMax;
+    run.itemsMax > 0 && countRunningItems(run) + pending.starts + backlog.items >= run.itemsMax;
   if (!isAtLimit && !fillsWindow(state, run, backlog)) return false;
   // Results that wait for other items could otherwise keep those items from ever running.
-  const isIdle = countOf(run, 'claimed') + proposed <= 0;
+  const isIdle = countOf(run, 'claimed') + pending.claims <= 0;
   return !(isIdle && uploadOf(state, run.requestKey)?.awaitsItems === true);
 }
 

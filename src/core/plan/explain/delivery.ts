@@ -4,7 +4,12 @@ import { sharePathText } from '../../cell/spec/shares/share-path.ts';
 import { specOf } from '../../cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import { hasReceiver, streamedOutputs } from '../../cell/streams/receivers.ts';
-import { currentBacklog, fillsWindow, isWindowFull } from '../../cell/streams/window.ts';
+import {
+  clusterSlots,
+  currentBacklog,
+  fillsWindow,
+  isWindowFull,
+} from '../../cell/streams/window.ts';
 import { formatCount } from '../../text/count.ts';
 import { sizeText } from '../../text/size.ts';
 import type { Reason } from './reason-code.ts';
@@ -15,9 +20,9 @@ export function deliveryReason(state: CellState, module: ModuleRecord): Reason[]
   const { items, bytes } = currentBacklog(state, run);
   if (!fillsWindow(state, run, { items, bytes })) {
     const text =
-      run.itemsMax > 0
-        ? `waiting for disk space: the nodes can hold the results of ${formatCount(run.itemsMax, 'item')} at a time`
-        : 'waiting for earlier results to be copied to a second node';
+      run.awaitingCopies >= clusterSlots(state)
+        ? 'waiting for earlier results to be copied to a second node'
+        : `waiting for disk space, which limits this run to ${formatCount(run.itemsMax, 'item')} at a time`;
     return [{ code: 'delivery', text }];
   }
   const results = `the results of ${formatCount(items, 'item')} (${sizeText(bytes)})`;

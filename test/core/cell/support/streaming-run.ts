@@ -97,9 +97,9 @@ export class StreamingRun {
   }
 
   /** Lets a module run out of disk space this many times. */
-  exhaust(index: number, times: number): void {
+  exhaust(index: number, times: number, outcome = NO_SPACE): void {
     for (let time = 0; time < times; time++)
-      this.cell.result(this.run, index, this.#claim(index), NO_SPACE);
+      this.cell.result(this.run, index, this.#claim(index), outcome);
   }
 
   confirm(item: number): void {

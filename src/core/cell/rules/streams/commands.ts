@@ -70,10 +70,12 @@ function duePublishers(state: CellState, run: RunRecord): ModuleRecord[] {
     const outputs = outputsOfPublisher(publisher);
     // The items whose files are gone from the share should run again beside the others.
     if (hasUncheckedOutputs(state, run, outputs)) return true;
-    const { bytes } = backlogOf(state, run, outputs);
-    if (bytes === 0 || bytes >= roundBytesMin(run)) return bytes > 0;
+    const { items, bytes } = backlogOf(state, run, outputs);
+    if (items === 0 || bytes >= roundBytesMin(run)) return items > 0;
     // If nothing runs, even these few bytes may be the space that the next item lacks.
-    return countOf(run, 'claimed') === 0 || fillsWindow(state, run, backlogOf(state, run));
+    return (
+      (bytes > 0 && countOf(run, 'claimed') === 0) || fillsWindow(state, run, backlogOf(state, run))
+    );
   });
 }
 

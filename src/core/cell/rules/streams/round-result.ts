@@ -50,7 +50,7 @@ export function endRound(
   return false;
 }
 
-/** A round uses no attempt, and what has befallen its predecessors does not count against the next. */
+/** A round uses no attempt, and earlier losses and requeues do not count against the next round. */
 function awaitNextRound(
   state: CellState,
   publisher: ModuleRecord,
