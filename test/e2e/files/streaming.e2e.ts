@@ -185,6 +185,22 @@ scenario(
         },
       );
 
+    await step('--resume completes edits in place after the laptop was closed', async () => {
+      const desk = new Desk(cluster);
+      const films = desk.films();
+      const { child, done } = desk.start(`skein exec --shell 'printf x >> {}' ::: *.in`);
+      await until('some edits', () => fs.statSync(join(desk.cwd, '18.in')).size > FILM_BYTES);
+      child.kill('SIGSTOP');
+      try {
+        await desk.run('skein runs watch latest', 1);
+      } finally {
+        child.kill('SIGCONT');
+      }
+      assert.match((await done).text, /skein exec --resume/);
+      await desk.run('skein exec --resume');
+      desk.assertHas('%.in', films, 'x');
+    });
+
     await step('an item that exceeds the quota is refused with both sizes', async () => {
       const desk = new Desk(cluster);
       desk.write('a.in', randomBytes(9 * KIB * KIB));
@@ -277,6 +293,17 @@ scenario('`publish` works in rounds if the results do not fit', {}, async (clust
       desk.assertHas('nas/partly/%.out', films);
     },
   );
+
+  await step("a trigger's run streams too, and its next run converts nothing", async () => {
+    const nightly = pipeline.replace('nas/converted', 'nas/nightly');
+    desk.write('nightly.yaml', `${nightly}on: { schedule: [{ cron: "0 3 29 2 *" }] }\n`);
+    await desk.run('skein trigger add nightly.yaml');
+    assert.match(await desk.run('skein trigger run nightly --logs'), STREAMS);
+    desk.assertHas('nas/nightly/%.out', films);
+    fs.writeFileSync(ran, '');
+    await desk.run('skein trigger run nightly --logs');
+    assert.equal(fs.readFileSync(ran, 'utf8'), '');
+  });
 
   await step('a collision with an earlier round fails the run, and stops its items', async () => {
     const name = `$(case \${{ item.stem }} in 10|30) echo same;; *) echo \${{ item.stem }};; esac)`;

@@ -17,7 +17,7 @@ import { childrenOf, moduleName, specOf } from '../../../core/cell/state/accesso
 import { intermediateFiles } from '../../../core/cell/state/files/copies.ts';
 import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
-import type { ResultItem } from '../../../core/cell/spec/types.ts';
+import type { EarlierExecution, Outcome, ResultItem } from '../../../core/cell/spec/types.ts';
 import {
   canStream,
   hasReceiver,
@@ -29,6 +29,10 @@ import { sizeText } from '../../../core/text/size.ts';
 import { UPGRADE_TO_STREAM } from '../../../core/text/streaming.ts';
 import { spaceShortageOf } from '../../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
+import { blamingFullDisk } from '../../blobs/full-disk.ts';
+
+/** An item that was requeued this often is not requeued again on its command's word alone. */
+const DOUBTS_MAX = 2;
 
 /** Returns the quota of a node's blobs, or undefined if the node has not reported it. */
 type QuotaOf = (node: NodeId) => number | undefined;
@@ -42,6 +46,8 @@ export function attributeExhaustion(
   quotaOf: QuotaOf = () => undefined,
 ): ResultItem {
   const { outcome } = item;
+  const doubted = doubtedOutcome(state, item);
+  if (doubted !== undefined) return { ...item, outcome: doubted };
   if (outcome.error === null) return item;
   const { [INPUT_BYTES_OUTPUT]: _in, [OUTPUT_BYTES_OUTPUT]: _out, ...values } = outcome.values;
   const oversized = oversizedFilesError(state, item, quotaOf);
@@ -50,9 +56,7 @@ export function attributeExhaustion(
   const isPin = ['IMAGE_UNAVAILABLE', 'PACKAGES_UNAVAILABLE'].includes(outcome.error.code);
   if (!isPin && (outcome.error.code !== 'NODE_EXHAUSTED' || outcome.tail === '')) return item;
   const module = moduleAt(state, item.run, item.module);
-  const before = module?.executions.filter(
-    ({ code, fence }) => code === 'NODE_EXHAUSTED' && fence !== item.fence,
-  );
+  const before = module && exhaustionsBefore(module, item);
   const isSpace = outcome.error.message.startsWith(sentence('noSpace', { why: '' }));
   if (before === undefined || !isAtFault(state, module!, before.length + 1, isSpace)) {
     if (!isPin) return item;
@@ -73,6 +77,25 @@ export function attributeExhaustion(
   const ownCode = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';
   const code = isPin ? outcome.error.code : ownCode;
   return { ...item, outcome: { ...outcome, values, error: { code, message } } };
+}
+
+function exhaustionsBefore({ executions }: ModuleRecord, item: ResultItem): EarlierExecution[] {
+  return executions.filter(({ code, fence }) => code === 'NODE_EXHAUSTED' && fence !== item.fence);
+}
+
+/**
+ * Requeues an item of a streaming run whose command reports a full disk that its node has not seen.
+ * Such a run frees space so often that any measurement can miss it. If the report keeps coming, it
+ * is about another disk, and the command's own result counts.
+ */
+function doubtedOutcome(state: CellState, item: ResultItem): Outcome | undefined {
+  const module = moduleAt(state, item.run, item.module);
+  if (module?.run.streams !== true || !hasReceiver(module) || specOf(module).effectful)
+    return undefined;
+  const blamed = blamingFullDisk(item.outcome, exhaustionsBefore(module, item).length < DOUBTS_MAX);
+  if (blamed === item.outcome) return undefined;
+  const message = sentence('noSpace', { why: 'its command has reported that' });
+  return { ...blamed, error: { code: 'NODE_EXHAUSTED', message } };
 }
 
 /**

@@ -41,7 +41,7 @@ function after(times: number): CellState {
     code: 'NODE_EXHAUSTED',
     fence: i,
   }));
-  const runs = new Map([[1, { modules: [{ executions }] }]]);
+  const runs = new Map([[1, { modules: [{ executions, run: { streams: false } }] }]]);
   return { runs } as unknown as CellState;
 }
 
@@ -132,4 +132,19 @@ test("counts a publisher's requeues anew after each round", () => {
   assert.equal(codeAfterNoSpace(stream, PUBLISHER), 'MODULE_EXIT');
   stream.publish([0]);
   assert.equal(codeAfterNoSpace(stream, PUBLISHER), 'NODE_EXHAUSTED');
+});
+
+test("requeues an item of a streaming run on its command's word, but only twice", () => {
+  const stream = new StreamingRun({ receiver: 'client', items: 1, slots: 2 });
+  const failed = { ...NO_SPACE, error: { code: 'MODULE_EXIT', message: 'exit code 1' } };
+  const truncated = { ...NO_SPACE, ok: true, exitCode: 0, error: null, files: {} };
+  const codes = () =>
+    [failed, truncated].map((outcome) => {
+      const result = { ...item('', 1, ''), run: stream.run, module: stream.first, outcome };
+      return attributeExhaustion(stream.cell.state, result).outcome.error?.code;
+    });
+  stream.exhaust(stream.first, 1);
+  assert.deepEqual(codes(), ['NODE_EXHAUSTED', 'NODE_EXHAUSTED']);
+  stream.exhaust(stream.first, 1);
+  assert.deepEqual(codes(), ['MODULE_EXIT', undefined]);
 });

@@ -8,7 +8,7 @@ import { reportsNoSpace } from '../../ports/disk.ts';
 /**
  * Returns the outcome that requeues such a command, or the given one. A success with artifacts
  * counts too, because ffmpeg exits with 0 if the disk fills while it writes the end of a file.
- * @param wasDiskFull Whether the blob store has run out of space while the command ran.
+ * @param wasDiskFull Whether there is reason to believe that, apart from the command's output.
  */
 export function blamingFullDisk(outcome: Outcome, wasDiskFull: boolean): Outcome {
   const { error, exitCode, tail, log, startedAt, durationMs } = outcome;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { spaceShortageOf } from '../../../src/ports/disk.ts';
-import { blamingFullDisk } from '../../../src/runtime/worker/full-disk.ts';
+import { blamingFullDisk } from '../../../src/runtime/blobs/full-disk.ts';
 import { succeeded } from '../../core/cell/support/cells.ts';
 
 const tail = 'Error writing trailer of a.mp4: No space left on device\n';
