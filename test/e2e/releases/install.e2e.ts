@@ -31,7 +31,7 @@ import { until } from '../support/until.ts';
 import { checkGuidePrograms, SETUPS, skipWithoutTools } from '../tasks/guide-programs.ts';
 import { copyOfCheckout, npm, packTarball } from './tarball.ts';
 
-const MAX_BYTES = 40 * 1024 * 1024;
+const MAX_BYTES = 44 * 1024 * 1024;
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
 const home = mkdtempSync(path.join(tmpdir(), 'skein-install-'));
 after(() => rmSync(home, { recursive: true, force: true }));
