@@ -157,6 +157,7 @@
  *      `delivered`, and the queries `delivery` and `streamingSlots`. Keepalives have `shortage`,
  *      `quotaBytes` and `capacityBytes`, and their replies have `streams`.
  *    - The `failures` of an assignment's dependencies may be longer than a name.
+ *    - A held run does not restart an effectful module after its duplicate has failed.
  */
 export const LEVEL = 9;
 
@@ -411,6 +412,8 @@ export const featureLevels = {
   streams: 9,
   /** Workers read the error messages of a module's dependencies at any length. */
   longFailures: 9,
+  /** A run whose effectful module was stopped for a duplicate ends if that duplicate fails. */
+  stoppedEffects: 9,
 };
 
 export type Feature = keyof typeof featureLevels;

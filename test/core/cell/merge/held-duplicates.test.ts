@@ -113,6 +113,24 @@ test('a suspended run continues when its duplicate fails, unless a side effect w
   }
 });
 
+test('a suspended run does not restart its side effect when its duplicate fails at the same module', () => {
+  for (const level of [8, LEVEL]) {
+    const modules = [module('pay', [], { effectful: true }), module('log'), module('pack', [1])];
+    const { here, there, ours, theirs } = sides(level, modules);
+    does(here, ours, 'start 0');
+    does(there, theirs, 'succeed 1', 'start 0');
+    merge(there, here);
+    assert.equal(runOf(here, ours).modules[0]!.phase, 'ready');
+    const { number, modules: held } = runOf(here, ours);
+    const claims = [{ run: number, module: 0, fence: held[0]!.fence }];
+    here.apply({ type: 'release', claims, reason: 'released' });
+    here.now += 600_000;
+    does(here, theirs, 'succeed 2', 'fail 0');
+    assert.equal(runOf(here, theirs).phase, 'failed');
+    assert.equal(runOf(here, ours).phase === 'cancelled', level === LEVEL);
+  }
+});
+
 test('one run survives when two cells that kept different duplicate runs merge into a third cell', () => {
   for (const level of [5, LEVEL]) {
     const { here, there, third, ours, theirs } = sides(level);

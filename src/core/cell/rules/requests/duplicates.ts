@@ -17,6 +17,7 @@ import {
   holderOfRun,
   isWanted,
   runsOfKey,
+  wouldRestartEffect,
 } from '../../state/requests/duplicates.ts';
 import {
   FACT_TABLES,
@@ -83,6 +84,7 @@ function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): vo
     if (other.phase === 'failed' && mutant(state.hooks, 'duplicate-repeats-effect')) return false;
     if (other.phase === 'cancelled' && mutant(state.hooks, 'duplicate-repeats-cleanup'))
       return false;
+    if (wouldRestartEffect(state, run, other)) return true;
     return endsDuplicates(other, run) || mutant(state.hooks, 'twins-end-each-other');
   });
   const cancel = cancelOf(state, run);

@@ -109,3 +109,20 @@ export function endsDuplicates(run: RunRecord, duplicate?: RunRecord): boolean {
       progressOf(module) > (reached.get(moduleName(module)) ?? 0),
   );
 }
+
+/**
+ * Whether a held run would start an effectful module again that its hold has stopped, although its
+ * duplicate has started that module too, and has failed.
+ */
+export function wouldRestartEffect(state: CellState, held: RunRecord, other: RunRecord): boolean {
+  if (other.phase !== 'failed' || state.held.get(held.number) !== other.number) return false;
+  if (!supports(state.level, 'stoppedEffects')) return false;
+  const started = new Set(other.modules.filter((one) => progressOf(one) > 0).map(moduleName));
+  return held.modules.some(
+    (module) =>
+      specOf(module).effectful &&
+      !isFinal(module.phase) &&
+      module.past.at(-1)?.end === 'stopped' &&
+      started.has(moduleName(module)),
+  );
+}
