@@ -210,8 +210,8 @@ class Calls(Case):
         send = transport._send
         lost: list[object] = []
 
-        def lose_first_answer(endpoint: object, request: Any) -> Any:
-            response = send(endpoint, request)
+        def lose_first_answer(endpoint: object, request: Any, *options: Any) -> Any:
+            response = send(endpoint, request, *options)
             if request.path == "/api/v1/runs" and not lost:
                 lost.append(response.json()["runId"])
                 response.close()
