@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { recordTerm } from '../../../src/core/cell/state/lineage/lineage.ts';
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import type { RunJson } from '../../../src/http/views/runs.ts';
 import { checkLog } from '../../../src/io/log-directory/check-log.ts';
@@ -39,7 +40,10 @@ async function plant(cluster: Cluster, node: TestNode): Promise<TestNode> {
   assert.ok(inspected.type === 'whole');
   const { state, config } = salvaged;
   for (const run of state.runs.values()) Object.assign(run, { reason: PLANTED });
-  const { index, term } = inspected.recovered.entries.at(-1)!;
+  const { entries } = inspected.recovered;
+  // Salvaging records no terms, so two planted nodes would also differ from each other.
+  for (const entry of entries) recordTerm(state, entry, config!);
+  const { index, term } = entries.at(-1)!;
   rmSync(folder, { recursive: true });
   mkdirSync(folder);
   await writeLog(folder, { index, term, config: config! }, state, inspected.identity);
