@@ -76,6 +76,8 @@ export class LogFollower {
    * state.
    */
   #missingSince: number | undefined;
+  /** The latest `lastRound` that a lookup has returned. */
+  #lastRound: Fence | undefined;
   #ended = false;
   #cancel: (() => void) | undefined;
   #forgetStop: (() => void) | undefined;
@@ -151,8 +153,15 @@ export class LogFollower {
       if (this.#next === undefined) return;
       if (error !== undefined || logs === undefined)
         return this.#fail(error ?? new Error('the query for the module log returned no result'));
-      this.#looked(logs);
+      this.#looked(this.#withRounds(logs));
     });
+  }
+
+  /** Restores `lastRound`, because the summary of a finished run does not identify publishers. */
+  #withRounds(logs: ModuleLogs): ModuleLogs {
+    this.#lastRound = logs.lastRound ?? this.#lastRound;
+    if (logs.lastRound !== undefined || this.#lastRound === undefined) return logs;
+    return { ...logs, lastRound: logs.phase === 'succeeded' ? Infinity : this.#lastRound };
   }
 
   #looked(logs: ModuleLogs): void {

@@ -13,7 +13,7 @@ import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import type { LogEvent, LogOptions } from '../../../src/runtime/api.ts';
 import { LogFollower } from '../../../src/runtime/logs/follower.ts';
-import type { ExecutionLog } from '../../../src/runtime/logs/view.ts';
+import type { ExecutionLog, ModuleLogs } from '../../../src/runtime/logs/view.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from '../../../src/runtime/logs/stored.ts';
 import {
   SERVICE_VARIABLE,
@@ -141,6 +141,50 @@ test('reads a stored log completely even if truncation split a character', () =>
   }
   assert.deepEqual(events.at(-1), { type: 'end', phase: 'succeeded', final: true });
   assert.ok(Buffer.concat(read).equals(stored));
+});
+
+test("follows a publisher's rounds as one log when its run finishes between two lookups", () => {
+  const fake = new FakeContext();
+  const module = { runId: 'run' as RunId, module: 'publish m' };
+  const round = { attempt: 1, nodeId: nodeId('a'), node: 'a', code: '', tail: '', log: null };
+  const lookups: ModuleLogs[] = [
+    {
+      ...module,
+      phase: 'running',
+      final: false,
+      lastRound: 0,
+      executions: [{ ...round, fence: 1, state: 'running' }],
+    },
+    {
+      ...module,
+      phase: 'succeeded',
+      final: true,
+      executions: [{ ...round, fence: 2, state: 'ended' }],
+    },
+  ];
+  const follower = new LogFollower({
+    context: fake.context,
+    asks: {
+      ask: (_node, _fence, _offset, _waits, done) => {
+        fake.context.defer(() => done(undefined));
+        return () => {};
+      },
+    },
+    look: (done) => done(undefined, lookups.length > 1 ? lookups.shift() : lookups[0]),
+    readBlob: undefined as never,
+    follow: true,
+    attempt: 0,
+    after: undefined,
+  });
+  const events: LogEvent[] = [];
+  for (let count = 0; count < 20 && events.at(-1)?.type !== 'end'; count++) {
+    follower.next((_error, event) => event && events.push(event));
+    fake.pass(10_000);
+  }
+  assert.deepEqual(
+    events.map((event) => (event.type === 'execution' && event.isRound ? 'round' : event.type)),
+    ['round', 'round', 'end'],
+  );
 });
 
 // ── Between nodes ────────────────────────────────────────────────────────────────────────────────────────────────
