@@ -31,9 +31,6 @@ import { spaceShortageOf } from '../../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
 import { blamingFullDisk } from '../../blobs/full-disk.ts';
 
-/** An item that was requeued this often is not requeued again on its command's word alone. */
-const DOUBTS_MAX = 2;
-
 /** Returns the quota of a node's blobs, or undefined if the node has not reported it. */
 type QuotaOf = (node: NodeId) => number | undefined;
 
@@ -46,8 +43,8 @@ export function attributeExhaustion(
   quotaOf: QuotaOf = () => undefined,
 ): ResultItem {
   const { outcome } = item;
-  const doubted = doubtedOutcome(state, item);
-  if (doubted !== undefined) return { ...item, outcome: doubted };
+  const requeue = requeueForPrintedShortage(state, item);
+  if (requeue !== undefined) return { ...item, outcome: requeue };
   if (outcome.error === null) return item;
   const { [INPUT_BYTES_OUTPUT]: _in, [OUTPUT_BYTES_OUTPUT]: _out, ...values } = outcome.values;
   const oversized = oversizedFilesError(state, item, quotaOf);
@@ -85,16 +82,17 @@ function exhaustionsBefore({ executions }: ModuleRecord, item: ResultItem): Earl
 
 /**
  * Requeues an item of a streaming run whose command reports a full disk that its node has not seen.
- * Such a run frees space so often that any measurement can miss it. If the report keeps coming, it
- * is about another disk, and the command's own result counts.
+ * Such a run frees space so often that any measurement can miss it. That cannot happen to an item
+ * that runs alone, so the report is then about another disk, and the command's own result counts.
  */
-function doubtedOutcome(state: CellState, item: ResultItem): Outcome | undefined {
+function requeueForPrintedShortage(state: CellState, item: ResultItem): Outcome | undefined {
   const module = moduleAt(state, item.run, item.module);
   if (module?.run.streams !== true || !hasReceiver(module) || specOf(module).effectful)
     return undefined;
-  const blamed = blamingFullDisk(item.outcome, exhaustionsBefore(module, item).length < DOUBTS_MAX);
+  const blamed = blamingFullDisk(item.outcome, true);
   if (blamed === item.outcome) return undefined;
-  const message = sentence('noSpace', { why: 'its command has reported that' });
+  if (isAtFault(state, module, exhaustionsBefore(module, item).length + 1, true)) return undefined;
+  const message = sentence('noSpace', { why: 'its command printed "No space left on device"' });
   return { ...blamed, error: { code: 'NODE_EXHAUSTED', message } };
 }
 

@@ -134,8 +134,8 @@ test("counts a publisher's requeues anew after each round", () => {
   assert.equal(codeAfterNoSpace(stream, PUBLISHER), 'NODE_EXHAUSTED');
 });
 
-test("requeues an item of a streaming run on its command's word, but only twice", () => {
-  const stream = new StreamingRun({ receiver: 'client', items: 1, slots: 2 });
+test('requeues an item of a streaming run that prints ENOSPC until it has run alone', () => {
+  const stream = new StreamingRun({ receiver: 'client', items: 2, slots: 2 });
   const failed = { ...NO_SPACE, error: { code: 'MODULE_EXIT', message: 'exit code 1' } };
   const truncated = { ...NO_SPACE, ok: true, exitCode: 0, error: null, files: {} };
   const codes = () =>
@@ -143,8 +143,12 @@ test("requeues an item of a streaming run on its command's word, but only twice"
       const result = { ...item('', 1, ''), run: stream.run, module: stream.first, outcome };
       return attributeExhaustion(stream.cell.state, result).outcome.error?.code;
     });
-  stream.exhaust(stream.first, 1);
+  stream.exhaust(stream.first, EXHAUSTED_MAX);
+  stream.start(0);
+  const other = stream.start(1);
   assert.deepEqual(codes(), ['NODE_EXHAUSTED', 'NODE_EXHAUSTED']);
-  stream.exhaust(stream.first, 1);
+  stream.finish(1, 1000, other);
+  stream.confirm(1);
+  stream.stream(1);
   assert.deepEqual(codes(), ['MODULE_EXIT', undefined]);
 });
