@@ -29,6 +29,8 @@ export class ItemLimit {
   #resultBytes = 0;
   /** The number of the run's succeeded modules at the last update of that size. */
   #succeeded = 0;
+  /** The number of the run's modules that had ended when this leader first chose a limit. */
+  #endedBefore: number | undefined;
 
   /**
    * Returns the value that `itemsMax` should have, which is 0 if the run needs no limit.
@@ -37,10 +39,14 @@ export class ItemLimit {
   choose(state: CellState, run: RunRecord, capacityBytes: number): number {
     if (!run.streams) return 0;
     const resultBytes = this.#expectedBytes(state, run);
+    const ended = countOf(run, 'succeeded') + countOf(run, 'failed');
+    this.#endedBefore ??= ended;
     if (requeued.modulesOf(run, isOftenExhausted).some((item) => needsAllSpace(state, item)))
       return 1;
-    // A limit of 1 may have been for a single item, and a run without files never has a size.
-    if (resultBytes === 0 || capacityBytes === Infinity) return run.itemsMax > 1 ? run.itemsMax : 0;
+    // A limit of 1 may have been for a single item, and a run without files never has a size. A new
+    // leader cannot tell until an item has ended.
+    if (resultBytes === 0 || capacityBytes === Infinity)
+      return run.itemsMax > 1 || ended === this.#endedBefore ? run.itemsMax : 0;
     const copies = state.sessions.size > 1 ? 2 : 1;
     const usableBytes = (USABLE_SHARE * capacityBytes) / copies;
     // The window of results bounds the backlog, and each slot adds a running and a finished item.

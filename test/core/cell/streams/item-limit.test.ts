@@ -31,6 +31,15 @@ for (const [title, capacityBytes, resultBytes, recorded, expected] of [
     assert.equal(limitFor(capacityBytes), expected);
   });
 
+test('a new leader keeps a limit of 1 until an item has ended without files', () => {
+  const { stream, limitFor } = batch();
+  stream.stream(1);
+  const fence = stream.start(0);
+  assert.equal(limitFor(GIB), 1);
+  stream.finish(0, 0, fence);
+  assert.equal(limitFor(GIB), 0);
+});
+
 test('one small result does not lift the limit, and one large result lowers it', () => {
   const { stream, limitFor } = batch();
   const limits = [GIB, 1000, 3 * GIB].map((size, item) => {
