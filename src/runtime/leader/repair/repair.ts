@@ -25,7 +25,7 @@ import {
   REPAIR_RETRY_MAX_MS,
   REPAIR_RETRY_MIN_MS,
 } from '../../blobs/limits.ts';
-import { retainedBy } from '../../blobs/retained.ts';
+import { countedRoots, retainedBy } from '../../blobs/retained.ts';
 import { triggerBlobs } from '../../blobs/roots.ts';
 import { run, type Flow } from '../../flow.ts';
 import { deferredInputs } from '../copies/deferred-inputs.ts';
@@ -341,10 +341,11 @@ export class Repair implements Duty {
    * may have been replaced or delivered since.
    */
   #dropUnreferenced(number: RunNumber): void {
-    const record = this.#init.state().runs.get(number);
+    const state = this.#init.state();
+    const record = state.runs.get(number);
     if (record === undefined) return;
     for (const blob of this.#shortfall.ofRun(number)) {
-      const roots = retainedBy(record, blob.module);
+      const roots = countedRoots(state, record, blob.module);
       if (roots.some(({ cid, tree }) => cid === blob.cid && tree === blob.tree)) continue;
       this.#drop(blob);
       // The list of delivered files still needs its second copy.
