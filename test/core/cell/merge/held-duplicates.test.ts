@@ -11,7 +11,7 @@ import { cellId } from '../../../../src/core/lib/ids.ts';
 import { groupReason } from '../../../../src/core/plan/explain/reasons.ts';
 import { tables } from '../../../../src/records/tables.ts';
 import { queueView } from '../../../../src/runtime/client/views/queue-view.ts';
-import { cellName, module, succeeded, TestCell } from '../support/cells.ts';
+import { cellName, failed, module, succeeded, TestCell } from '../support/cells.ts';
 import { household, chunksOf, copyOf, goOn, importChunks } from '../support/halves.ts';
 import { testRule } from '../support/mutation.ts';
 import { perform } from './merge-histories.ts';
@@ -128,6 +128,38 @@ test('a suspended run does not restart its side effect when its duplicate fails 
     does(here, theirs, 'succeed 2', 'fail 0');
     assert.equal(runOf(here, theirs).phase, 'failed');
     assert.equal(runOf(here, ours).phase === 'cancelled', level === LEVEL);
+  }
+});
+
+test('an imported run does not restart its side effect when its duplicate fails at the same module', () => {
+  for (const level of [8, LEVEL]) {
+    const modules = [module('pay', [], { effectful: true }), module('log'), module('pack', [1])];
+    const { here, there, ours, theirs } = sides(level, modules);
+    does(here, ours, 'succeed 1', 'start 0');
+    does(there, theirs, 'start 0');
+    merge(there, here);
+    does(here, ours, 'succeed 2');
+    const holder = runOf(here, ours);
+    here.result(holder.number, 0, holder.modules[0]!.fence, failed());
+    assert.equal(holder.phase, 'failed');
+    assert.equal(runOf(here, theirs).phase === 'cancelled', level === LEVEL);
+  }
+});
+
+test('a late success does not release a run whose side effect was stopped', () => {
+  for (const level of [8, LEVEL]) {
+    const pay = module('pay', [], { effectful: true });
+    const modules = [pay, module('a'), module('b'), module('c')];
+    const { here, there, ours, theirs } = sides(level, modules);
+    does(here, ours, 'start 0', 'start 1', 'start 2');
+    does(there, theirs, 'succeed 3', 'start 0');
+    merge(there, here);
+    const held = runOf(here, ours);
+    assert.ok(here.state.held.has(held.number));
+    for (const index of [1, 2])
+      here.result(held.number, index, held.modules[index]!.fence, succeeded());
+    assert.equal(held.modules[2]!.phase, 'succeeded');
+    assert.equal(here.state.held.has(held.number), level === LEVEL);
   }
 });
 

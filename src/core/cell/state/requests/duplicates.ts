@@ -67,11 +67,23 @@ function effectsOf({ modules }: RunRecord): number {
   return modules.reduce((sum, one) => sum + (specOf(one).effectful ? progressOf(one) : 0), 0);
 }
 
+/** Whether an effectful module was stopped, so that it would have to start again. */
+function isStoppedEffect(module: ModuleRecord): boolean {
+  const last = module.past.at(-1);
+  const isStopped = last?.end === 'stopped' && last.fence === module.fence;
+  return isStopped && specOf(module).effectful && !isFinal(module.phase);
+}
+
+function hasStoppedEffect({ level }: CellState, { modules }: RunRecord): boolean {
+  return supports(level, 'stoppedEffects') && modules.some(isStoppedEffect);
+}
+
 /** Orders runs with the furthest first, and cancelled runs last. */
 function byProgress(state: CellState, a: RunRecord, b: RunRecord): number {
   return (
     Number(isWanted(b)) - Number(isWanted(a)) ||
     effectsOf(b) - effectsOf(a) ||
+    Number(hasStoppedEffect(state, a)) - Number(hasStoppedEffect(state, b)) ||
     countOf(b, 'succeeded') - countOf(a, 'succeeded') ||
     Math.sign(b.startedAt) - Math.sign(a.startedAt) ||
     (publicIdOf(state, a.number) < publicIdOf(state, b.number) ? -1 : 1)
@@ -118,11 +130,11 @@ export function wouldRestartEffect(state: CellState, held: RunRecord, other: Run
   if (other.phase !== 'failed' || state.held.get(held.number) !== other.number) return false;
   if (!supports(state.level, 'stoppedEffects')) return false;
   const started = new Set(other.modules.filter((one) => progressOf(one) > 0).map(moduleName));
+  // A hold stops an execution from another cell without a record, by refusing its claim.
+  const isCarriedEffect = (module: ModuleRecord): boolean =>
+    specOf(module).effectful && isInProgress(module);
   return held.modules.some(
     (module) =>
-      specOf(module).effectful &&
-      !isFinal(module.phase) &&
-      module.past.at(-1)?.end === 'stopped' &&
-      started.has(moduleName(module)),
+      (isStoppedEffect(module) || isCarriedEffect(module)) && started.has(moduleName(module)),
   );
 }
