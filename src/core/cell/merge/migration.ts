@@ -34,8 +34,16 @@ export function raiseLevel(state: CellState, level: number): CellEvent[] {
   if (!supports(before, 'tables') && supports(level, 'tables')) migrateToTables(state);
   const hasNewFacts = !supports(before, 'mergeFacts') && supports(level, 'mergeFacts');
   const events = hasNewFacts ? migrateToFacts(state) : [];
+  if (!supports(before, 'stoppedEffects') && supports(level, 'stoppedEffects'))
+    rankDuplicatesAgain(state, events);
   if (!supports(before, 'triggerResults')) recordEarlierResults(state);
   return events;
+}
+
+/** Holds are derived from the ranking, so a snapshot would otherwise restore different ones. */
+function rankDuplicatesAgain(state: CellState, events: CellEvent[]): void {
+  for (const number of state.held.keys()) state.editedKeys.add(state.runs.get(number)!.requestKey);
+  settleHeld(state, events);
 }
 
 function migrateToFacts(state: CellState): CellEvent[] {

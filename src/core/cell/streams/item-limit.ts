@@ -46,7 +46,7 @@ export class ItemLimit {
     // A limit of 1 may have been for a single item, and a run without files never has a size. A new
     // leader cannot tell until an item has ended.
     if (resultBytes === 0 || capacityBytes === Infinity)
-      return run.itemsMax > 1 || ended === this.#endedBefore ? run.itemsMax : 0;
+      return run.itemsMax > 1 || ended <= this.#endedBefore ? run.itemsMax : 0;
     const copies = state.sessions.size > 1 ? 2 : 1;
     const usableBytes = (USABLE_SHARE * capacityBytes) / copies;
     // The window of results bounds the backlog, and each slot adds a running and a finished item.

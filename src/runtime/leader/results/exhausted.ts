@@ -82,8 +82,8 @@ function exhaustionsBefore({ executions }: ModuleRecord, item: ResultItem): Earl
 
 /**
  * Requeues an item of a streaming run whose command reports a full disk that its node has not seen.
- * Such a run frees space so often that any measurement can miss it. That cannot happen to an item
- * that runs alone, so the report is then about another disk, and the command's own result counts.
+ * Such a run frees space so often that any measurement can miss it. Once the item has run alone,
+ * the report is assumed to be about another disk, and the command's own result counts.
  */
 function requeueForPrintedShortage(state: CellState, item: ResultItem): Outcome | undefined {
   const module = moduleAt(state, item.run, item.module);

@@ -160,7 +160,22 @@ test('a late success does not release a run whose side effect was stopped', () =
       here.result(held.number, index, held.modules[index]!.fence, succeeded());
     assert.equal(held.modules[2]!.phase, 'succeeded');
     assert.equal(here.state.held.has(held.number), level === LEVEL);
+    here.apply({ type: 'level', level: LEVEL });
+    assert.deepEqual(here.state.held, copyOf(here).state.held);
   }
+});
+
+test('a late success does not release an imported run whose side effect was refused', () => {
+  const modules = [module('pay', [], { effectful: true }), module('a'), module('b'), module('c')];
+  const { here, there, ours, theirs } = sides(LEVEL, modules);
+  does(here, ours, 'succeed 3', 'start 0');
+  does(there, theirs, 'start 0', 'start 1', 'start 2');
+  merge(there, here);
+  const held = runOf(here, theirs);
+  for (const index of [1, 2])
+    here.result(held.number, index, held.modules[index]!.fence, succeeded());
+  assert.equal(held.modules[2]!.phase, 'succeeded');
+  assert.deepEqual([...here.state.held.keys()], [held.number]);
 });
 
 test('one run survives when two cells that kept different duplicate runs merge into a third cell', () => {

@@ -1,7 +1,9 @@
 /** Holds a run while a duplicate of it is further (`duplicates.ts`), and releases it again. */
+import { supports } from '../../spec/level.ts';
 import { graceMsOf } from '../../spec/policy.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
+import { isInProgress } from '../../state/requests/duplicates.ts';
 import { joinGroup, lastTurn, leaveGroup } from '../../state/scheduling/groups.ts';
 import { editModule, editRun, keepPast, setPhase } from '../../state/mutate.ts';
 import {
@@ -24,6 +26,7 @@ export function holdRun(
   const wasHeld = state.held.has(run.number);
   state.held.set(run.number, holder.number);
   for (const module of run.modules) if (module.session !== 0) giveUp(state, module, events);
+  if (supports(state.level, 'stoppedEffects')) recordCarriedEffects(state, run);
   leaveGroup(state, run, events);
   if (wasHeld) return;
   announceQueued(state, run, events);
@@ -41,6 +44,13 @@ function giveUp(state: CellState, module: ModuleRecord, events: CellEvent[]): vo
   writable.notBefore = state.now + graceMsOf(specOf(module));
   setPhase(state, module, restPhase(module), '');
   events.push(moduleEvent(state, module));
+}
+
+/** Records that the effects which started in another cell stop, because their claims are refused. */
+function recordCarriedEffects(state: CellState, run: RunRecord): void {
+  for (const module of run.modules)
+    if (specOf(module).effectful && isInProgress(module))
+      keepPast(state, module, module.fence, 'stopped');
 }
 
 /**

@@ -59,7 +59,7 @@ function progressOf({ phase, fence, acceptedFence }: ModuleRecord): number {
   return phase === 'succeeded' ? 2 : Math.sign(fence + acceptedFence);
 }
 
-function isInProgress({ phase, fence, countedFence, past }: ModuleRecord): boolean {
+export function isInProgress({ phase, fence, countedFence, past }: ModuleRecord): boolean {
   return !isFinal(phase) && fence !== countedFence && past.every((one) => one.fence !== fence);
 }
 
@@ -130,11 +130,5 @@ export function wouldRestartEffect(state: CellState, held: RunRecord, other: Run
   if (other.phase !== 'failed' || state.held.get(held.number) !== other.number) return false;
   if (!supports(state.level, 'stoppedEffects')) return false;
   const started = new Set(other.modules.filter((one) => progressOf(one) > 0).map(moduleName));
-  // A hold stops an execution from another cell without a record, by refusing its claim.
-  const isCarriedEffect = (module: ModuleRecord): boolean =>
-    specOf(module).effectful && isInProgress(module);
-  return held.modules.some(
-    (module) =>
-      (isStoppedEffect(module) || isCarriedEffect(module)) && started.has(moduleName(module)),
-  );
+  return held.modules.some((one) => isStoppedEffect(one) && started.has(moduleName(one)));
 }
