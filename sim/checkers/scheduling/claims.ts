@@ -189,6 +189,7 @@ export class ClaimChecker implements Checker {
       const followed = this.#modules.get(`${key}/${index}`);
       if (followed !== undefined) known.set(followed.name, followed);
     }
+    if (mayReopen) this.#forgetDiscardedItems(key, run);
     for (const module of run.modules) {
       const { index, phase, fence, session, hedge, generation, outcome } = module;
       const name = moduleName(module);
@@ -220,6 +221,17 @@ export class ClaimChecker implements Checker {
       for (const claim of [module, hedge])
         if (claim !== null && claim.nodeId !== '')
           this.#inherited.add(`${cell} ${claim.fence} ${claim.nodeId}`);
+    }
+  }
+
+  /**
+   * A merge may keep a record that has not expanded a list yet, whose items will then be new. An
+   * effect that has succeeded must still not run again.
+   */
+  #forgetDiscardedItems(key: string, { modules }: RunRecord): void {
+    for (let index = modules.length; this.#modules.has(`${key}/${index}`); index++) {
+      const { effectful, phase } = this.#modules.get(`${key}/${index}`)!;
+      if (!effectful || phase !== 'succeeded') this.#modules.delete(`${key}/${index}`);
     }
   }
 
