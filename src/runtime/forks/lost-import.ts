@@ -8,13 +8,20 @@ import type { PreviousLog } from '../storage/previous-log.ts';
 
 /**
  * Whether the state lacks the terms that the previous log's cell sent last. A full history may have
- * dropped them.
+ * dropped them, and so has a cell that continued from that log and then left a fork.
  */
-export function hasLostImport({ cellId, lineage }: CellState, previous: PreviousLog): boolean {
-  const { cell: source, target, imported = 0 } = previous;
-  // A cell that continues from the previous log has its runs, but forgets the terms of a fork.
-  if (cellId !== target && lineage.former.some(({ id }) => id === source)) return false;
-  const { upTo = 0 } = lineage.terms.find(({ cell }) => cell === source) ?? {};
-  const kept = lineage.terms.reduce((sum, { starts }) => sum + starts.length, 0);
-  return upTo < imported && kept < TERMS_KEPT_MAX;
+export function hasLostImport(state: CellState, previous: PreviousLog): boolean {
+  const { terms } = state.lineage;
+  const { upTo = 0 } = terms.find(({ cell }) => cell === previous.cell) ?? {};
+  const kept = terms.reduce((sum, { starts }) => sum + starts.length, 0);
+  const lacksTerms = upTo < (previous.imported ?? 0) && kept < TERMS_KEPT_MAX;
+  return lacksTerms && !continuesFrom(state, previous);
+}
+
+/** Whether a cell descends from the whole previous log, and not by way of the merge target. */
+function continuesFrom({ cellId, lineage }: CellState, previous: PreviousLog): boolean {
+  const { cell, target, imported = 0 } = previous;
+  const at = lineage.former.findIndex(({ id, last }) => id === cell && last >= imported);
+  if (at === -1) return false;
+  return cellId !== target && lineage.former.slice(at).every(({ id }) => id !== target);
 }

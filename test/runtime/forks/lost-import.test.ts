@@ -6,15 +6,25 @@ import { cellId } from '../../../src/core/lib/ids.ts';
 import { hasLostImport } from '../../../src/runtime/forks/lost-import.ts';
 import { TestCell } from '../../core/cell/support/cells.ts';
 
-test("does not take a node's own successor for a merge target that has lost the import", () => {
-  const cell = new TestCell();
-  cell.apply({ type: 'level', level: LEVEL });
-  const { state, index: agreed } = cell;
-  const source = cellId(state.cellId);
-  const [successor, other] = [cellId('1'.repeat(32)), cellId('2'.repeat(32))];
-  const fork = { cell: source, common: 0 };
-  succeed(state, { cellId: successor, agreed, absent: [], yields: true, level: LEVEL, fork });
-  const previous = { cell: source, agreed, targetNodes: [], imported: agreed };
-  assert.equal(hasLostImport(state, { ...previous, target: other }), false);
-  assert.equal(hasLostImport(state, { ...previous, target: successor }), true);
-});
+const first = cellId('1'.repeat(32));
+const second = cellId('2'.repeat(32));
+const other = cellId('3'.repeat(32));
+
+for (const [title, target, missingEntries, isLost] of [
+  ['a cell that continued from the previous log has not lost the import', other, 0, false],
+  ['a cell that took over before the last imported entry has lost the import', other, 1, true],
+  ['a merge target that descends from the source has lost the import', second, 0, true],
+  ['a successor of such a merge target has lost the import', first, 0, true],
+] as const)
+  test(`without the source's terms, ${title}`, () => {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level: LEVEL });
+    const { state, index: agreed } = cell;
+    const source = cellId(state.cellId);
+    const succession = { agreed, absent: [], yields: true, level: LEVEL };
+    succeed(state, { ...succession, cellId: first });
+    succeed(state, { ...succession, cellId: second, fork: { cell: source, common: 0 } });
+    const imported = agreed + missingEntries;
+    const previous = { cell: source, agreed, target, targetNodes: [], imported };
+    assert.equal(hasLostImport(state, previous), isLost);
+  });

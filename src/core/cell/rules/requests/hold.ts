@@ -46,7 +46,7 @@ function giveUp(state: CellState, module: ModuleRecord, events: CellEvent[]): vo
   events.push(moduleEvent(state, module));
 }
 
-/** Records that the effects which started in another cell stop, because their claims are refused. */
+/** Records effects from another cell as stopped, because a held run's claims are refused. */
 function recordCarriedEffects(state: CellState, run: RunRecord): void {
   for (const module of run.modules)
     if (specOf(module).effectful && isInProgress(module))
