@@ -15,6 +15,9 @@ export class RequestChecker implements Checker {
   /** The run ID that clients received for each request key. */
   readonly promised = new Map<string, RunId>();
 
+  /** The cells that have imported from another one, if only the keys of its removed runs. */
+  readonly #importers = new Set<string>();
+
   constructor(report: Report) {
     this.#report = report;
   }
@@ -22,6 +25,7 @@ export class RequestChecker implements Checker {
   applied({ node, cell, command, reply, first, inherited = [] }: Applied): void {
     for (const { requestKey, runId } of inherited)
       this.#imported.add(`${cell} ${requestKey} ${runId}`);
+    if (command?.type === 'adopt') this.#importers.add(cell);
     if (!first || command?.type !== 'submit' || reply?.type !== 'run') return;
     // S21: a request key creates only one run.
     const key = `${cell} ${command.requestKey}`;
@@ -37,8 +41,9 @@ export class RequestChecker implements Checker {
       );
     // A cell also has the request keys of its predecessors and of cells that merged into it.
     const { former, origins: homes } = node.replica?.state.lineage ?? {};
-    const isFromElsewhere =
-      before === undefined && reply.duplicate && (former?.length ?? 0) + (homes?.size ?? 0) > 0;
+    const hasOtherKeys =
+      (former?.length ?? 0) + (homes?.size ?? 0) > 0 || this.#importers.has(cell);
+    const isFromElsewhere = before === undefined && reply.duplicate && hasOtherKeys;
     if (!isFromElsewhere && reply.duplicate !== (before !== undefined))
       this.#report(
         'S21',
