@@ -105,8 +105,11 @@ const queries = {
   ),
 
   blobHolders: query(text, (state, cid, { slice }) => blobHolders(state, cid as Cid, slice)),
-  blobNeeds: query(unchecked<Json>, (state, cids, { context }) =>
-    answerNeeds(state, cids, needsClock(state, context)),
+  // Sweeps delete files on this answer, so a cut-off member must not give it from its own log.
+  blobNeeds: query(
+    unchecked<Json>,
+    (state, cids, { context }) => answerNeeds(state, cids, needsClock(state, context)),
+    internal,
   ),
   blobOwners: query(unchecked<Json>, (state, cids, { context }) =>
     answerNeeds(state, cids, needsClock(state, context), true),
