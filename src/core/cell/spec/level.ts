@@ -155,7 +155,8 @@
  *    - Runs have `delivers`, `streams` and `itemsMax`, outcomes have a `delivery`, uploads have
  *      `windows`, and assignments have a `round` or `streams`. The commands `stream` and
  *      `delivered`, and the queries `delivery` and `streamingSlots`. Keepalives have `shortage`,
- *      `quotaBytes` and `capacityBytes`, and their replies have `streams`.
+ *      `quotaBytes` and `capacityBytes`, and their replies have `streams`. Notes may have the
+ *      code `noSpace`.
  *    - The `failures` of an assignment's dependencies may be longer than a name.
  *    - A held run does not restart an effectful module after its duplicate has failed.
  */

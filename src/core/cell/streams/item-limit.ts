@@ -3,8 +3,8 @@
  * An item that starts without space for its result runs for nothing. Only the leader runs this.
  */
 import { EXHAUSTED_MAX } from '../spec/limits.ts';
-import { sentence } from '../spec/sentences.ts';
 import { requeued } from '../state/module-filter.ts';
+import { hasNoteCode } from '../state/notes/note-codes.ts';
 import { sessionFits } from '../state/scheduling/node-capacity.ts';
 import {
   countOf,
@@ -72,9 +72,10 @@ function isOftenExhausted(item: ModuleRecord): boolean {
 }
 
 /** Whether such an item last lacked disk space and could start, or already runs alone. */
-function needsAllSpace(state: CellState, { run, phase, note, requirement }: ModuleRecord): boolean {
+function needsAllSpace(state: CellState, item: ModuleRecord): boolean {
+  const { run, phase, requirement } = item;
   if (phase === 'claimed') return run.itemsMax === 1;
-  if (!note.startsWith(sentence('noSpace', { why: '' }))) return false;
+  if (!hasNoteCode(item, 'noSpace')) return false;
   return [...state.sessions.values()].some(
     (session) => !state.drained.has(session.nodeId) && sessionFits(session, requirement),
   );

@@ -31,6 +31,7 @@ import { isWorthRetry, retryWaitMs } from './retry.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../../state/state.ts';
 import type { CellEvent, EarlierExecution, Outcome } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
+import { coded, NOTE_CODES, type Note } from '../../state/notes/note-codes.ts';
 import { wasQueued } from '../../state/scheduling/queued-ahead.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { withInterruptionWarning } from './interruptions.ts';
@@ -84,7 +85,7 @@ function isLost({ code }: EarlierExecution): boolean {
 export function requeueClaim(
   state: CellState,
   module: ModuleRecord,
-  note: string,
+  note: Note,
   events: CellEvent[],
   outcome?: Outcome,
 ): void {
@@ -94,7 +95,9 @@ export function requeueClaim(
     return endQueued(state, module, events);
   }
   keepPast(state, module, module.fence, 'returned', outcome);
-  readyAgain(state, module, withInterruptionWarning(state, module, note), events);
+  const { note: text, noteCodes } = coded(note);
+  const warned = withInterruptionWarning(state, module, text);
+  readyAgain(state, module, { note: warned, noteCodes }, events);
 }
 
 /** Requeues a claim whose start was never recorded. The module keeps its waiting time. */
@@ -105,12 +108,7 @@ function endQueued(state: CellState, module: ModuleRecord, events: CellEvent[]):
   events.push(moduleEvent(state, module));
 }
 
-function readyAgain(
-  state: CellState,
-  module: ModuleRecord,
-  note: string,
-  events: CellEvent[],
-): void {
+function readyAgain(state: CellState, module: ModuleRecord, note: Note, events: CellEvent[]): void {
   setPhase(state, module, restPhase(module), note);
   events.push(moduleEvent(state, module));
 }
@@ -129,8 +127,9 @@ export function declineClaim(
   if (!wasQueued(state, module)) editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
   const isShareLost = reported.startsWith(sentence('shareLost', { why: '' }));
   const lacksSpace = reported.startsWith(sentence('noSpace', { why: '' }));
-  const isNote = isShareLost || (lacksSpace && supports(state.level, 'streams'));
-  requeueClaim(state, module, isNote ? reported : sentence('declined'), events);
+  if (lacksSpace && supports(state.level, 'streams'))
+    requeueClaim(state, module, { note: reported, noteCodes: NOTE_CODES.noSpace }, events);
+  else requeueClaim(state, module, isShareLost ? reported : sentence('declined'), events);
 }
 
 /**

@@ -16,6 +16,7 @@ export const NOTE_CODES = {
   usedResultDiscarded: 64,
   nodeUnavailable: 128,
   nodeUnmatched: 256,
+  noSpace: 512,
 } as const;
 
 /**
