@@ -20,7 +20,7 @@ import type { Fork } from './merge/fork.ts';
 import { raiseLevel } from './merge/migration.ts';
 import { addAbsent } from './rules/partitions/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
-import { settleHeld } from './rules/requests/duplicates.ts';
+import { rankDuplicatesAgain } from './rules/requests/duplicates.ts';
 
 export interface Succession {
   readonly cellId: CellId;
@@ -109,5 +109,5 @@ export function succeed(state: CellState, succession: Succession): void {
       writable.revision = state.appliedIndex;
     }
   // Run ids break ties between duplicates, and may have changed.
-  settleHeld(state, []);
+  rankDuplicatesAgain(state, []);
 }

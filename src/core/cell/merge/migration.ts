@@ -21,7 +21,12 @@ import { emptyTable, newRow, type Table } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
 import { cancelledFor } from '../state/accessors.ts';
 import { recordCancel } from '../state/requests/facts.ts';
-import { resolveKey, settleHeld, settleRequest } from '../rules/requests/duplicates.ts';
+import {
+  rankDuplicatesAgain,
+  resolveKey,
+  settleHeld,
+  settleRequest,
+} from '../rules/requests/duplicates.ts';
 import { recordRerun } from '../rules/requests/reruns.ts';
 import { originOf } from '../state/lineage/lineage.ts';
 import { recordEarlierResults } from '../../../features/triggers/core/occasions/results.ts';
@@ -38,12 +43,6 @@ export function raiseLevel(state: CellState, level: number): CellEvent[] {
     rankDuplicatesAgain(state, events);
   if (!supports(before, 'triggerResults')) recordEarlierResults(state);
   return events;
-}
-
-/** Holds are derived from the ranking, so a snapshot would otherwise restore different ones. */
-function rankDuplicatesAgain(state: CellState, events: CellEvent[]): void {
-  for (const number of state.held.keys()) state.editedKeys.add(state.runs.get(number)!.requestKey);
-  settleHeld(state, events);
 }
 
 function migrateToFacts(state: CellState): CellEvent[] {

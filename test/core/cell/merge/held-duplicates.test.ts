@@ -178,6 +178,19 @@ test('a late success does not release an imported run whose side effect was refu
   assert.deepEqual([...here.state.held.keys()], [held.number]);
 });
 
+test('a takeover that renames one of two unstarted duplicates ranks them again', () => {
+  const holders = ['0', '3', '6', '9', 'c', 'f'].map((digit) => {
+    const { here, there, ours } = sides();
+    merge(there, here);
+    goOn(here, [], { name: cellId(digit.repeat(32)) });
+    const { held, requests } = copyOf(here).state;
+    assert.deepEqual(here.state.held, held);
+    assert.deepEqual([...held.values()], [requests.get('k')!.run]);
+    return here.state.held.has(runOf(here, ours).number);
+  });
+  assert.equal(new Set(holders).size, 2, 'the new ID must sort both before and after the other');
+});
+
 test('one run survives when two cells that kept different duplicate runs merge into a third cell', () => {
   for (const level of [5, LEVEL]) {
     const { here, there, third, ours, theirs } = sides(level);

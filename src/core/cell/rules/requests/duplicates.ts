@@ -77,6 +77,12 @@ export function settleHeld(state: CellState, events: CellEvent[]): void {
   state.editedKeys.clear();
 }
 
+/** Settles every held run. Call this when the ranking may have changed without an edit of a run. */
+export function rankDuplicatesAgain(state: CellState, events: CellEvent[]): void {
+  for (const number of state.held.keys()) state.editedKeys.add(state.runs.get(number)!.requestKey);
+  settleHeld(state, events);
+}
+
 function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const others = mutant(state.hooks, 'live-duplicate-continues') ? [] : duplicatesOf(state, run);
   const ended = others.find((other) => {
