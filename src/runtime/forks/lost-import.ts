@@ -7,8 +7,8 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
 
 /**
- * Whether the state lacks the terms that the previous log's cell sent last. A full history may have
- * dropped them, and so has a cell that continued from that log and then left a fork.
+ * Whether the state lacks the terms that the previous log's cell sent last. That proves nothing if
+ * the history of terms is full, or if the cell continued from that log and then left a fork.
  */
 export function hasLostImport(state: CellState, previous: PreviousLog): boolean {
   const { terms } = state.lineage;
@@ -23,5 +23,5 @@ function continuesFrom({ cellId, lineage }: CellState, previous: PreviousLog): b
   const { cell, target, imported = 0 } = previous;
   const at = lineage.former.findIndex(({ id, last }) => id === cell && last >= imported);
   if (at === -1) return false;
-  return cellId !== target && lineage.former.slice(at).every(({ id }) => id !== target);
+  return cellId !== target && lineage.former.slice(at + 1).every(({ id }) => id !== target);
 }

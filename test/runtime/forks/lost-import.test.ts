@@ -12,6 +12,7 @@ const other = cellId('3'.repeat(32));
 
 for (const [title, target, missingEntries, isLost] of [
   ['a cell that continued from the previous log has not lost the import', other, 0, false],
+  ['an evicted member that restored its log has not lost the import', undefined, 0, false],
   ['a cell that took over before the last imported entry has lost the import', other, 1, true],
   ['a merge target that descends from the source has lost the import', second, 0, true],
   ['a successor of such a merge target has lost the import', first, 0, true],
@@ -25,6 +26,6 @@ for (const [title, target, missingEntries, isLost] of [
     succeed(state, { ...succession, cellId: first });
     succeed(state, { ...succession, cellId: second, fork: { cell: source, common: 0 } });
     const imported = agreed + missingEntries;
-    const previous = { cell: source, agreed, target, targetNodes: [], imported };
+    const previous = { cell: source, agreed, target: target ?? source, targetNodes: [], imported };
     assert.equal(hasLostImport(state, previous), isLost);
   });
