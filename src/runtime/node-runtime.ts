@@ -490,6 +490,7 @@ export class NodeRuntime {
               : (this.beacons.node(node)?.beacon.troubles ?? []),
         ),
         capabilitiesOf: (node) => this.beacons.node(node)?.beacon.capabilities,
+        isCutOff: this.cutOff.known !== undefined,
       }),
       cutOff: this.cutOff,
       packs: () => this.#packs,

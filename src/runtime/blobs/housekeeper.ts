@@ -342,19 +342,14 @@ export class Housekeeper {
 
   /** Reports whether each local blob is needed or pinned. */
   usages(done: (error: Error | undefined, standings?: readonly BlobUsage[]) => void): void {
-    run(this.#reportedUsages(), { done: errorFirst(done) });
+    run(blobUsages(this.#init), { done: errorFirst(done) });
   }
 
-  /** Like `usages`, but waits for the sweep that is in progress. */
+  /** Like `usages`, but also names the owners, unless the leader is too old for that. */
   *usagesWithOwners(): Flow<readonly BlobUsage[] | Error> {
-    return yield* this.#alone(() => this.#reportedUsages());
-  }
-
-  /** Also names the owners, unless the leader is too old for that. A cut-off member may answer. */
-  *#reportedUsages(): Flow<readonly BlobUsage[] | Error> {
-    const usages = yield* blobUsages(this.#init, 'blobOwners');
+    const usages = yield* this.#alone(() => blobUsages(this.#init, 'blobOwners'));
     const isRefused = usages instanceof Error && isSkeinError(usages.cause, 'REQUEST_INVALID');
-    return isRefused ? yield* blobUsages(this.#init) : usages;
+    return isRefused ? yield* this.#alone(() => blobUsages(this.#init)) : usages;
   }
 
   /** Returns the retention status of a blob as shown to users. */

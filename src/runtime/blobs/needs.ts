@@ -76,6 +76,8 @@ export interface NeedsClock {
   /** Returns how long a run that finished at this time has been retained, in milliseconds. */
   readonly ageOf: (finishedAt: number) => number;
   readonly leaptMs: number;
+  /** Set if the state may be outdated. The answer is then that of a cell that splits off now. */
+  readonly isCutOff?: boolean;
 }
 
 /**
@@ -103,7 +105,9 @@ export function answerNeeds(
     );
   }
   const index = indexOf(state);
-  const divergedAt = lastDivergence(state);
+  const { now, leaptMs, isCutOff = false } = clock;
+  const founded = isCutOff ? now : state.createdAt;
+  const divergedAt = isCutOff ? now : lastDivergence(state);
   const needs: Json[] = [];
   const removedAt: Record<number, number> = {};
   const spent: Record<number, Spent> = {};
@@ -126,8 +130,7 @@ export function answerNeeds(
     const rest = withOwners ? [removed, lasting, index.ownerOf(cid as Cid, divergedAt)] : flags;
     needs.push([position, live, endedAt, tree, ...rest]);
   }
-  const { now, leaptMs } = clock;
-  const answer = { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
+  const answer = { cell: state.cellId, founded, now, leaptMs, needs };
   if (!supports(state.level, 'sweepTimes')) return answer;
   return {
     ...answer,

@@ -105,11 +105,8 @@ const queries = {
   ),
 
   blobHolders: query(text, (state, cid, { slice }) => blobHolders(state, cid as Cid, slice)),
-  // Sweeps delete files on this answer, so a cut-off member must not give it from its own log.
-  blobNeeds: query(
-    unchecked<Json>,
-    (state, cids, { context }) => answerNeeds(state, cids, needsClock(state, context)),
-    internal,
+  blobNeeds: query(unchecked<Json>, (state, cids, { context }) =>
+    answerNeeds(state, cids, needsClock(state, context)),
   ),
   blobOwners: query(unchecked<Json>, (state, cids, { context }) =>
     answerNeeds(state, cids, needsClock(state, context), true),
@@ -132,8 +129,9 @@ const queries = {
 };
 
 function needsClock(state: CellState, context: QueryContext): NeedsClock {
-  const { now = state.now, ageOf = (finishedAt) => now - finishedAt, leaptMs = 0 } = context();
-  return { now, ageOf, leaptMs };
+  const known = context();
+  const { now = state.now, ageOf = (finishedAt) => now - finishedAt, leaptMs = 0 } = known;
+  return { now, ageOf, leaptMs, isCutOff: known.isCutOff === true };
 }
 
 export type QueryName = keyof typeof queries;

@@ -53,7 +53,7 @@ function lab(
   if (known === undefined) t.after(() => rmSync(folder, { recursive: true, force: true }));
   const needs = known?.needs ?? new Map<string, Partial<Need>>();
   const read: HousekeeperInit['read'] = (query, argument, done) => {
-    assert.match(query, /^blob(Needs|Owners)$/);
+    assert.equal(query, 'blobNeeds');
     const cids = argument as string[];
     assert.ok(cids.length <= NEEDS_PER_QUERY_MAX);
     const answer = cids.flatMap((cid, position): Json[] => {

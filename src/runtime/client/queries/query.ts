@@ -25,6 +25,8 @@ export type QueryContext = () => Omit<ExplainInit, 'progress'> & {
   readonly leaders?: Leaders;
   /** How many milliseconds the log's clock has recently jumped ahead of real time. */
   readonly leaptMs?: number;
+  /** Set if the responding node is cut off, so that its state may be outdated. */
+  readonly isCutOff?: boolean;
   readonly evaluateCondition?: EvaluateCondition | undefined;
   readonly packageRequest?: EvaluatePackages | undefined;
 };
