@@ -187,7 +187,11 @@ scenario(
     await rowOf(page, node.name)
       .getByText(/iB\/s down.*iB\/s up/)
       .waitFor();
-    await page.getByText(/^[\d.]+ ms round trip$/).waitFor();
+    // One node or both may have measured it.
+    await page
+      .getByText(/^[\d.]+ ms round trip$/)
+      .first()
+      .waitFor();
     await page.close();
   },
 );
