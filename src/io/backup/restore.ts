@@ -17,6 +17,7 @@ import {
 import { buffer } from 'node:stream/consumers';
 import { join } from 'node:path';
 import { apply } from '../../core/cell/cell.ts';
+import { addHolderOfCachedResults } from '../../core/cell/rules/holders.ts';
 import { isSilent } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import { holdEffects, stopForRehearsal, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { LEVEL } from '../../core/cell/spec/level.ts';
@@ -142,6 +143,8 @@ async function unpack(
     apply(state, state.appliedIndex + 1, { type: 'sessionExpire', now, session, reason: 'left' });
 
   const { nodeId } = await loadNodeKey(directory);
+  // The leader would find the files too, but a run that is submitted first would miss the cache.
+  if (inspected.summary.missingFiles === 0) addHolderOfCachedResults(state, nodeId);
   const storageId = randomBytes(8).toString('hex');
   const config = { voters: [memberId(nodeId, storageId)], outgoing: [], standbys: [], removed: [] };
   const meta = { index: state.appliedIndex, term: 1, config };

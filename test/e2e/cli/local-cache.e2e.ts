@@ -5,6 +5,10 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { restoreImage } from '../../../src/runtime/member/snapshot-image.ts';
 import { decodeBackup } from '../../../src/io/backup/format.ts';
+import { loadResults } from '../../../src/cli/local/saved-results.ts';
+import { loadNodeKey } from '../../../src/io/key/node-key.ts';
+import { checkLog } from '../../../src/io/log-directory/check-log.ts';
+import { logDirectory } from '../../../src/io/log-directory/directories.ts';
 import { scenario } from '../support/scenario.ts';
 import { Workspace } from '../support/workspace.ts';
 
@@ -63,6 +67,14 @@ scenario('--local with --cache-dir', {}, async (cluster, step) => {
     const [saved] = runs.values();
     const artifacts = saved!.modules.flatMap(({ outcome }) => Object.keys(outcome?.files ?? {}));
     assert.deepEqual(artifacts, ['made']);
+  });
+
+  await step('a new node counts as a holder of the files before it has started', async () => {
+    const dataDir = join(user.cwd, '../restored');
+    assert.equal(await loadResults(join(file, '..'), dataDir), undefined);
+    const { nodeId } = await loadNodeKey(dataDir);
+    const [restored] = checkLog(logDirectory(dataDir), nodeId).salvaged.state.runs.values();
+    assert.ok(restored!.modules[0]!.holders.includes(nodeId));
   });
 
   await step('a run that timed out is not continued', async () => {

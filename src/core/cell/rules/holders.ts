@@ -1,10 +1,11 @@
 /** The `holders` command, which records the nodes that gained or lost a copy of a module's files. */
+import type { NodeId } from '../../lib/ids.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { maybeEndRun } from './finish.ts';
 import { HOLDERS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { CellEvent, HolderItem } from '../spec/types.ts';
-import { keepHolders } from '../state/files/copies.ts';
+import { isRecorded, keepHolders } from '../state/files/copies.ts';
 import { editRun } from '../state/mutate.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 
@@ -26,6 +27,14 @@ export function holders(state: CellState, { items }: CommandOf<'holders'>): Appl
   return { reply: ok, events };
 }
 
+/** Records that a node has the files of every cached result, as after the restore of a backup. */
+export function addHolderOfCachedResults(state: CellState, node: NodeId): void {
+  for (const run of state.runs.values())
+    for (const module of run.modules)
+      if (module.cacheKey !== '' && isRecorded(state, module))
+        changeHolder(state, module, { node, on: true });
+}
+
 /**
  * Records that the files of a reused result still exist. This may finish the run, which waits for
  * all such confirmations.
@@ -40,7 +49,11 @@ function confirm(state: CellState, { run, index }: ModuleRecord, events: CellEve
  * Adds or removes a holder. If the list is full, a new holder replaces the oldest holder that has
  * no session.
  */
-function changeHolder(state: CellState, module: ModuleRecord, { node, on }: HolderItem): void {
+function changeHolder(
+  state: CellState,
+  module: ModuleRecord,
+  { node, on }: Pick<HolderItem, 'node' | 'on'>,
+): void {
   const { holders: before } = module;
   if (before.includes(node) === on) return;
   if (!on)
