@@ -165,7 +165,9 @@ async function scaleUp(): Promise<void> {
   assert.equal(await shell(listPermanent), containers, 'a permanent node was replaced');
 }
 
-async function scaleDown(): Promise<void> {
+async function scaleDown(t: TestContext): Promise<void> {
+  // After a failure, the workers would hold up the next test for their whole grace period.
+  t.after(() => shell('docker compose kill worker || true'));
   for (const node of NODES) await api(`nodes/${node}:drain`, {});
   const { runId } = await api<RunJson>('runs', { pipeline: SCALE_DOWN_PIPELINE });
   await untilPhase(runId, 'train', 'running');
@@ -173,13 +175,13 @@ async function scaleDown(): Promise<void> {
   const holders = made.flatMap((module) => module.holders.map(({ node }) => node));
   assert.ok(holders.length >= 8 && !holders.some((node) => NODES.includes(node)), holders.join());
 
+  const signal = await shell("docker inspect --format '{{.Config.StopSignal}}' skein-worker-1");
   // The workers must stay for longer than a permanent node would, until a node has disk space.
   const addDiskSpaceLate = async (): Promise<void> => {
     await untilPhase(runId, 'train', 'ready');
-    // A user who repeats the command sends the stop signal again.
-    await shell(`
-      signal=$(docker inspect --format '{{.Config.StopSignal}}' skein-worker-1)
-      docker compose kill --signal $signal worker`);
+    // A user who repeats the command sends the stop signal again. A worker whose files have two
+    // other copies may leave at any moment, so it is enough that some receive it.
+    await shell(`docker kill --signal ${signal} $(docker compose ps --quiet worker) | grep .`);
     const haveLeft = async (): Promise<boolean> => (await nodeNames()).length === NODES.length;
     await never('the workers left with the only copies', haveLeft, 2 * HAND_OVER_NOW_MS);
     limitDiskSpace(NODES.slice(1));
