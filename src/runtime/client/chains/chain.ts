@@ -21,6 +21,8 @@ export interface Member {
   readonly shortId: string;
   /** When the run was submitted, in wall-clock ms. It is 0 for a removed first run. */
   submittedAt: number;
+  /** That time in its row of the table. A merge converts only the record's to the target's clock. */
+  linkedAt?: number;
   /**
    * It is `explicit` if its user asked for the whole run, or named modules. Below level 7, the log does
    * not record that.
@@ -46,6 +48,7 @@ export function* memberOf(
   for (const key of state.tables.runReruns.rows.keys()) {
     for (const { runId, rerunId, rerunKey, kind, at } of factsOf(state, 'runReruns', key)) {
       const child = members.withId(rerunKey, rerunId);
+      child.linkedAt = at;
       if (child.run === undefined) child.submittedAt = at;
       if (kind === 'explicit' || kind === 'backfill') child.kind = 'explicit';
       else if (kind !== undefined && child.kind === 'unknown') child.kind = 'other';

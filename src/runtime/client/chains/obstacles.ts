@@ -51,9 +51,11 @@ export function* obstacleOf(
   const descendants = reachable(base, ({ children }) => children);
   for (const member of others) {
     if (lineage.has(member)) continue;
+    // A removed member has only the time in its row, which may be on another cell's clock.
+    const { submittedAt, linkedAt = submittedAt } = base;
+    const baseAt = member.run === undefined ? Math.min(submittedAt, linkedAt) : submittedAt;
     const isLater =
-      descendants.has(member) ||
-      (member.submittedAt > base.submittedAt && !base.duplicates.has(member));
+      descendants.has(member) || (member.submittedAt > baseAt && !base.duplicates.has(member));
     if (member.run === undefined) {
       if (isLater) return { type: 'removed', member };
       continue;
