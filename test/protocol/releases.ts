@@ -9,6 +9,7 @@ export const RELEASES = [
   { commit: '9dafa073', level: 6 },
   { commit: 'be7634bb', level: 7 },
   { commit: 'fa4cb333', level: 8 },
+  { commit: '9c162002', level: 9 },
 ] as const;
 
 export const LAST_RELEASE: { readonly commit: string; readonly level: number } = RELEASES.at(-1)!;
