@@ -144,7 +144,7 @@
  *      beacons. Runs have `oneCopy` and `watched`.
  *    - Modules have `requires.programs`, and nodes advertise the tools `skein:without:NAME`.
  *    - Assignments have `isFirstExecution`, and keepalive replies have `disturbedAt`.
- * 9: Version 0.6.0.
+ * 9: Commit 9c162002, version 0.6.0.
  *    - The lineage has `terms` and `importedUpTo`, and a predecessor may be `isContradicted`. The
  *      merge chunk `terms`, and the message `termHistory`.
  *    - A merge imports a run whose ID belongs to another run under a new ID.
@@ -159,8 +159,9 @@
  *      code `noSpace`.
  *    - The `failures` of an assignment's dependencies may be longer than a name.
  *    - A held run does not restart an effectful module after its duplicate has failed.
+ * 10: Version 0.7.0.
  */
-export const LEVEL = 9;
+export const LEVEL = 10;
 
 /** The level that introduced each feature. */
 export const featureLevels = {
