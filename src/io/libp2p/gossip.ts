@@ -5,7 +5,7 @@ import {
   type GossipSubComponents,
   type Message,
 } from '@chainsafe/libp2p-gossipsub';
-import type { StreamHandler } from '@libp2p/interface';
+import type { Libp2p } from '@libp2p/interface';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { BEACON_BYTES_MAX } from '../../protocol/limits.ts';
@@ -47,19 +47,13 @@ export function gossipService(clusterName: string): (components: GossipSubCompon
   });
 }
 
-/** Stops a started gossipsub from answering every message with a window update. */
-export async function batchGossipWindowUpdates(
-  { protocols }: GossipSub,
-  registrar: GossipSubComponents['registrar'],
-): Promise<void> {
-  for (const protocol of protocols) {
-    const { handler, options } = registrar.getHandler(protocol);
-    const batched: StreamHandler = (stream, connection) => {
-      batchWindowUpdates(stream);
-      return handler(stream, connection);
-    };
-    await registrar.handle(protocol, batched, { ...options, force: true });
-  }
+/** Stops gossipsub from answering every message with a window update. */
+export function batchGossipWindowUpdates(node: Libp2p, { protocols }: GossipSub): void {
+  for (const protocol of protocols)
+    node.use(protocol, (stream, connection, next) => {
+      if (stream.direction === 'inbound') batchWindowUpdates(stream);
+      next(stream, connection);
+    });
 }
 
 /** gossipsub accepts a third argument that its published types omit. */

@@ -113,9 +113,9 @@ export async function startLibp2p(init: NodeInit): Promise<{
     if (!(await isFree(needed, port))) continue;
     const listening = { hosts, port };
     const node = await createNode(init, listening, network);
+    batchGossipWindowUpdates(node, node.services.gossip);
     try {
       await node.start();
-      await batchGossipWindowUpdates(node.services.gossip, node.services.internals.registrar);
       return { node, listening, network };
     } catch (error) {
       if (!/EADDRINUSE/.test(String(error))) throw cannotListen(hosts, port, error);
