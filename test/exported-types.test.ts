@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import test from 'node:test';
-import { API } from 'typescript/unstable/sync';
+import { API } from 'typescript/sync';
 import { compileRun, expandPipeline } from '../src/pipeline/library.ts';
 import { releasedSource } from './e2e/support/released.ts';
 import { load } from './pipeline/helpers.ts';
@@ -55,7 +55,7 @@ for (const { commit } of compared)
     );
     const api = new API({ cwd: folder });
     t.after(() => api.close());
-    const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [config] }).getProjects();
     const expected = conflicts[commit] ?? { creates: [], receives: [] };
     const uses = (['creates', 'receives'] as const).filter((use) => use in expected);
     const found = uses.map((use) => [use, breakingChanges(project!, ...files, use)]);

@@ -5,7 +5,7 @@ import {
   type Checker,
   type Project,
   type Type,
-} from 'typescript/unstable/sync';
+} from 'typescript/sync';
 
 /** Whether a program creates the values of a type, or only receives them. */
 type Use = 'creates' | 'receives';

@@ -142,7 +142,7 @@ export function* fromSectionsInSlices(
       'LOG_DAMAGED',
       'snapshot: the data is malformed',
       {},
-      { cause: error as Error },
+      { cause: error },
     );
   }
   return state;
