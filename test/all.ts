@@ -7,9 +7,10 @@
  */
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { execute } from './support/execute.ts';
 import { parseLane } from './support/lanes.ts';
 import { parseParts, PARTS } from './support/parts.ts';
-import { planFiles, planTier, STEPS, withoutBuild, type Plan } from './support/plan.ts';
+import { planFiles, planTier, STEPS, withoutBuild } from './support/plan.ts';
 import { withRemedy } from './support/remedies.ts';
 import { RunningStep, type Outcome } from './support/step.ts';
 import { parseTier } from './support/tiers.ts';
@@ -27,19 +28,6 @@ Options:
                               ${PARTS.join(', ')}
   --shard I/N                 Run only the Ith of N parts of the steps unit and e2e.
 `;
-
-async function execute({ background, stages }: Plan): Promise<Outcome[]> {
-  const outcomes: Outcome[] = [];
-  const inBackground = background.map((step) => new RunningStep({ ...step, idle: true }));
-  for (const stage of stages) {
-    const isBuildBroken = outcomes.some(({ name, failed }) => name === 'build' && failed);
-    const steps = stage.filter(({ name }) => !(isBuildBroken && name === 'e2e'));
-    for (const running of steps.map((step) => new RunningStep(step)))
-      outcomes.push(await running.show());
-  }
-  for (const running of inBackground) outcomes.push(await running.show());
-  return outcomes;
-}
 
 function describe({ name, failed, seconds, counts }: Outcome): string {
   const tests = counts.has('pass') ? ` ${counts.get('pass')} passed` : '';
@@ -111,7 +99,10 @@ async function main(): Promise<number> {
   const plan = areSteps
     ? planTier({ tier, names, parts, checks: values.check, shard })
     : planFiles(positionals);
-  const outcomes = await execute(values['no-build'] === true ? withoutBuild(plan) : plan);
+  const outcomes = await execute(
+    values['no-build'] === true ? withoutBuild(plan) : plan,
+    (step) => new RunningStep(step),
+  );
   const note =
     areSteps && tier === 'quick'
       ? `This was ${shard.count > 1 ? `shard ${values.shard} of ` : ''}the quick tier. \`npm run test:full\` runs the remaining tests.`

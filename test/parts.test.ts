@@ -43,7 +43,7 @@ test('every step that runs tests is given the selected parts', () => {
     checks: [],
     shard: parseLane('--shard'),
   });
-  const steps = [...background, ...stages.flat()].filter(({ name }) => name !== 'build');
+  const steps = [...background, ...stages.flat()];
   assert.ok(steps.length > 1);
   for (const { command } of steps) assert.match(command.join(' '), / --part vm --part web /);
 });

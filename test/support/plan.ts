@@ -7,15 +7,17 @@ import type { Step } from './step.ts';
 import type { Tier } from './tiers.ts';
 
 export const STEPS: Readonly<Record<Tier, readonly string[]>> = {
-  quick: ['types', 'format:check', 'lint', 'knip', 'build', 'unit', 'e2e'],
-  full: ['python', 'build', 'unit', 'check', 'e2e'],
+  quick: ['build', 'types', 'format:check', 'lint', 'knip', 'unit', 'e2e'],
+  full: ['build', 'python', 'unit', 'check', 'e2e'],
 };
 
 /** The type checker and the linter are Go programs, which run faster with more memory. */
 const GO_SETTINGS = totalmem() > 7 * 2 ** 30 ? { GOGC: '400', GOMEMLIMIT: '4GiB' } : {};
 
 export interface Plan {
-  /** Steps that start first and run alongside all others. */
+  /** The build deletes dist/, so it ends before any other step starts. */
+  readonly build: Step | undefined;
+  /** Steps that run alongside all stages. */
   readonly background: readonly Step[];
   /** Stages run one after another. The steps of a stage run in parallel. */
   readonly stages: readonly (readonly Step[])[];
@@ -59,12 +61,12 @@ export function planTier({ tier, names, parts, checks, shard }: Selection): Plan
   const afterBuild = (step: Step): Step =>
     needsBuild ? { ...step, env: { TEST_BUILT: '1' } } : step;
   return {
+    build: needsBuild ? script('build') : undefined,
     background: [...unit('timeless', halvesOf(shard)), ...unit('pipeline', [shard])],
     stages: [
       ...['types', 'format:check', 'lint', 'knip', 'python'].map((name) =>
         ifSelected(name, { ...script(name), env: GO_SETTINGS }),
       ),
-      needsBuild ? [script('build')] : [],
       [
         ...unit('timed', halvesOf(shard)).map(afterBuild),
         ...(checks.length > 0 ? ifSelected('check', check) : []),
@@ -78,18 +80,15 @@ export function planFiles(files: readonly string[]): Plan {
   const unit = files.filter((file) => !isEndToEnd(file));
   const endToEnd = files.filter(isEndToEnd);
   return {
+    build: endToEnd.length > 0 ? script('build') : undefined,
     background: [],
     stages: [
-      endToEnd.length > 0 ? [script('build')] : [],
       unit.length > 0 ? [script('unit', unit)] : [],
       endToEnd.length > 0 ? [script('e2e', endToEnd)] : [],
     ],
   };
 }
 
-export function withoutBuild({ background, stages }: Plan): Plan {
-  return {
-    background,
-    stages: stages.map((stage) => stage.filter(({ name }) => name !== 'build')),
-  };
+export function withoutBuild(plan: Plan): Plan {
+  return { ...plan, build: undefined };
 }

@@ -1,11 +1,5 @@
 /** Compares the exported types of two versions of a module, using the TypeScript compiler. */
-import {
-  SignatureKind,
-  SymbolFlags,
-  type Checker,
-  type Project,
-  type Type,
-} from 'typescript/sync';
+import { SignatureKind, SymbolFlags, type Checker, type Project, type Type } from 'typescript/sync';
 
 /** Whether a program creates the values of a type, or only receives them. */
 type Use = 'creates' | 'receives';
