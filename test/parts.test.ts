@@ -66,5 +66,5 @@ test('the nightly workflow runs every part', () => {
 
 test('CONTRIBUTING says when to run each part', () => {
   const cells = readFileSync('CONTRIBUTING.md', 'utf8').match(/^\| `[^|]*/gm) ?? [];
-  assert.deepEqual(cells.join(' ').match(/[a-z-]+/g), nightlyParts);
+  assert.deepEqual(cells.join(' ').match(/[a-z-]+/g), [...nightlyParts, 'soak']);
 });

@@ -12,6 +12,11 @@ jobs:
   test:
     uses: ./.github/workflows/all-parts.yml
 
+  soak:
+    uses: ./.github/workflows/part.yml
+    with:
+      part: soak
+
   build:
     strategy:
       matrix:
@@ -41,7 +46,7 @@ jobs:
           if-no-files-found: error
 
   draft:
-    needs: [test, build]
+    needs: [test, soak, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

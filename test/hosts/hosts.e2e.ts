@@ -1,4 +1,4 @@
-/** Runs the built program on separate hosts (network namespaces). Cases marked `long` only run in `npm run sim:hosts`. */
+/** Runs the built program on separate hosts (network namespaces). Cases marked `long` are in the part `soak`. */
 import test from 'node:test';
 import { lanProblem } from '../../sim/hosts/lan.ts';
 import { TEST_MS_MAX } from '../support/time-limits.ts';

@@ -1,6 +1,7 @@
 /**
  * Divides the full tier into named parts. CI runs the part `gate` for every change, and the others nightly and before a
- * release. CONTRIBUTING.md says which source directories each part covers.
+ * release. CONTRIBUTING.md says which source directories each part covers. The part `soak` is not in a tier, and has
+ * its own runner in test/soak.
  */
 import { nameOf } from './files.ts';
 
@@ -87,6 +88,7 @@ export function partOf(file: string): Part {
 /** Validates the values of `--part`. */
 export function parseParts(values: readonly string[]): Part[] {
   return values.map((value) => {
+    if (value === 'soak') throw new Error('--part soak: use `npm run soak` instead');
     const part = PARTS.find((known) => known === value);
     if (part === undefined) throw new Error(`--part ${value}: expected one of ${PARTS.join(', ')}`);
     return part;

@@ -1,42 +1,21 @@
-/** Real ffmpeg converts a library on three hosts whose disks each hold a tenth or a hundredth of it. */
+/** Real ffmpeg converts a library on three hosts whose disks each hold a tenth of it. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import test, { type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import test from 'node:test';
 import { until } from '../../e2e/support/until.ts';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import {
   ENCODE,
-  FilmLibrary,
-  MIB,
-  REMUX,
+  libraryProblem,
   START_NODE,
-  type LibrarySetup,
+  withLibrary,
+  type FilmLibrary,
 } from '../support/film-library.ts';
-import { homeProblem } from '../support/home-cluster.ts';
 import type { HomeHost } from '../support/home-host.ts';
 
-const DISK_BYTES = 48 * MIB;
-const skip = homeProblem || (spawnSync('ffmpeg', ['-version']).error && 'ffmpeg is not installed');
-
-function libraryTest(
-  title: string,
-  disks: number,
-  film: Pick<LibrarySetup, 'options' | 'frames'>,
-  body: (library: FilmLibrary, t: TestContext) => Promise<void>,
-): void {
-  test(title, { skip, timeout: disks > 10 ? 4 * TEST_MS_MAX : TEST_MS_MAX }, async (t) => {
-    const setup = { diskBytes: DISK_BYTES, libraryBytes: disks * DISK_BYTES, ...film };
-    const library = await FilmLibrary.create((cleanup) => t.after(cleanup), setup);
-    try {
-      await library.home.form(undefined, START_NODE);
-      await body(library, t);
-    } catch (error) {
-      for (const { name, log } of library.home.hosts)
-        process.stderr.write(`${name}:\n${log.slice(-6000)}\n`);
-      throw error;
-    }
-  });
+function libraryTest(title: string, body: (library: FilmLibrary) => Promise<void>): void {
+  test(title, { skip: libraryProblem(), timeout: TEST_MS_MAX }, (t) =>
+    withLibrary(t, 10, { options: ENCODE }, body),
+  );
 }
 
 /** Kills a worker and then the leader, each after a quarter of the films. Returns the leader. */
@@ -68,8 +47,6 @@ async function killOnTheWay(library: FilmLibrary): Promise<HomeHost> {
 
 libraryTest(
   '`skein exec` converts a library while a worker and the leader are killed',
-  10,
-  { options: ENCODE },
   async (library) => {
     const { desk } = library.home;
     const [first, leader] = await Promise.all([
@@ -86,8 +63,6 @@ libraryTest(
 
 libraryTest(
   'the NAS example converts a library despite kills, and later only new films',
-  10,
-  { options: ENCODE },
   async (library) => {
     const { desk } = library.home;
     await desk.run(`${library.pipelineCommand} --detach`);
@@ -103,30 +78,3 @@ libraryTest(
     library.assertConverted(library.films + 1);
   },
 );
-
-for (const command of ['execCommand', 'pipelineCommand'] as const)
-  libraryTest(
-    `a library ten times as large fits the same disks (${command})`,
-    100,
-    // Longer films save starts of ffmpeg, which would take most of the time.
-    { options: REMUX, frames: 64 },
-    async (library, t) => {
-      const progress = { hasEnded: false };
-      const conversion = library.home.desk.attempt(library[command]).finally(() => {
-        progress.hasEnded = true;
-      });
-      // The runner stops if no test ends for a while, so each tenth is a test.
-      for (let tenths = 1; tenths < 10; tenths++)
-        await t.test(`converts ${10 * tenths} %`, async () => {
-          const wanted = (tenths * library.films) / 10;
-          while (!progress.hasEnded && library.converted.length < wanted) await sleep(1000);
-          assert.ok(library.converted.length >= wanted, 'the command has ended early');
-        });
-      const { code, text } = await conversion;
-      assert.equal(code, 0, text);
-      library.assertConverted();
-      // Only `skein run` reports requeues.
-      const wasted = text.match(/convert \(.*\) requeued because its node lacks/g)?.length ?? 0;
-      assert.ok(wasted < library.films / 10, `${wasted} executions ran out of space`);
-    },
-  );

@@ -1,11 +1,12 @@
 /** Three hosts with small disks, and a NAS with films that real ffmpeg converts. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { TestContext } from 'node:test';
 import { run } from '../../../sim/hosts/shell.ts';
-import { makeHome, type HomeCluster } from './home-cluster.ts';
+import { homeProblem, makeHome, type HomeCluster } from './home-cluster.ts';
 import type { HostDisk } from './home-host.ts';
 
 export const MIB = 1024 * 1024;
@@ -15,6 +16,7 @@ export const REMUX = '-c copy';
 export const START_NODE = 'skein --slots 2 --share nas=/opt/nas';
 
 const EXAMPLE = resolve(import.meta.dirname, '../../../examples/nas-library/pipeline.yaml');
+const SMALL_DISK_BYTES = 48 * MIB;
 const PLACEHOLDER = 'film-00000';
 const NOISE = 'nullsrc=size=320x240,geq=lum=random(1)*255:cb=128:cr=128,format=yuv420p';
 
@@ -116,6 +118,31 @@ export class FilmLibrary {
       const result = fs.readFileSync(join(this.#nas, 'converted', `${titleOf(number)}.mp4`));
       assert.ok(result.equals(withTitle(this.#result, number)), `film ${number} is not whole`);
     }
+  }
+}
+
+/** Returns the reason why no library can be converted on this machine, or false. */
+export function libraryProblem(): string | false {
+  if (homeProblem) return homeProblem;
+  return spawnSync('ffmpeg', ['-version']).error !== undefined && 'ffmpeg is not installed';
+}
+
+/** Runs a test on a started cluster, with a library that is `disks` times as large as one disk. */
+export async function withLibrary(
+  t: TestContext,
+  disks: number,
+  film: Pick<LibrarySetup, 'options' | 'frames'>,
+  body: (library: FilmLibrary) => Promise<void>,
+): Promise<void> {
+  const setup = { diskBytes: SMALL_DISK_BYTES, libraryBytes: disks * SMALL_DISK_BYTES, ...film };
+  const library = await FilmLibrary.create((cleanup) => t.after(cleanup), setup);
+  try {
+    await library.home.form(undefined, START_NODE);
+    await body(library);
+  } catch (error) {
+    for (const { name, log } of library.home.hosts)
+      process.stderr.write(`${name}:\n${log.slice(-6000)}\n`);
+    throw error;
   }
 }
 

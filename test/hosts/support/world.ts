@@ -29,7 +29,7 @@ export interface HostCase {
   readonly env?: ClusterOptions['env'];
   /** Returns the reason why the case cannot run on this machine, or false. */
   readonly impossible?: () => string | false;
-  /** Whether the case is left out of `npm run test:full` and only runs in `npm run sim:hosts`. */
+  /** Whether the case belongs to the part `soak` instead of the part `hosts`. */
   readonly long?: boolean;
   body(world: World): Promise<void>;
 }
