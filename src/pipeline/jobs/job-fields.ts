@@ -6,6 +6,8 @@ import { DURATION_FORM, parseDuration } from '../text/units.ts';
 export const jobOptionNames = ['delay', 'debounce', 'mutex', 'limit'] as const;
 
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
+/** Matches a computed number that is too precise for a duration, such as `0.30000000000000004`. */
+const LONG_FRACTION = /^\d+(?:\.\d{10,}(?:e-\d+)?|(?:\.\d+)?e-\d+)/;
 
 export interface JobFields {
   /** A duration, or an ISO 8601 time with its offset. */
@@ -36,7 +38,17 @@ export function jobFields(options: Partial<Record<keyof JobFields, unknown>>): J
 
 function checkedDelay(delay: unknown): string {
   const text: unknown = delay instanceof Date ? delay.toJSON() : delay;
-  if (typeof text === 'string' && (parseDuration(text) !== undefined || isTime(text))) return text;
+  if (typeof text === 'string') {
+    // The client rounds the number, so that older nodes accept it too.
+    const rounded = text.replace(LONG_FRACTION, (amount) => Number(amount).toFixed(9));
+    if (parseDuration(rounded) !== undefined || isTime(rounded)) return rounded;
+    const local = text.replace(' ', 'T');
+    if (isTime(`${local}Z`))
+      throw optionError(
+        'delay',
+        `\`delay\` is a time without an offset from UTC; add one, as in '${local}Z' or '${local}+01:00'`,
+      );
+  }
   if (typeof delay === 'number')
     throw optionError('delay', `\`delay\` needs a unit, as in '${delay}ms' or '${delay}s'`);
   throw optionError('delay', `\`delay\` must be a valid Date, or ${DURATION_FORM}`);

@@ -49,7 +49,13 @@ test('refuses options that are ambiguous or cannot work', () => {
   const cases: [object, RegExp, RunSpec?][] = [
     [{ delay: 30 }, /needs a unit, as in '30ms' or '30s'/],
     [{ delay: '30' }, /must be a valid Date, or/],
-    [{ delay: '2030-01-01T10:00' }, /must be a valid Date, or/],
+    [
+      { delay: '2030-01-01T10:00' },
+      /without an offset from UTC; add one, as in '2030-01-01T10:00Z'/,
+    ],
+    [{ delay: '2030-01-01 10:00:30' }, /without an offset .* '2030-01-01T10:00:30Z'/],
+    [{ delay: '2030-13-01T10:00' }, /must be a valid Date, or/],
+    [{ delay: '0.30000000000000004' }, /must be a valid Date, or/],
     [{ delay: new Date(NaN) }, /must be a valid Date, or/],
     [{ delay: '25d' }, /the limit is 24 d/],
     [{ delay: '2m' }, /would miss its `deadline`/, { ...task(), deadlineMs: 60_000 }],
@@ -62,6 +68,17 @@ test('refuses options that are ambiguous or cannot work', () => {
   ];
   for (const [options, message, run] of cases)
     assert.throws(() => job(options, run), { code: 'OPTION_INVALID', message });
+});
+
+test('accepts a computed delay with many decimals', () => {
+  const cases = [
+    [`${1000 / 3}ms`, 333],
+    [`${0.1 + 0.2}s`, 300],
+    [`${1 / 3}h`, 1_200_000],
+    [`${0.1 + 0.2 - 0.3}s`, 0],
+  ] as const;
+  for (const [delay, ms] of cases)
+    assert.equal(job({ delay }).modules.at(-1)!.durationMs, ms, delay);
 });
 
 test("a job adds to its task's limits, and cannot loosen them", () => {
