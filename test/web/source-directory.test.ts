@@ -33,6 +33,19 @@ function directoryOf(files: Readonly<Record<string, string>>): Promise<SourceDir
   return SourceDirectory.of('app', new Map(blobs));
 }
 
+test('the web UI reads a .skeinignore in UTF-16, but no .gitignore', async () => {
+  const utf16 = (text: string): Blob => new Blob([Buffer.from(`\ufeff${text}\r\n`, 'utf16le')]);
+  const files = {
+    '.gitignore': utf16('b'),
+    '.skeinignore': utf16('a'),
+    a: utf16(''),
+    b: utf16(''),
+  };
+  const directory = await SourceDirectory.of('app', new Map(Object.entries(files)));
+  const selected = directory.select('', ['.']).files;
+  assert.deepEqual([...selected.keys()], ['.gitignore', '.skeinignore', 'b']);
+});
+
 test('the web UI selects the same source files as the CLI [full]', async (t) => {
   const top = mkdtempSync(path.join(tmpdir(), 'skein-source-'));
   t.after(() => rmSync(top, { recursive: true }));

@@ -24,8 +24,8 @@ export function decodeText(bytes: Uint8Array): Decoded {
 }
 
 /**
- * Decodes UTF-8 or UTF-16, and replaces invalid bytes. It is for secrets that are validated
- * afterwards, because the errors of `decodeText` quote the text.
+ * Decodes UTF-8 or UTF-16, and replaces invalid bytes. It is for files that must not be refused,
+ * and for secrets that are validated afterwards, because the errors of `decodeText` quote the text.
  */
 export function lenientText(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);

@@ -7,6 +7,7 @@ import { exclusionMatcher, sourceMatcher } from '../../core/patterns/selection.t
 import { grouped } from '../../core/text/count.ts';
 import {
   IGNORED_BY_DEFAULT,
+  ignoreFileText,
   patternsIn,
   rebased,
 } from '../../pipeline/files/source/ignore-patterns.ts';
@@ -18,6 +19,7 @@ const WILDCARD = /[*?[{]/;
 /** The parts of a browser's `File` that the selection needs. */
 interface Readable {
   readonly size: number;
+  arrayBuffer(): Promise<ArrayBuffer>;
   text(): Promise<string>;
 }
 
@@ -63,7 +65,8 @@ export class SourceDirectory<F extends Readable> {
       const found = [...from].filter(([path]) => `/${path}`.endsWith(`/${file}`));
       const rules = found.map(async ([path, content]) => {
         const directory = path.slice(0, -file.length).replace(/\/$/, '');
-        return { directory, patterns: patternsIn(await content.text(), directory) };
+        const text = ignoreFileText(path, new Uint8Array(await content.arrayBuffer()));
+        return { directory, patterns: patternsIn(text, directory) };
       });
       // Deeper files come later, because the last matching rule decides.
       return (await Promise.all(rules)).sort((a, b) => a.directory.length - b.directory.length);

@@ -83,8 +83,22 @@ def path_rule(line: str, directory: Path) -> PathRule:
 def rules_in_file(file: Path, directory: Path) -> list[PathRule]:
     if not file.is_file():
         return []
-    lines = file.read_text("utf-8-sig", "surrogateescape").split("\n")
+    # Git's own files must mean what they mean to Git, which cannot read UTF-16.
+    utf16 = _utf16_codec(file.read_bytes()) if file.name == ".skeinignore" else None
+    encoding, errors = (utf16, "replace") if utf16 else ("utf-8-sig", "surrogateescape")
+    lines = file.read_text(encoding, errors).split("\n")
     return [path_rule(line, directory) for line in lines if line.strip() and line[0] != "#"]
+
+
+def _utf16_codec(content: bytes) -> str | None:
+    """Recognises UTF-16 by its byte-order mark, or by the zero byte of an ASCII first character."""
+    if len(content) < 2 or content.startswith((b"\xff\xfe\0\0", b"\0\0")):
+        return None
+    if content.startswith((b"\xff\xfe", b"\xfe\xff")):
+        return "utf-16"
+    if content[0] == 0:
+        return "utf-16-be"
+    return "utf-16-le" if content[1] == 0 and len(content) % 2 == 0 else None
 
 
 def rules_match(rules: Sequence[PathRule], path: Path, is_directory: bool) -> bool:

@@ -1,10 +1,20 @@
 /** Reads and rewrites patterns in the syntax of `.gitignore`. The web UI uses this file too. */
+import { lenientText } from '../../text/decode-text.ts';
 
 /**
  * Files that are ignored by default because they may contain secrets. They are uploaded only if git
  * tracks them or `source` names them explicitly.
  */
 export const IGNORED_BY_DEFAULT = ['.git', '.env'];
+
+/**
+ * Decodes an ignore file. Windows PowerShell writes UTF-16, which counts only for `.skeinignore`,
+ * because Git's own files must mean what they mean to Git.
+ */
+export function ignoreFileText(file: string, bytes: Uint8Array): string {
+  const isOwn = /(?:^|[\\/])\.skeinignore$/.test(file);
+  return isOwn ? lenientText(bytes) : new TextDecoder().decode(bytes);
+}
 
 /** Returns the patterns of an ignore file in `folder`, relative to the top directory. */
 export function patternsIn(text: string, folder: string): string[] {

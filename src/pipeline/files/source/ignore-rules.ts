@@ -7,7 +7,7 @@ import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { exclusionMatcher, sourceMatcher } from '../../../core/patterns/selection.ts';
 import { IGNORES_CASE } from '../glob.ts';
-import { IGNORED_BY_DEFAULT, patternsIn, rebased } from './ignore-patterns.ts';
+import { IGNORED_BY_DEFAULT, ignoreFileText, patternsIn, rebased } from './ignore-patterns.ts';
 import { existsSync, readFileSync, statSync } from '../../disk.ts';
 
 const options = { ignorecase: IGNORES_CASE };
@@ -145,7 +145,8 @@ function rulesIfPresent(file: string, folder: string, mark: string): Rule[] {
 }
 
 function rulesOf(file: string, folder: string, mark: string): Rule[] {
-  return patternsIn(readFileSync(file, 'utf8'), folder).map((pattern) => ({ pattern, mark }));
+  const text = ignoreFileText(file, readFileSync(file));
+  return patternsIn(text, folder).map((pattern) => ({ pattern, mark }));
 }
 
 /** Returns a matcher for a `source` pattern that is relative to `folder`. */

@@ -43,6 +43,13 @@ class Files(ClientTest):
     def test_source_with_ignore_files(self):
         self.assert_same(self.write_tree("pipeline.json", "."))
 
+    def test_source_with_ignore_files_in_utf16(self):
+        pipeline = self.write_tree("pipeline.json", ".")
+        for codec in ("utf-16", "utf-16-le", "utf-16-be"):
+            rules = "notes.md\r\ndocs\r\n".encode(codec)
+            self.write({".skeinignore": rules, "sub/.gitignore": "m.h".encode(codec)})
+            self.assert_same(pipeline)
+
     def test_source_patterns(self):
         patterns = [
             "../sub/*.{c,h}",

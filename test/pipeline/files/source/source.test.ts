@@ -104,6 +104,22 @@ test('the source upload excludes ignored files, .git and .env', async (t) => {
   );
 });
 
+test('reads a .skeinignore in UTF-16, but no .gitignore', async (t) => {
+  const { folder, along } = await bed(t, { a: '', b: '', é: '' });
+  const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
+  writeFileSync(path.join(folder, '.gitignore'), utf16('\ufeffb\r\n'));
+  const cases: readonly (readonly [encoding: string, rules: Buffer, sent: string[]])[] = [
+    ['UTF-16LE', utf16('\ufeffa\r\né\r\n'), ['b']],
+    ['UTF-16BE', utf16('\ufeffa\r\né\r\n').swap16(), ['b']],
+    ['UTF-16 without a byte-order mark', utf16('a\né\n'), ['b']],
+    ['Latin-1', Buffer.from('# café\na\n', 'latin1'), ['b', 'é']],
+  ];
+  for (const [encoding, rules, sent] of cases) {
+    writeFileSync(path.join(folder, '.skeinignore'), rules);
+    assert.deepEqual(await along('.'), ['.gitignore', '.skeinignore', ...sent], encoding);
+  }
+});
+
 test('interprets ignore files the same way as git [full]', { skip: lacks('git') }, async (t) => {
   const { folder, along } = await bed(t, {
     '.gitignore': 'dist\nlog/*\n!log/keep\n*.[ab]\n/only-here\nspace\\ \n\\#hash\ndeep/**/x\n',
