@@ -1,6 +1,6 @@
 /**
- * Finds the contexts and functions that level 5 added to expressions. The reducer never parses an
- * expression, so this file only scans the text, in linear time.
+ * Finds the names in expressions, above all the contexts and functions that level 5 added. The reducer
+ * never parses an expression, so this file only scans the text, in linear time.
  */
 import type { ModuleSpec } from './module.ts';
 
@@ -48,6 +48,20 @@ export function newerNamesIn(value: unknown): string[] {
   if (typeof value === 'string') return codeOf(value).flatMap(namesInCode);
   if (typeof value !== 'object' || value === null) return [];
   return Object.values(value).flatMap(newerNamesIn);
+}
+
+/** A context, function or literal in an expression, with the property that follows it after a dot. */
+export interface Reference {
+  /** The name in lower case. */
+  readonly name: string;
+  readonly property: string | undefined;
+}
+
+export function referencesIn(template: string): Reference[] {
+  return codeOf(template)
+    .flatMap((code) => [...code.matchAll(NAME)])
+    .filter(([, dot]) => dot === undefined)
+    .map(([, , name = '', property]) => ({ name: name.toLowerCase(), property }));
 }
 
 /** Returns the pieces of a template that are inside an expression and outside its strings. */

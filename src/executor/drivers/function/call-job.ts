@@ -297,6 +297,12 @@ export class CallJob implements Job {
     await adoptWrittenFiles(JSON.parse(written) as WrittenHead, home, this.#files.work, this.head);
   }
 
+  /** Whether the function has thrown or timed out, given its `end` message. Call it before `returned`. */
+  hasFailed(head: string): boolean {
+    if (this.#state.name === 'stopping') return this.#state.code === 'MODULE_TIMEOUT';
+    return endOf(head).code === 'MODULE_THREW';
+  }
+
   /**
    * Handles the function returning or throwing. `head` and `values` are untrusted JSON text.
    * @param isTouched Whether the process has sent `touched` or `written`, or is not reused.

@@ -1,7 +1,7 @@
 /**
  * The pool of processes that run bundled functions. A process loads one bundle for its whole life
- * and runs its functions one at a time, for any run that has the same `CallJob.poolKey`.
- * Modules that must not share memory should use `run:`.
+ * and runs its functions one at a time, for any run that has the same `CallJob.poolKey`, apart from
+ * the exceptions in process-variables.ts and failing-tasks.ts. Modules that must not share memory should use `run:`.
  *
  * Up to one process per core starts immediately. More are added one by one, up to the maximum,
  * while jobs wait longer than GROW_MS, or wait behind calls that all take QUICK_MS or more. Idle
@@ -24,6 +24,7 @@ import { HOST_EXECUTIONS_MAX } from '../../shared/limits.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
 import type { DirectoryPool } from '../../workdir/directory-pool.ts';
 import { bareDirectoryPool } from '../../workdir/working-directory.ts';
+import { FailingTasks } from './failing-tasks.ts';
 import type { Language } from './language.ts';
 import { UnpackedPackages } from './npm/unpacked-packages.ts';
 import { PooledHost } from './pooled-host.ts';
@@ -42,6 +43,8 @@ const GROW_MS = 50;
 const QUICK_MS = 3;
 /** A process that has been idle for this long is not merely between two calls of a batch. */
 const UNUSED_MS = 2_000;
+/** The number of processes that failing tasks may keep beyond those of two alternating bundles. */
+const SEPARATED_MAX = 8;
 
 /** The number of processes that all pools have started. It makes their names unique. */
 let hostsStarted = 0;
@@ -52,6 +55,7 @@ export class HostPool implements JobQueue {
   readonly #tools: JobTools;
   readonly #language: Language;
   readonly #hosts = new Set<PooledHost>();
+  readonly #failing = new FailingTasks(() => performance.now());
   /**
    * The jobs waiting for a process, in arrival order. The node limits their number to
    * EXECUTIONS_MAX.
@@ -96,7 +100,9 @@ export class HostPool implements JobQueue {
    */
   call(job: CallJob, isSentAgain = false): void {
     this.#expected.delete(job);
-    const host = this.#idleHost(job.poolKey);
+    const { task } = job.head;
+    if (task?.isRetry === true) this.#failing.separate(job.poolKey, task.name);
+    const host = this.#idleHost(job);
     if (host !== undefined) return host.run(job);
     const gpus = gpuKeysOf(job.head.gpus);
     if (this.#idleOn(gpus).length === 0) this.#enqueue(job, isSentAgain);
@@ -180,17 +186,25 @@ export class HostPool implements JobQueue {
     return this.#directories.get(poolKey);
   }
 
-  #idleHost(poolKey: string): PooledHost | undefined {
+  #idleHost(job: CallJob): PooledHost | undefined {
     for (const host of this.#hosts)
-      if (host.usable && !host.busy && !host.directoryLost && host.poolKey === poolKey) return host;
+      if (host.usable && !host.busy && !host.directoryLost && this.#mayRun(host, job)) return host;
     return undefined;
+  }
+
+  #mayRun(host: PooledHost, job: CallJob): boolean {
+    const { task } = job.head;
+    return (
+      host.isLoadedFor(job) &&
+      (task === undefined || this.#failing.mayJoin(job.poolKey, task, host.tasks))
+    );
   }
 
   /** Assigns waiting jobs to idle processes, or to new ones up to `countMax`. */
   #serve(countMax = this.#base): void {
     if (this.#stopped) return;
     for (const job of this.#waiting) {
-      const host = this.#idleHost(job.poolKey) ?? this.#newHost(job, countMax);
+      const host = this.#idleHost(job) ?? this.#newHost(job, countMax);
       if (host === undefined) {
         this.#growLater();
         return;
@@ -237,10 +251,9 @@ export class HostPool implements JobQueue {
       .sort((a, b) => cost(a) - cost(b) || a.idleSince - b.idleSince)[0];
   }
 
-  #busyWith(poolKey: string): number {
+  #busyWith(job: CallJob): number {
     let count = 0;
-    for (const host of this.#hosts)
-      if (host.usable && host.busy && host.poolKey === poolKey) count++;
+    for (const host of this.#hosts) if (host.usable && host.busy && host.isLoadedFor(job)) count++;
     return count;
   }
 
@@ -251,10 +264,10 @@ export class HostPool implements JobQueue {
   #mayAlternate(idle: PooledHost, job: CallJob): boolean {
     // Processes that stay warm for minutes may hold models, and have a limit of their own.
     if (this.#language.warmCount > 0) return false;
-    const keys = new Set([idle.poolKey, job.poolKey]);
     const usable = [...this.#hosts].filter((host) => host.usable);
     return (
-      usable.every(({ poolKey }) => keys.has(poolKey)) &&
+      usable.every((host) => host.isLoadedLike(idle) || host.isLoadedFor(job)) &&
+      usable.length < 2 * this.#countMax() + SEPARATED_MAX &&
       usable.filter(({ busy }) => busy).length < this.#countMax() &&
       !isMemoryScarce()
     );
@@ -266,12 +279,13 @@ export class HostPool implements JobQueue {
     const count = this.#usable();
     const isFull = count >= countMax;
     // The idle processes of other programs do not entitle this one to more than `countMax`.
-    if (isFull && (idle === undefined || this.#busyWith(job.poolKey) >= countMax)) return undefined;
+    if (isFull && (idle === undefined || this.#busyWith(job) >= countMax)) return undefined;
     if (idle !== undefined && count >= this.#language.warmCount)
       if (isUnused(idle) || (isFull && !this.#mayAlternate(idle, job))) idle.kill();
     this.freeMemory();
     const host = new PooledHost(`h${++hostsStarted}`, job.poolKey, this.#tools, this.#language, {
       free: (freed) => this.#freed(freed),
+      taskFailed: (task) => this.#failing.separate(job.poolKey, task),
       gone: (gone) => this.#gone(gone),
     });
     this.#hosts.add(host);
@@ -316,7 +330,7 @@ export class HostPool implements JobQueue {
   #nextFor(host: PooledHost): CallJob | undefined {
     const turnOver = host.idleSince - host.turnSince > TURN_MS;
     for (const job of this.#waiting) {
-      if (job.poolKey === host.poolKey) return job;
+      if (this.#mayRun(host, job)) return job;
       if (turnOver) return undefined;
     }
     return undefined;

@@ -11,7 +11,7 @@ import { setImmediate } from 'node:timers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
-import { SkeinError } from '../../../errors.ts';
+import { SkeinError, tryOr } from '../../../errors.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { ModuleContext } from '../../../ports/module-function.ts';
 import {
@@ -40,6 +40,7 @@ import { OwnFiles } from './own-files.ts';
 import { callOrigins, failsCall, unhandledWarning } from './unhandled.ts';
 import type { CallOrigin, UnhandledKind } from './unhandled.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
+import { watchEnvironment } from './watched-environment.ts';
 import { TASK_HOST, type ChildJobReply, type TaskHost } from '../../../ports/task-host.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
@@ -154,7 +155,7 @@ const sleeper = new Int32Array(new SharedArrayBuffer(4));
 let current: Call | undefined;
 /** All calls of a process have the same secrets. Until the first one arrives, it may have some. */
 let hasSecrets = true;
-/** Whether an uncaught exception has left the state of this process in doubt. */
+/** Whether an uncaught exception or a lost working directory has left the state of this process in doubt. */
 let isSpent = false;
 /** Whether user code has received a stop signal, or could unnoticed. Later calls may remember it. */
 let hasHandledStop = false;
@@ -179,16 +180,30 @@ let loadError: unknown;
 let ownFiles: OwnFiles | undefined;
 let byImports: readonly string[] = [];
 let loading: Promise<string> | undefined;
+/** The working directory and the umask after loading. Each call starts with them. */
+let loadedState: { readonly directory: string; readonly umask: number } | undefined;
 
 /** Loads the bundle for the first call. Returns why that has failed, or ''. */
-async function loadFor({ processVariables }: CallHead, { env }: Plain): Promise<string> {
+async function loadFor(
+  id: number,
+  { processVariables }: CallHead,
+  { env }: Plain,
+): Promise<string> {
   for (const name of processVariables?.names ?? []) process.env[name] = env[name];
+  const perCall = processVariables?.perCall;
+  const stopWatching = perCall && watchEnvironment(Object.keys(perCall));
   try {
     await load(process.argv[2] ?? '', process.argv[3]);
     return '';
   } catch (error) {
     loadError = error;
     return thrownMessage(error, codeFolder) + packageAdvice(error, codeFolder, true);
+  } finally {
+    if (stopWatching !== undefined) {
+      // Node.js announces a worker thread only after the pending promise callbacks have run.
+      await turn();
+      send(lineText('loaded', id, '{}', JSON.stringify(stopWatching())));
+    }
   }
 }
 
@@ -204,6 +219,18 @@ async function load(bundle: string, packages: string | undefined): Promise<void>
   byImports = files.changes();
   ownFiles = files;
   exports = loaded;
+  loadedState = { directory: tryOr(() => process.cwd(), ownFolder), umask: process.umask() };
+}
+
+/** Undoes a call's changes to the working directory and the umask. */
+function restoreLoadedState(): void {
+  if (loadedState === undefined) return;
+  process.umask(loadedState.umask);
+  try {
+    process.chdir(loadedState.directory);
+  } catch {
+    isSpent = true;
+  }
 }
 
 /** Returns the messages that report a call's changes in this process's directory, or ''. */
@@ -282,6 +309,7 @@ function end(
   kind: 'end' | 'fatal' = 'end',
 ): void {
   if (current === undefined) return;
+  if (kind === 'end') restoreLoadedState();
   const head: EndHead = {
     code,
     message,
@@ -342,7 +370,7 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
   hasSecrets = (head.secrets?.length ?? 0) > 0;
   for (const { warning, report } of unreported.splice(0)) warn(call, warning, report);
   if (exports === undefined) {
-    const problem = await (loading ??= loadFor(head, plain));
+    const problem = await (loading ??= loadFor(id, head, plain));
     if (problem !== '') {
       capture(`${thrownReport(loadError, hasSecrets, codeFolder)}\n`);
       end('MODULE_SPAWN', `${head.sourceName} could not be loaded: ${problem}`);
@@ -384,7 +412,6 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     if (current?.id === id) fail(error, 'end');
   } finally {
     restore();
-    if (workDir !== '') process.chdir(ownFolder);
   }
 }
 

@@ -4,7 +4,7 @@
  *
  *     supervisor → host   call, abort, proceed, halt, reply
  *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled,
- *                         interruptible, children, unwatched, request
+ *                         interruptible, children, unwatched, request, loaded
  *
  * `spent` precedes `end` if the process must not run another function. For a call with
  * `reusesDirectory`, `touched` precedes `end` if the working directory has files, or if a child
@@ -14,6 +14,7 @@
  * `children` if the call has had a child process. Either may have made the function return early.
  * `unwatched` precedes `end` too, and names a stop signal that native code may have handled unnoticed.
  * The supervisor forwards a `request` to the node, whose `reply` repeats its head.
+ * `loaded` lists those of `ProcessVariables.perCall` that the bundle has read while it loaded.
  */
 import type { JobHead } from '../../shared/messages.ts';
 
@@ -25,8 +26,9 @@ export interface CallHead extends JobHead {
   readonly npm?: NpmArchive;
   /** Identifies the run's submitter and, except for tasks, its pipeline. A process has one owner. */
   readonly owner?: string;
-  /** The variables of the context's `env` that are set for the life of a JavaScript process. */
-  readonly processVariables?: { readonly names: readonly string[]; readonly digest: string };
+  /** Set if the function is a task. */
+  readonly task?: CalledTask;
+  readonly processVariables?: ProcessVariables;
   /** Whether the process may stay warm on its GPUs until another module needs them. */
   readonly keepsGpus?: boolean;
   /**
@@ -52,6 +54,21 @@ export interface CallHead extends JobHead {
    * context as `sharedNeeds`, unless they are the last ones that it has given to the process.
    */
   readonly needsKey?: string;
+}
+
+export interface CalledTask {
+  readonly name: string;
+  /** Whether an earlier attempt has failed, on any node. */
+  readonly isRetry: boolean;
+}
+
+/** The variables of the context's `env` that are set for the life of a JavaScript process. */
+export interface ProcessVariables {
+  readonly names: readonly string[];
+  /** Only calls with an equal digest share a process. */
+  readonly digest: string;
+  /** By name, the digests of the values that must be equal only if loading has read them. */
+  readonly perCall?: Readonly<Record<string, string>>;
 }
 
 /** The npm packages that a bundle loads from their files. */

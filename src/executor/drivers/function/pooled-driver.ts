@@ -26,6 +26,9 @@ import { stringify } from '../../../core/lib/values/output-values.ts';
 import { isTaskModule } from '../../../core/cell/spec/task-modules.ts';
 import { childJobHandler } from './child-job-handler.ts';
 
+/** The variable in which `skein/tasks` names the task of a module. */
+const TASK_VARIABLE = '_SKEIN_TASK';
+
 type FunctionType = 'bundle' | 'python';
 
 /** Returns the fields that a language adds to the head of a call. */
@@ -66,6 +69,9 @@ function createRunner(
         ...(npmPackages && { npm: archiveOf(npmPackages.parts, execution, pathOf) }),
         // A run is named after its task, and the tasks of a file share their processes.
         owner: `${execution.submitter ?? ''} ${isTask ? '' : execution.runName}`,
+        ...(isTask && {
+          task: { name: task.env[TASK_VARIABLE] ?? '', isRetry: execution.attempt > 1 },
+        }),
         ...(executorIdOf(execution.spec) !== undefined && { keepsGpus: true }),
         tellsMemory: handlesMemoryErrors(execution.spec),
         ...(execution.spec.cache === true && { cached: cachedCallOf(task, needsKey) }),

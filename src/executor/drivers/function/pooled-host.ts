@@ -6,6 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
+import { isDeepStrictEqual } from 'node:util';
 import { tryOr, type ErrorCode } from '../../../errors.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import type { Language } from './language.ts';
@@ -49,6 +50,8 @@ const UNHANDLED_NOTES_MAX = 100;
 export interface HostEvents {
   /** Called when the process has finished a job and can take the next. */
   free(host: PooledHost): void;
+  /** Called when a task has thrown or timed out, before its job ends. */
+  taskFailed(task: string): void;
   /** Called when the process has exited. */
   gone(host: PooledHost): void;
 }
@@ -82,7 +85,7 @@ export class PooledHost implements JobHost {
   #meter: CallMeter | undefined;
   #victim: IdleVictim | undefined;
   #job: CallJob | undefined;
-  /** Whether the process has reported that it must not run another function. */
+  /** Whether the process must not run another function. */
   #spent = false;
   /** Whether reading is paused until the job's log has been written. */
   #paused = false;
@@ -103,6 +106,13 @@ export class PooledHost implements JobHost {
   #unhandledNotes = 0;
   /** The key of the shared values that the process has. */
   #needsKey: string | undefined;
+  /**
+   * The first call's `ProcessVariables.perCall`. Once the bundle has loaded, only those that it has
+   * read remain.
+   */
+  #loadedValues: (readonly [name: string, digest: string])[] = [];
+  /** The tasks that have run in this process. */
+  readonly tasks = new Set<string>();
   /** The devices that the process was given, as `gpuKeysOf` names them. */
   gpus: readonly string[] = [];
   executions = 0;
@@ -159,10 +169,27 @@ export class PooledHost implements JobHost {
     return this.#job !== undefined;
   }
 
+  /** Whether the bundle was loaded as it would be for this job. */
+  isLoadedFor({ poolKey, head }: CallJob): boolean {
+    return (
+      poolKey === this.poolKey &&
+      this.#loadedValues.every(
+        ([name, digest]) => head.processVariables?.perCall?.[name] === digest,
+      )
+    );
+  }
+
+  isLoadedLike(other: PooledHost): boolean {
+    return (
+      other.poolKey === this.poolKey && isDeepStrictEqual(other.#loadedValues, this.#loadedValues)
+    );
+  }
+
   /** Starts the process, which loads `bundleFile`. Throws if the system cannot create it. */
   start(head: CallHead, bundleFile: string): void {
     const program = this.#language.programOf(head, bundleFile, this.#tools.init);
     this.gpus = gpuKeysOf(head.gpus);
+    this.#loadedValues = Object.entries(head.processVariables?.perCall ?? {});
     makeModuleDirectory(this.#folder, 0o700);
     const { overlay: kind, prefix: shared = '' } = head.environment ?? {};
     this.#overlay = kind && { kind, shared, directory: `${this.#folder}.overlay` };
@@ -228,6 +255,7 @@ export class PooledHost implements JobHost {
     this.#job = job;
     this.#mask = job.log.mask;
     this.executions++;
+    if (job.head.task !== undefined) this.tasks.add(job.head.task.name);
     this.busySince = performance.now();
     this.#isTouched = false;
     this.#victim?.onBusy();
@@ -322,12 +350,21 @@ export class PooledHost implements JobHost {
       if (this.#progressTimer === undefined) this.#forwardProgress();
     } else if (line.kind === 'request') {
       this.#tools.onRequest?.(line);
+    } else if (line.kind === 'loaded') {
+      this.#onLoaded(line.body);
     } else if (line.kind === 'spent') {
       this.#spent = true;
     } else if (line.kind === 'fatal') {
       this.#spent = true;
       this.#onReturned(job, line);
     }
+  }
+
+  /** Handles a `loaded` message. User code may have written it, so it can contain anything. */
+  #onLoaded(json: string): void {
+    const read = tryOr((): unknown => JSON.parse(json), undefined);
+    if (Array.isArray(read))
+      this.#loadedValues = this.#loadedValues.filter(([name]) => read.includes(name));
   }
 
   /** Logs an `unhandled` message. User code may have written it, so it can contain anything. */
@@ -405,6 +442,12 @@ export class PooledHost implements JobHost {
     this.#childWaits.stop();
     this.#tools.children?.end(this.#tree);
     this.#meter?.end(false);
+    const { task } = job.head;
+    if (task !== undefined && job.hasFailed(line.head)) {
+      this.#events.taskFailed(task.name);
+      // Another task may have caused the failure. See failing-tasks.ts.
+      if (this.tasks.size > 1) this.#spent = true;
+    }
     const hasInstalled = this.#overlay !== undefined && isOverlayChanged(this.#overlay);
     if (this.#spent || !job.isPooled || hasInstalled) {
       // The job ends only when its processes are gone, because they may hold a GPU.
