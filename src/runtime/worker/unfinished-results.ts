@@ -15,6 +15,9 @@ import { expandPlaceholders } from '../../core/lib/paths/exec-item.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { BegunResult, EndedResult, ResultMarks, ResultWriter } from '../../ports/shares.ts';
 
+const KEEP_ADVICE =
+  'if a file must outlast an attempt, rename it back and name it with --keep-file, which `skein exec --resume` accepts too';
+
 export interface NamedResults {
   readonly writer: ResultWriter;
   readonly paths: readonly SharePath[];
@@ -63,12 +66,16 @@ export function stuckResultError(begun: readonly BegunResult[]): ModuleError | u
 
 /** Returns what the user must know about the files that the command found. */
 export function resultWarnings(begun: readonly BegunResult[], isFirst: boolean): string[] {
-  return begun.flatMap(({ path, finding }) => {
-    const file = sharePathText(path);
-    if (finding.type === 'renamed') return sentence('resultRenamed', { file, name: finding.name });
+  const renamed = begun.flatMap(({ path, finding }) =>
+    finding.type === 'renamed'
+      ? sentence('resultRenamed', { file: sharePathText(path), name: finding.name })
+      : [],
+  );
+  const doubtful = begun.flatMap(({ path, finding }) => {
     const isDoubtful = finding.type === 'doubtful' || (finding.type === 'unmarkable' && !isFirst);
-    return isDoubtful ? sentence('resultDoubtful', { file }) : [];
+    return isDoubtful ? sentence('resultDoubtful', { file: sharePathText(path) }) : [];
   });
+  return renamed.length === 0 ? doubtful : [[...renamed, KEEP_ADVICE].join('; '), ...doubtful];
 }
 
 /** Adds warnings to an outcome. A failure has no remark, so its message gets them. */

@@ -92,6 +92,63 @@ scenario(
         );
       });
 
+    await step('a marker outlasts an attempt, but a half-written result does not', async () => {
+      const user = userOf(cluster, desk);
+      write(nas, { 'marker/a.in': '' });
+      const send = `test -e {.}.sent || { echo sent >> ${nas}/marker/mail && touch {.}.sent; }`;
+      await user.run(
+        `echo share:nas/marker/a.in | skein exec --shell '${send}; ${encode('marker', 'exit 1')}'`,
+      );
+      write(nas, { 'marker/repaired': '' });
+      const { code, stderr } = await user.run('skein exec --resume');
+      const contents = ['mail', 'a.out'].map((file) =>
+        readFileSync(join(nas, 'marker', file), 'utf8'),
+      );
+      assert.deepEqual([code, ...contents], [0, 'sent\n', 'whole'], stderr);
+    });
+
+    await step('a checkpoint outlasts an attempt, but a half-written result does not', async () => {
+      const train =
+        'echo step >> $2; test -e $3 && exit; echo half > $3; test $(wc -l < $2) = 2 && echo whole > $3';
+      const user = userOf(cluster, desk, { train });
+      write(nas, { 'state/a.in': '' });
+      const first = await user.run(
+        'echo share:nas/state/a.in | skein exec --in train -- sh train --checkpoint {.}.ckpt {.}.out',
+      );
+      assert.match(first.stderr, /note: \{\.\}\.ckpt seems to hold the command's state/);
+      const { code, stderr } = await user.run('skein exec --resume');
+      assert.deepEqual(
+        [code, readFileSync(join(nas, 'state/a.out'), 'utf8')],
+        [0, 'whole\n'],
+        stderr,
+      );
+    });
+
+    await step('--keep-file can be added to --resume, and lasts for the batch', async () => {
+      const user = userOf(cluster, desk);
+      write(nas, { 'log/a.in': '', 'log/b.in': '' });
+      const script = `echo try | tee -a {.}.log >> {.}.err; test {/} = b.in -o -e ${nas}/log/repaired`;
+      const exec = (options: string): string =>
+        `echo 'share:nas/log/*.in' | skein exec ${options} --shell '${script}'`;
+      await user.run(exec('--keep-file {.}.err'));
+      const renaming = await user.run('skein exec --resume');
+      assert.match(renaming.stderr, /renamed to a\.log\.incomplete; .* --keep-file/);
+      const misspelt = await user.run('skein exec --resume --keep-file a.log');
+      assert.match(misspelt.stderr, /--keep-file a\.log is not a path/);
+      await user.run('skein exec --resume --keep-file {.}.log');
+      write(nas, { 'log/repaired': '' });
+      const { code, stderr } = await user.run(exec('--resume'));
+      const tries = ['a.log', 'a.err', 'b.log'].map(
+        (file) => readFileSync(join(nas, 'log', file), 'utf8').length / 'try\n'.length,
+      );
+      assert.deepEqual([code, ...tries], [0, 3, 4, 1], stderr);
+
+      const { stderr: ofText } = await user.run(
+        'echo a | skein exec --keep-file {.}.log cat {.}.log',
+      );
+      assert.match(ofText, /--keep-file has no effect, because no item is on a share/);
+    });
+
     await step('a new batch warns of a half-written result, and leaves it', async () => {
       const user = userOf(cluster, desk);
       write(nas, { 'new/a.in': '' });

@@ -33,10 +33,12 @@ import {
   takeOver,
   warnOfChangedShared,
   warnOfOutdatedItems,
+  withEarlierKeptFiles,
   withoutResults,
 } from './batches/resume.ts';
 import { withEarlierVersions } from './batches/packages.ts';
 import { Session, type Job } from './session.ts';
+import { checkKeptFiles } from './share-results.ts';
 import { continueStdout, orderWarning, outputFileOf } from './delivery/stdout.ts';
 import { foreignPlaceholderWarning, hasPlaceholder, takesItems } from './inputs/placeholders.ts';
 import type { Invocation } from './invocation.ts';
@@ -154,6 +156,7 @@ async function start(
   shares: DeclaredShares,
   typed: CommandLine | undefined,
 ): Promise<number> {
+  checkKeptFiles(commandTextOf(io, command), command.flags.keepFile);
   const onShares = await shares.pathsAmong(lines);
   const foundMs = Date.now();
   const local = await findLocalFiles(io.cwd, command.words, command.flags, lines, onShares);
@@ -216,12 +219,14 @@ interface Resumed {
 
 function resume(
   io: CliIo,
-  command: Command,
+  given: Command,
   { stored, lines, outputFile, shares }: Resumed,
 ): Promise<number> {
-  const { words, flags } = command;
-  return withClient(io, flags, (client) => {
+  checkKeptFiles(commandTextOf(io, given), given.flags.keepFile);
+  return withClient(io, given.flags, (client) => {
     const batch = takeOver(io, stored);
+    const command = withEarlierKeptFiles(batch, given);
+    const { words, flags } = command;
     batch.add({ type: 'command', words, flags });
     const numbers = numbersOf(io, batch, lines);
     const session = new Session(io, client, batch, numbers, command);
@@ -267,6 +272,13 @@ function resume(
   });
 }
 
+function commandTextOf(
+  io: CliIo,
+  { words, flags }: Command,
+): Pick<Invocation, 'words' | 'isShell' | 'env'> {
+  return { words, isShell: flags.shell === true, env: environmentOf(io, flags) };
+}
+
 async function jobOf(
   io: CliIo,
   { words, flags }: Command,
@@ -274,9 +286,7 @@ async function jobOf(
   foundMs: number,
 ): Promise<Job> {
   const invocation: Invocation = {
-    words,
-    isShell: flags.shell === true,
-    env: environmentOf(io, flags),
+    ...commandTextOf(io, { words, flags }),
     directory: remotePath(local.root, io.cwd),
     directories: local.directories.map((directory) => remotePath(local.root, directory)),
     shareInputs: local.shareInputs,

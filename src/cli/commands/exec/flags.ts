@@ -35,6 +35,9 @@ export const execOptions = {
     help: 'Run only the items that have not finished; without a command, those of the last one in this directory',
     conflicts: ['stdin', 'literal', 'requestKey'],
   },
+  '--keep-file <path>': repeatable(
+    "Leave this file on a share, such as '{.}.log', in place when its item runs again (repeatable)",
+  ),
   '-k, --keep-order': 'Print standard output in the order of the items, even on a terminal',
   '--dry-run': { help: 'Print the commands instead of running them', conflicts: ['resume'] },
   '--all-nodes': {

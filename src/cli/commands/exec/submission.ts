@@ -15,6 +15,8 @@ import { sendsFiles, withUmask } from './umask.ts';
 
 const UNGUARDED =
   'warning: an item that runs again may find its own half-written result on the share, until Skein is upgraded on all nodes';
+const NOTHING_TO_KEEP =
+  'warning: --keep-file has no effect, because no item is on a share; each attempt starts in a new working directory';
 
 export interface Submission {
   readonly spec: RunSpec;
@@ -29,7 +31,13 @@ export async function adaptToNodes(
 ): Promise<Submission> {
   const { flags, invocation, plan } = job;
   const isOnShare = plan.local.items?.some((item) => item.isOnShare) === true;
-  const paths = isOnShare ? shareResultsOf(invocation) : [];
+  const { paths = [], states = [] } = isOnShare ? shareResultsOf(invocation, flags.keepFile) : {};
+  if (!isOnShare && flags.keepFile !== undefined) say(io, NOTHING_TO_KEEP);
+  for (const path of states)
+    say(
+      io,
+      `note: ${path} seems to hold the command's state, so it is left in place when an item runs again, even if it is half written`,
+    );
   const needsNodes = sendsFiles(job) || paths.length > 0;
   const nodes = needsNodes ? (await client.call('GET /api/v1/nodes')).nodes : [];
 

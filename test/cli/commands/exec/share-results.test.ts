@@ -1,7 +1,7 @@
 /** Which paths of a command may be half-written results on a share. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { shareResultsOf } from '../../../../src/cli/commands/exec/share-results.ts';
+import { checkKeptFiles, shareResultsOf } from '../../../../src/cli/commands/exec/share-results.ts';
 
 test('lists the paths on a share that a command names through its item', () => {
   const cases: readonly (readonly [script: string, path: string | undefined])[] = [
@@ -18,7 +18,73 @@ test('lists the paths on a share that a command names through its item', () => {
   ];
   const env = new Map([['OUT', '/mnt/nas/out']]);
   for (const [script, path] of cases)
-    assert.equal(shareResultsOf({ words: [script], isShell: true, env })[0], path, script);
+    assert.equal(shareResultsOf({ words: [script], isShell: true, env }).paths[0], path, script);
   const words = ['cd {//} && encode {/} {/.}.mp4'];
-  assert.ok(shareResultsOf({ words, isShell: true, env }).includes('{//}/{/.}.mp4'));
+  assert.ok(shareResultsOf({ words, isShell: true, env }).paths.includes('{//}/{/.}.mp4'));
+});
+
+function scriptOf(script: string): Parameters<typeof shareResultsOf>[0] {
+  return { words: [script], isShell: true, env: new Map() };
+}
+
+test('leaves a file that the command touches or locks, and otherwise only tests', () => {
+  for (const script of [
+    'test -e {.}.sent || { send {} && touch {.}.sent; }',
+    'if [ ! -f "{.}.sent" ]; then send {}; /usr/bin/touch {//}/{/.}.sent; fi',
+    'm={.}.sent; [[ $m -nt {} ]] || { send {} && touch "$m"; }',
+    'flock -w 5 {.}.lock send {}',
+    'flock {.}.lock -c true',
+    'exec 9>{.}.lock; flock -n 9 && send {}',
+    '(flock -w 5 200; send {}) 200>> {.}.lock',
+  ])
+    assert.deepEqual(shareResultsOf(scriptOf(script)), { paths: [], states: [] }, script);
+});
+
+test('lists a file that may be half written, even if it is also tested, touched or resumed', () => {
+  for (const script of [
+    'ffmpeg -n -i {} {.}.out && rm {}',
+    'ffmpeg -n -i {} {.}.out -loglevel error && touch {.}.done && rm {}',
+    'test -e {.}.out || flac {} && rm {}',
+    'test -e {.}.out || work {} > {.}.out',
+    'test -e {.}.out || { touch {.}.out; work {} >> {//}/{/.}.out; }',
+    'test -e {.}.out || { flac {} && touch -r {} {.}.out; } && rm {}',
+    'test -e {.}.out || ./touch {.}.out',
+    'flock {.}.lock ffmpeg -n -i {} {.}.out',
+    'flock {.}.out ffmpeg -n -i {} {.}.out',
+    'time -o {.}.out work {}',
+    'exec 9>{.}.out; flock 9; work {} >&9',
+    'exec 8>{.}.out 9>{.}.lock; flock 9; work {}',
+    'ffmpeg -n -i {} {.}.out && upload --resume {.}.out && rm {}',
+    'work --no-resume {.}.out',
+    'work --statement {.}.out',
+    'work --state=new {.}.out',
+  ])
+    assert.deepEqual(shareResultsOf(scriptOf(script)), { paths: ['{.}.out'], states: [] }, script);
+});
+
+test('leaves and reports the value of an option that names state', () => {
+  for (const script of [
+    'train --checkpoint {.}.ckpt {} {.}.out',
+    'train --state-file={.}.ckpt -o {.}.out',
+    'train --save {.}.ckpt --resume {.}.ckpt > {.}.out',
+    'test -e {.}.ckpt && train --resume_from_checkpoint {.}.ckpt; export-model {.}.ckpt {.}.out',
+  ]) {
+    const expected = { paths: ['{.}.out'], states: ['{.}.ckpt'] };
+    assert.deepEqual(shareResultsOf(scriptOf(script)), expected, script);
+  }
+});
+
+test('leaves the files of --keep-file, and refuses one that the command does not name', () => {
+  const command = scriptOf('work --state {.}.db {.}.out && cd {//} && date >> {/.}.log');
+  for (const log of ['{.}.log', '{/.}.log', '{//}/{/.}.log']) {
+    const kept = [log, '{.}.db'];
+    checkKeptFiles(command, kept);
+    const expected = { paths: ['{.}.out', '{//}'], states: [] };
+    assert.deepEqual(shareResultsOf(command, kept), expected, log);
+  }
+  assert.throws(() => checkKeptFiles(scriptOf('work {} >> {.}.log'), ['a.log']), {
+    code: 'OPTION_INVALID',
+    message: /--keep-file a\.log is not a path/,
+    data: { hint: 'Write it as the command does. Skein may rename only {.}.log.' },
+  });
 });

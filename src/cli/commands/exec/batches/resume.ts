@@ -79,6 +79,12 @@ export function latestCommand(io: CliIo, given: ExecFlags): Command & { stored: 
   return { ...resumed, stored };
 }
 
+/** `--keep-file` adds to the files of earlier attempts, so that omitting one cannot get it renamed. */
+export function withEarlierKeptFiles(batch: Batch, { words, flags }: Command): Command {
+  const kept = new Set([...(batch.command?.flags.keepFile ?? []), ...(flags.keepFile ?? [])]);
+  return { words, flags: kept.size === 0 ? flags : { ...flags, keepFile: [...kept] } };
+}
+
 /** Whether the command has run in this directory with these options. */
 export function hasBatch(io: CliIo, command: Command): boolean {
   const key = keyOf(command);

@@ -9,6 +9,13 @@ import type { PathUse } from './path-uses.ts';
  */
 export type Certainty = 'certain' | 'guessed';
 
+/**
+ * - `test`: the command only asks about the file.
+ * - `marker`: it touches or locks the file, and writes no content.
+ * - `state`: the file is the value of an option such as `--checkpoint`.
+ */
+export type PathPurpose = 'test' | 'marker' | 'state';
+
 /** One word of a command. */
 export interface Word {
   /** The word without its quotes. */
@@ -29,6 +36,7 @@ export interface Mention {
   /** The program that gets the path, or '' for a redirection or an assignment. */
   readonly program: string;
   readonly use: PathUse;
+  readonly purpose?: PathPurpose | undefined;
   /** Whether the shell or the program expands wildcards in it. */
   readonly isPattern: boolean;
   readonly certainty: Certainty;

@@ -5,7 +5,8 @@ import { programName } from '../../../../pipeline/shell/interpreters.ts';
 import { hasWildcard } from '../inputs/path-search.ts';
 import { hasPlaceholder } from '../inputs/placeholders.ts';
 import { fileArguments } from './file-arguments.ts';
-import { certainIf, isCertain, type Mention, type Word } from './findings.ts';
+import { certainIf, isCertain, type Call, type Mention, type Word } from './findings.ts';
+import { opensLock, purposeOfArgument } from './path-purposes.ts';
 import { comparedCopies, readsWorkingDirectory, useOfArgument, type PathUse } from './path-uses.ts';
 
 const VARIABLE = /\$(?:(\w+)|\{(\w+)(?::?[?-][^{}]*)?\})/g;
@@ -23,7 +24,7 @@ const REDIRECTIONS: Readonly<Record<string, PathUse>> = {
 };
 
 /** What a command does with a word. */
-interface Role extends Pick<Mention, 'program' | 'use'> {
+interface Role extends Pick<Mention, 'program' | 'use' | 'purpose'> {
   /** Whether it certainly opens the word as a file. */
   readonly isFile: boolean;
 }
@@ -72,12 +73,16 @@ export class PathFinder {
     }
   }
 
-  /** Takes the assignments before a program, and the arguments of its wrappers. */
-  settings(words: readonly Word[]): void {
+  /**
+   * Takes the assignments before a program, and the arguments of its wrappers.
+   * @param locks Those of the words that `flock` locks.
+   */
+  settings(words: readonly Word[], locks: readonly Word[]): void {
     for (const word of words) {
       const value = word.text.replace(/^[\w-]+\+?=/, '');
+      const purpose = locks.includes(word) ? 'marker' : undefined;
       if (!value.startsWith('-'))
-        this.#add(word, { program: '', use: 'unknown', isFile: false }, value);
+        this.#add(word, { program: '', use: 'unknown', purpose, isFile: false }, value);
     }
   }
 
@@ -86,6 +91,15 @@ export class PathFinder {
     // Between `[[` and `]]`, `<` and `>` compare texts.
     const isFile = before.lastIndexOf('[[') <= before.lastIndexOf(']]');
     this.#add(word, { program: '', use: REDIRECTIONS[operator]!, isFile });
+  }
+
+  /** Finds the redirections that open a lock. Their `flock` may come later, so this is called last. */
+  markLocks(calls: readonly Call[]): void {
+    for (const [at, mention] of this.found.entries()) {
+      const start = mention.word.inScript?.start;
+      if (mention.program === '' && start !== undefined && opensLock(this.#script, start, calls))
+        this.found[at] = { ...mention, purpose: 'marker' };
+    }
   }
 
   readCommand(head: Word, given: readonly Word[]): void {
@@ -100,7 +114,8 @@ export class PathFinder {
     for (const [at, word] of args.entries()) {
       const [, option, value] = OPTION_WITH_VALUE.exec(word.text) ?? [];
       const use = useOfArgument(program, texts, at, option ?? texts[at - 1] ?? '');
-      this.#argument(word, { program, use, isFile: files.has(at) }, value ?? word.text);
+      const purpose = purposeOfArgument(isStandard ? program : '', texts, at);
+      this.#argument(word, { program, use, purpose, isFile: files.has(at) }, value ?? word.text);
       const attached = use === 'read' ? ATTACHED_FILE.exec(word.text)?.[1] : undefined;
       if (attached !== undefined && value === undefined)
         this.#add(word, { program, use, isFile: false }, attached);
@@ -129,7 +144,11 @@ export class PathFinder {
       if (/[\w}*][./][\w{*]/.test(piece)) this.#add(word, { ...role, use: 'unknown' }, piece);
   }
 
-  #add(word: Word, { program, use, isFile }: Role, typed = word.text): Mention | undefined {
+  #add(
+    word: Word,
+    { program, use, purpose, isFile }: Role,
+    typed = word.text,
+  ): Mention | undefined {
     const isExpanded = expandsWildcards(word.inScript?.text ?? '');
     if (typed === '' || (use === 'text' && !isExpanded)) return undefined;
     const seemsPattern = use !== 'read' && /\*\.\w+$/.test(typed) && !hasPlaceholder(typed);
@@ -143,6 +162,7 @@ export class PathFinder {
       word,
       program,
       use,
+      purpose,
       isPattern: isExpanded || (seemsPattern && !isFile),
       certainty: certainIf(isFile && hasKnownBase && !this.#isInDoubt && this.#hasKnownValue(word)),
     };

@@ -9,6 +9,7 @@ import { wrappingOf } from '../../../../pipeline/shell/wrappers.ts';
 import { scriptPosition } from '../invocation.ts';
 import { certainIf, type Call, type Findings, type Named, type Word } from './findings.ts';
 import { PathFinder } from './path-finder.ts';
+import { lockPosition } from './path-purposes.ts';
 import { ProgramFinder, type Chain } from './program-finder.ts';
 
 const KEYWORD = /^(?:[!{]|do|elif|else|if|then|until|while)$/;
@@ -61,18 +62,22 @@ export function readCommand(
 interface Launch extends Chain {
   /** The assignments for the program, and the arguments of wrappers that may be files. */
   readonly settings: readonly Word[];
+  /** The files that a `flock` among the wrappers locks. */
+  readonly locks: readonly Word[];
 }
 
 function launchOf(words: readonly Word[]): Launch {
-  const [wrappers, settings]: [Word[], Word[]] = [[], []];
+  const [wrappers, settings, locks]: [Word[], Word[], Word[]] = [[], [], []];
   let command = words;
   let resetBy: Word | undefined;
   for (;;) {
     const wrapping = wrappingOf(command.map(({ text }) => text));
-    if (wrapping === undefined) return { wrappers, settings, command, resetBy };
+    if (wrapping === undefined) return { wrappers, settings, locks, command, resetBy };
     const own = command.slice(1, wrapping.programAt);
     wrappers.push(command[0]!);
     settings.push(...own.filter(({ text }) => wrapping.takesFiles ?? ASSIGNMENT.test(text)));
+    if (programName(command[0]!.text) === 'flock')
+      locks.push(own[lockPosition(own.map(({ text }) => text))]!);
     if (wrapping.resetsEnvironment === true) resetBy ??= command[0];
     command = command.slice(wrapping.programAt);
   }
@@ -109,6 +114,7 @@ class Reader {
       if ('words' in step) this.readCommand(step.words.map(wordOf), true);
       else this.paths.redirection(wordOf(step), step.operator);
     }
+    this.paths.markLocks(this.calls);
   }
 
   readCommand(words: readonly Word[], isInScript: boolean): void {
@@ -117,13 +123,13 @@ class Reader {
       .slice(0, start === -1 ? undefined : start)
       .filter(({ text }) => ASSIGNMENT.test(text));
     if (start === -1) return this.paths.assign(assignments);
-    const { wrappers, settings, command, resetBy } = launchOf(words.slice(start));
+    const { wrappers, settings, locks, command, resetBy } = launchOf(words.slice(start));
     const [head, ...args] = command as [Word, ...Word[]];
     const call = { program: programName(head.text), args: args.map(({ text }) => text) };
     this.programs.readCommand({ wrappers, command, resetBy }, isInScript);
     // The patterns of `case` match text, not files.
     if (head.text === 'case') return;
-    this.paths.settings([...assignments, ...settings]);
+    this.paths.settings([...assignments, ...settings], locks);
     this.paths.readCommand(head, args);
     this.calls.push(call);
   }
