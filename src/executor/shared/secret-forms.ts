@@ -105,7 +105,9 @@ function urlClassForms(text: string): string[] {
       }),
     );
     // In the text of a whole URL, a `?` or `#` in the value starts the next part.
-    const parsed = ['', 'other:x', scheme, `${base}x`, `${base}?`, `${base}#`].map((start) => {
+    const starts = ['', 'other:x', `${base}x`, `${base}?`, `${base}#`];
+    if (!isHostName(scheme, text)) starts.push(scheme);
+    const parsed = starts.map((start) => {
       const form = tryOr(() => new URL(start + text).href.slice(start.length), '');
       // The class adds a slash after a host.
       return text.endsWith('/') ? form : form.replace(/\/$/, '');
@@ -114,6 +116,17 @@ function urlClassForms(text: string): string[] {
   });
   // A path loses its `..` segments, so what remains may be short.
   return [...new Set(forms)].filter(isLong);
+}
+
+/**
+ * Whether a text after a scheme is only a host and its port. The class rewrites such a text into
+ * other words, such as `Billing` into `billing` and `@support` into `support`.
+ */
+function isHostName(scheme: string, text: string): boolean {
+  const url = tryOr(() => new URL(scheme + text), undefined);
+  if (url === undefined) return false;
+  const { username, password, pathname, search, hash } = url;
+  return [username, password, pathname.slice(1), search, hash].every((part) => part === '');
 }
 
 /** Returns what JavaScript, Python, PHP and Go write between the quotes. */

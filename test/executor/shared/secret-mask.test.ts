@@ -60,6 +60,25 @@ test('masks a secret in every part of a URL [both]', () => {
   assert.equal(masked(['longer-part/../a'], 'https://host/a'), 'https://host/a');
 });
 
+test('does not mask the word that a secret would become as a host name', () => {
+  for (const [secret, word] of [
+    ['Billing', 'billing_2026'],
+    ['@support', 'support'],
+    ['database:80', 'database'],
+    ['Reports/', 'reports/'],
+    ['2130706433', '127.0.0.1'],
+  ] as const)
+    assert.equal(masked([secret], `${word} ${secret}`), `${word} ***`);
+});
+
+test('masks a secret that is a whole URL, or all of one but its scheme', () => {
+  const whole = 'postgres://user:p^ss@db.example.org/shop';
+  assert.equal(masked([whole], new URL(whole).href), '***');
+  for (const secret of ['user:p^ss@host', 'user:p^ss@Host:80', 'Hooks.example.org/t0ken'])
+    for (const scheme of ['http://', 'postgres://'])
+      assert.match(masked([secret], new URL(scheme + secret).href), /^\w+:\/\/\*{3}\/?$/);
+});
+
 test('masks base64-encoded secrets regardless of alignment, line wrapping and chunking', () => {
   const long = 'correct horse battery staple '.repeat(3);
   for (const lineBreak of ['\n', '\r\n'])
