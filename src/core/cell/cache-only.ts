@@ -3,9 +3,13 @@ import type { Cid } from '../lib/ids.ts';
 import { apply } from './cell.ts';
 import { forgetRun } from './rules/retention.ts';
 import { forgetResult } from './rules/reuse/cache.ts';
+import { summaryModule } from './spec/summary-spec.ts';
+import type { RunSpec } from './spec/types.ts';
 import { specOf } from './state/accessors.ts';
+import { emptyAuditLog } from './state/audit.ts';
 import { rootsOf } from './state/files/blob-refs.ts';
-import { editModule } from './state/mutate.ts';
+import { dropSource } from './state/finished/stored-specs.ts';
+import { editModule, editRun } from './state/mutate.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from './state/state.ts';
 import { emptyTables } from './tables/snapshot.ts';
 
@@ -16,7 +20,8 @@ import { emptyTables } from './tables/snapshot.ts';
 const RUNS_PER_PIPELINE_MAX = 5;
 
 /**
- * Removes everything that a later run cannot reuse, including secrets and pending notifications.
+ * Removes everything that a later run cannot reuse, including secrets, parameters, environment
+ * variables and pending notifications. That also cleans the runs that an earlier version has saved.
  * @param usingSecrets The names of the newest run's modules that have secrets. A finished run no
  * longer knows them.
  * @returns The blobs of the remaining results. The value is true for a file list.
@@ -34,6 +39,12 @@ export function keepOnlyCache(
   const finished = [...state.finished.values()];
   const kept = newestWithResults(finished);
   for (const run of finished) if (!kept.has(run)) forgetRun(state, run, true);
+  for (const run of kept) forgetDefinition(state, run);
+  // The names of modules and the keys of permits can contain the values of parameters.
+  state.learned.clear();
+  state.ending.clear();
+  state.writes.clear();
+  Object.assign(state.audit, emptyAuditLog());
   // The epochs say which results `--no-cache` has replaced.
   Object.assign(state.tables, { ...emptyTables(), epochs: state.tables.epochs });
 
@@ -66,8 +77,34 @@ function forgetOutput(state: CellState, module: ModuleRecord): void {
   writable.executions = [];
   writable.checkpoint = null;
   if (module.outcome === null) return;
-  const { ok, error, exitCode, startedAt, durationMs } = module.outcome;
+  const { ok, exitCode, startedAt, durationMs } = module.outcome;
+  const error = module.outcome.error && { code: module.outcome.error.code, message: '' };
   writable.outcome = { ok, error, exitCode, startedAt, durationMs, values: {}, tail: '' };
+}
+
+/** Drops what a run was given, and the texts that may quote it. A result is found by its key alone. */
+function forgetDefinition(state: CellState, run: RunRecord): void {
+  dropSource(state, run);
+  const writable = editRun(state, run);
+  writable.source = null;
+  writable.spec = bareSpec(run.spec);
+  writable.reason = '';
+  writable.images = [];
+  for (const module of run.modules) editModule(state, module).note = '';
+}
+
+/** Lists the fields to keep, so that a new field of a spec is not saved by accident. */
+function bareSpec({ name, modules, retention, keepsTypes }: RunSpec): RunSpec {
+  return {
+    name,
+    params: {},
+    env: {},
+    bundles: {},
+    // The matrix of a reusable pipeline puts its values into the names of modules.
+    modules: modules.map(({ needs }, position) => summaryModule(`module-${position}`, needs)),
+    ...(retention !== undefined && { retention }),
+    ...(keepsTypes !== undefined && { keepsTypes }),
+  };
 }
 
 /** @param finished The runs in the order in which they ended. */

@@ -30,6 +30,57 @@ modules:
     outputs: { used: used, noise: noise }
 `;
 
+/** Each value that begins with `private-` reaches another part of the run's record. */
+const DEPLOYMENT = `name: deployment
+params: { token: { default: private-default }, hosts: { default: '["private-host"]' } }
+concurrency: deploy-\${{ params.token }}
+modules:
+  build:
+    cache: true
+    env-file: build.env
+    env: { TOKEN: "\${{ params.token }}" }
+    run: echo compiling; echo version=7 > "$SKEIN_OUTPUT"
+  upload:
+    needs: [build]
+    foreach: \${{ fromJSON(params.hosts) }}
+    env-file: upload.env
+    run: echo \${{ item }} $PASSWORD private-command; test \${{ needs.build.outputs.version }} = 7
+  restart:
+    uses: ./restart.yaml
+    strategy: { matrix: { host: "\${{ fromJSON(params.hosts) }}" } }
+  check:
+    needs: [upload, restart]
+    env-file: upload.env
+    uses: ./check.mjs#check
+`;
+
+scenario('--cache-dir and the values that a run was given', {}, async (cluster, step) => {
+  const user = new Workspace(cluster, {
+    'pipeline.yaml': DEPLOYMENT,
+    'restart.yaml': 'modules: { service: { cache: true, run: "true" } }',
+    'check.mjs': 'export function check() { throw new Error(process.env.PASSWORD); }',
+    'build.env': 'LICENCE=private-licence',
+    'upload.env': 'PASSWORD=private-password',
+  });
+  const run = async (token: string) => {
+    const { stdout } = await user.run(`skein run --local --cache-dir cache -p token=${token}`);
+    assert.match(stdout, /FAILED check.*private-password/);
+    const saved = readFileSync(join(user.cwd, 'cache/results.cache'), 'latin1');
+    assert.deepEqual(saved.match(/private-\w+/g), null);
+    assert.match(saved, /compiling/);
+    return stdout;
+  };
+
+  await step('none is saved, but the values and the log of a cached module are', async () => {
+    assert.match(await run('private-token'), /build succeeded/);
+    assert.match(await run('private-token'), /build cached/);
+  });
+
+  await step('a result is not reused for another value', async () => {
+    assert.match(await run('private-other'), /build succeeded/);
+  });
+});
+
 scenario('--local with --cache-dir', {}, async (cluster, step) => {
   const user = new Workspace(cluster, { 'pipeline.yaml': PIPELINE });
   user.env['TOKEN'] = SECRET;
