@@ -11,7 +11,7 @@ import { isSkeinError } from '../errors.ts';
 import { STALENESS_HEADER } from '../http/server/staleness.ts';
 import type { Endpoint } from './connection/endpoints.ts';
 import { Exchanges, isPooled, type ExchangeInit, type Message } from './connection/exchange.ts';
-import { bytesIn, checkSuccess, jsonIn } from './connection/responses.ts';
+import { bytesIn, checkSuccess, jsonIn, jsonOfNewRoute } from './connection/responses.ts';
 import { Failover, type Plan } from './retry/failover.ts';
 import { factsOf } from './retry/failure.ts';
 import { resultOf, retrying, streamOf, type Patience } from './retry/retry-loop.ts';
@@ -82,6 +82,11 @@ interface Call extends Pick<Message, 'body' | 'headers' | 'signal' | 'isRepeatab
   readonly oneNode?: true;
   /** Set for a poll that fails at once if the node is busy or the token's rate is exceeded. */
   readonly isOptional?: true;
+  /**
+   * Set if the caller can do without this route. A proxy's 403 or 404 is then reported at once as
+   * REQUEST_INVALID, like the response of a node that is too old for the route.
+   */
+  readonly isNewRoute?: true;
 }
 
 interface DownloadOptions extends Pick<Call, 'body' | 'signal'> {
@@ -378,10 +383,12 @@ export class Client {
     return { patience: { ms: this.#reconnectMs, waitsFor: ['rate'] }, isBulky: true };
   }
 
-  #json(message: Message, rules: Rules): Promise<unknown> {
-    return this.#failover.run(planOf(message, rules), async (turn) =>
-      jsonIn(turn, await this.#exchanges.send(turn, message)),
-    );
+  #json(message: Message & Pick<Call, 'isNewRoute'>, rules: Rules): Promise<unknown> {
+    return this.#failover.run(planOf(message, rules), async (turn) => {
+      // A pinned request has passed the proxy, and another route could take its work to another node.
+      const read = message.isNewRoute === true && !turn.isPinned ? jsonOfNewRoute : jsonIn;
+      return read(turn, await this.#exchanges.send(turn, message));
+    });
   }
 
   /** Returns a successful response whose body has not been read. */

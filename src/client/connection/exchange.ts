@@ -58,6 +58,8 @@ export interface Target {
   readonly endpoint: Endpoint;
   /** Whether a node without the majority should refuse the request. */
   readonly requiresQuorum: boolean;
+  /** Whether a node has responded at this endpoint before, so that its address is right. */
+  readonly hasReachedNode: boolean;
   /** How long the connection may take to open. Undefined means the default of its kind. */
   readonly connectMs: number | undefined;
   /** Ends the attempt to connect. */

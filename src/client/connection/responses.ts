@@ -4,13 +4,13 @@ import { StringDecoder } from 'node:string_decoder';
 import { RATE_LIMIT_HEADER, rateDelayMs } from '../../api/rate-limit.ts';
 import { errorCodes, isSkeinError, SkeinError, tryOr, type ErrorCode } from '../../errors.ts';
 import { RESPONSE_BYTES_MAX } from '../limits.ts';
-import type { FailureFacts } from '../retry/failure.ts';
+import { factsOf, type FailureFacts } from '../retry/failure.ts';
 import { SseParser, type SseEvent } from '../sse-parser.ts';
 import type { Target } from './exchange.ts';
 import { brokenError } from './socket-errors.ts';
 
-/** With these statuses, a proxy says that its node is down, overloaded or slow. */
-const GATEWAY_STATUSES: readonly number[] = [502, 503, 504];
+/** With these statuses, a proxy that allows only the routes that it knows refuses another one. */
+const UNKNOWN_ROUTE_STATUSES: readonly number[] = [403, 404];
 const QUOTED_LENGTH_MAX = 60;
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -23,6 +23,21 @@ export async function jsonIn(target: Target, response: IncomingMessage): Promise
   if (json === undefined) throw foreignError(target, response, text);
   target.responded(response);
   return json;
+}
+
+/**
+ * Is like `jsonIn`, for a route that a proxy may not know yet.
+ * @throws SkeinError REQUEST_INVALID if a proxy refuses the route, as an older node does
+ */
+export async function jsonOfNewRoute(target: Target, response: IncomingMessage): Promise<unknown> {
+  const { statusCode: status = 0 } = response;
+  if (!UNKNOWN_ROUTE_STATUSES.includes(status)) return jsonIn(target, response);
+  const error = await errorIn(target, response);
+  if (factsOf(error).isFromNode === true) throw error;
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    `A proxy at ${target.endpoint.shown} refused the route with HTTP status ${status}`,
+  );
 }
 
 /** Checks a response whose body is a file or a stream, and leaves that unread. */
@@ -71,7 +86,8 @@ export function nodeError(
 }
 
 /** Returns the error for a response that did not come from a node. */
-function foreignError({ endpoint }: Target, response: IncomingMessage, text: string): SkeinError {
+function foreignError(target: Target, response: IncomingMessage, text: string): SkeinError {
+  const { endpoint, hasReachedNode } = target;
   const { statusCode: status = 0 } = response;
   if (status === 413)
     return new SkeinError(
@@ -82,7 +98,11 @@ function foreignError({ endpoint }: Target, response: IncomingMessage, text: str
         hint: "Raise the proxy's limit. nginx allows 1 MB unless you set client_max_body_size.",
       } satisfies FailureFacts,
     );
-  const facts: FailureFacts = GATEWAY_STATUSES.includes(status)
+  // Some proxies, such as Traefik, answer 404 while the node's container restarts.
+  const isOutage = status >= 500 || (status === 404 && hasReachedNode);
+  // A server at a wrong address may answer 500 too, and its response helps to recognise it.
+  const isProxy = isOutage && (status !== 500 || hasReachedNode);
+  const facts: FailureFacts = isProxy
     ? {
         reason: `the proxy answered ${status}`,
         answered: true,
@@ -90,7 +110,7 @@ function foreignError({ endpoint }: Target, response: IncomingMessage, text: str
       }
     : {
         reason: `the server is not a Skein node: ${responseText(status, text)}`,
-        mayBeDelivered: status >= 500,
+        answered: isOutage,
         hint: 'Check the address, and the configuration of any proxy in front of the node.',
       };
   return new SkeinError('API_UNREACHABLE', facts.reason!, { ...facts });

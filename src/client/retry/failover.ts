@@ -60,6 +60,8 @@ export interface Plan extends Route {
 export interface Turn extends Target {
   /** Whether the node lacks the majority, and is used because no other can help. */
   readonly isLastResort: boolean;
+  /** Whether the node may have carried out the request, which must therefore go to no other. */
+  readonly isPinned: boolean;
   /** Reports that the attempt has got further than any before it, which renews the deadline. */
   progressed(): void;
 }
@@ -94,12 +96,12 @@ export class Failover {
   readonly #fallback: Fallback;
   readonly #order = new EndpointOrder();
   readonly #explainedWaits = new Set<WaitCause>();
+  /** The names of the endpoints at which a node has responded. */
+  readonly #reached = new Set<string>();
   /** Whether the user has named several nodes. The local ones may belong to different clusters. */
   #canChoose = false;
   /** Whether there is more than one endpoint of any kind. */
   #hasSeveral = false;
-  /** Whether any node has ever responded. */
-  hasReachedNode = false;
   /** Set to treat every request as if it had `acceptsMinority`. */
   acceptsMinority = false;
 
@@ -111,6 +113,11 @@ export class Failover {
   /** The endpoint in use. */
   get last(): Endpoint | undefined {
     return this.#order.last;
+  }
+
+  /** Whether any node has ever responded. */
+  get hasReachedNode(): boolean {
+    return this.#reached.size > 0;
   }
 
   get knowsMinority(): boolean {
@@ -264,7 +271,9 @@ export class Failover {
     return {
       endpoint,
       requiresQuorum,
+      hasReachedNode: this.#reached.has(endpoint.shown),
       isLastResort: purpose === 'minority',
+      isPinned: history.pinned !== undefined,
       connectMs,
       connectSignal: signalOf(plan, history),
       progressed,
@@ -272,7 +281,7 @@ export class Failover {
       responded: (response) => {
         const { statusCode, headers } = response;
         this.#init.onResponse(response);
-        this.hasReachedNode = true;
+        this.#reached.add(endpoint.shown);
         round.hasResponse = true;
         this.#fallback.responded(endpoint, failures.lines);
         const hasMajority = headers[QUORUM_HEADER] !== QUORUM_LOST;

@@ -1,6 +1,7 @@
 /**
  * Sends the jobs of one task that are waiting for their turn in one request. Whatever a batch cannot
- * settle is left to a request of its own with the same key, which handles older nodes and lost uploads.
+ * settle is left to a request of its own with the same key, which handles older nodes, proxies
+ * that refuse the route, and lost uploads.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BATCH_JOBS_MAX } from '../../api/job-batches.ts';
@@ -24,6 +25,7 @@ export interface BatchCall {
   /** Marks the request as a write, which the retry loop does not take across a partition. */
   readonly requestKey: string;
   readonly isRepeatable: true;
+  readonly isNewRoute: true;
   readonly signalUntilSent: AbortSignal;
 }
 
@@ -105,7 +107,8 @@ async function verdictsOf(batch: readonly Waiting[], jobs: BatchedJob[]): Promis
   try {
     signalUntilSent.throwIfAborted();
     const requestKey = newRequestKey(Date.now());
-    const answer = await batch[0]!.send(jobs, { requestKey, isRepeatable: true, signalUntilSent });
+    const call: BatchCall = { requestKey, isRepeatable: true, isNewRoute: true, signalUntilSent };
+    const answer = await batch[0]!.send(jobs, call);
     return answer?.jobs.map(verdictOfJob) ?? [];
   } catch (error) {
     // The retry loop has given up, and would do so again for each job.

@@ -179,7 +179,7 @@ test('the client reports an endpoint that is not a Skein node', async (t) => {
   for (const [listener, message] of answers) {
     const endpoint = await serve(t, listener);
     await assert.rejects(
-      new Client({ endpoints: () => [endpoint] }).request('GET', '/x'),
+      new Client({ endpoints: () => [endpoint], retryForMs: 0 }).request('GET', '/x'),
       (error) => isSkeinError(error, 'API_UNREACHABLE') && message.test(error.message),
     );
   }

@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import test, { type TestContext } from 'node:test';
+import { askCapacity } from '../../../src/cli/commands/exec/streaming/capacity.ts';
 import { LogReader } from '../../../src/cli/client/following/run-logs.ts';
 import { noteSent, withSentFiles } from '../../../src/cli/client/submission/sent-files.ts';
 import { withAdvice } from '../../../src/cli/client/writes/write.ts';
@@ -13,8 +14,10 @@ import { Client, isOutcomeUnknown, isTransient } from '../../../src/client/clien
 import type { Endpoint } from '../../../src/client/connection/endpoints.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../../src/errors.ts';
+import { Batcher, type Batchable } from '../../../src/tasks/client/batcher.ts';
 import { RunReader } from '../../../src/tasks/client/run-reader.ts';
 import { RunWaiter } from '../../../src/tasks/client/run-waiter.ts';
+import { Semaphore } from '../../../src/tasks/client/semaphore.ts';
 import { SharedWork } from '../../../src/tasks/client/shared-work.ts';
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;
@@ -50,6 +53,11 @@ const cutOff =
     response.setHeader('x-skein-quorum', 'lost');
     says({ code: 'NO_QUORUM', unrecorded: true }, 503)(request, response);
   };
+/** Gives these answers in turn, and then repeats the last one. */
+const inTurn =
+  (...answers: Answer[]): Answer =>
+  (request, response) =>
+    (answers.length > 1 ? answers.shift()! : answers[0]!)(request, response);
 const dead: Endpoint = { shown: 'dead', socketPath: '/nonexistent/node.sock' };
 const keyed = { headers: { 'idempotency-key': 'key' } };
 const clientOf = (...endpoints: Endpoint[]): Client =>
@@ -138,6 +146,70 @@ test("reports a proxy's status and address, and whether the write may have arriv
   }
 });
 
+test('repeats a write with its key after any 5xx of a proxy', async (t) => {
+  const echoKey: Answer = (request, response) =>
+    says(request.headers['idempotency-key'])(request, response);
+  const front = await serve(t, inTurn(proxy(500), proxy(521), proxy(530), echoKey));
+  assert.equal(await new Client({ endpoints: () => [front] }).request('POST', '/a', keyed), 'key');
+});
+
+test("waits out a proxy's 404 only at an address where a node has responded", async (t) => {
+  const front = await serve(t, inTurn(proxy(404), says(1), proxy(404), says(2), proxy(403)));
+  let endpoint = front;
+  const client = new Client({ endpoints: () => [endpoint] });
+  await assert.rejects(client.request('GET', '/a'), /not a Skein node.*404/);
+  assert.equal(await client.request('GET', '/b'), 1);
+  assert.equal(await client.request('POST', '/c', keyed), 2);
+  await assert.rejects(client.request('GET', '/d'), /not a Skein node.*403/);
+  assert.deepEqual(front.requests, ['/a', '/b', '/c', '/c', '/d']);
+  endpoint = await serve(t, proxy(404));
+  await assert.rejects(client.request('GET', '/e'), /not a Skein node.*404/);
+  assert.deepEqual(endpoint.requests, ['/e']);
+});
+
+/** Sends two jobs in one batch, and returns what became of each. */
+async function sendBatch(client: Client): Promise<string[]> {
+  const batcher = new Batcher(new Semaphore(1));
+  const job: Batchable = {
+    task: 'mail',
+    job: {},
+    send: (jobs, call) =>
+      client.call('POST /api/v1/triggers/{trigger}:batch', {
+        ...call,
+        trigger: 'mail',
+        body: { jobs },
+      }),
+  };
+  const outcomes = await Promise.all(['a', 'b'].map((key) => batcher.add(job, key)));
+  return outcomes.map(({ key, kind }) => `${key} ${kind}`);
+}
+
+for (const status of [403, 404])
+  test(`does without a newer route that a proxy refuses with ${status}`, async (t) => {
+    const front = await serve(t, inTurn(says('a node'), proxy(status)));
+    const client = new Client({ endpoints: () => [front] });
+    await client.request('GET', '/a');
+    assert.equal(await askCapacity(client, 1), undefined);
+    assert.deepEqual(await sendBatch(client), ['a alone', 'b alone']);
+    assert.equal(front.requests.length, 3);
+  });
+
+test("does not take an outage or a node's own 403 for a missing route", async (t) => {
+  const down = clientOf(await serve(t, proxy(521)));
+  await assert.rejects(askCapacity(down, 1), /the proxy answered 521/);
+  assert.deepEqual(await sendBatch(down), ['a failed', 'b failed']);
+  const node = await serve(t, says({ code: 'UNAUTHORISED' }, 403));
+  await assert.rejects(askCapacity(clientOf(node), 1), { code: 'UNAUTHORISED' });
+});
+
+test("a batch that a node may have recorded without a quorum waits out a proxy's 404", async (t) => {
+  const accepted = says({ jobs: [{ accepted: {} }, { accepted: {} }] });
+  const losing = await serve(t, inTurn(says({ code: 'NO_QUORUM' }, 503), proxy(404), accepted));
+  const other = await serve(t, says('majority'));
+  const client = new Client({ endpoints: () => [losing, other] });
+  assert.deepEqual(await sendBatch(client), ['a accepted', 'b accepted']);
+});
+
 test("an upload that exceeds a proxy's limit tries the next endpoint, but is not retried", async (t) => {
   const limited = await serve(t, proxy(413));
   const upload = (...endpoints: Endpoint[]): Promise<unknown> =>
@@ -215,7 +287,7 @@ test('a wait polls the run if a proxy ends its event stream early', async (t) =>
     if (!request.url!.includes('/events'))
       return says({ run: { phase: 'succeeded' } })(request, response);
     // The second stream fails for good, so that a client that only reconnects does not hang.
-    response.writeHead(front.requests.length === 1 ? 200 : 404).end();
+    response.writeHead(front.requests.length === 1 ? 200 : 400).end();
   });
   const client = clientOf(front);
   const run = { id: 'run', name: 'name', isLarge: false };

@@ -77,7 +77,7 @@ class ApiError(SkeinError):
 
 
 class ProxyFailedError(ApiError, UnreachableError):
-    """A proxy has answered a write with an error of its own, so the outcome is unknown."""
+    """A proxy has answered with an error of its own, so the outcome of a write is unknown."""
 
 
 class InvalidPipelineError(ApiError):

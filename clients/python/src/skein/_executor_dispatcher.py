@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from ._errors import ApiError, NotFoundError, SkeinError
+from ._errors import ApiError, NotFoundError, SkeinError, UnreachableError
 from ._executor_batch import (
     BATCH_FILES_MAX,
     BATCH_TASKS_MAX,
@@ -488,6 +488,9 @@ class Dispatcher:
             outcome = self._runs.outcome(module)
         except NotFoundError:
             return self._repeat(task, batch, f"no node has the result of {where}")
+        except UnreachableError:
+            # A proxy's failure is an ApiError too, but says nothing about the task.
+            raise
         except ApiError as refusal:
             return self._complete(task, batch, [], refusal)
         if outcome is not None:

@@ -44,7 +44,7 @@ _IDLE_CONNECTIONS_MAX = 16
 _LEARN_EVERY_SECONDS = 30.0
 _LEARN_SECONDS = 3.0
 _TRANSIENT_CODES = ("NO_LEADER", "NO_QUORUM", "CELL_CLOSED", "NODE_STOPPING", "VERSION_MISMATCH")
-#: With these statuses, a proxy says that its node is down, overloaded or slow.
+#: With these statuses, a proxy blames its node. Any other 5xx may be a fault of the proxy itself.
 _GATEWAY_STATUSES = (502, 503, 504)
 #: A request has it to ask for a node with the majority, and a response if its node is not one.
 _QUORUM_HEADER = "X-Skein-Quorum"
@@ -157,8 +157,6 @@ def _failure_text(error: BaseException) -> str:
 
 def _foreign_text(status: int, body: bytes) -> str:
     """Describes a response that did not come from a node."""
-    if status in _GATEWAY_STATUSES:
-        return f"the proxy answered {status}"
     if status == 413:
         return "the proxy answered 413, because it limits the size of uploads"
     return f"it is not a Skein node; it answered with HTTP status {status} and {body[:60]!r}"
@@ -212,6 +210,8 @@ class Transport:
         #: Other nodes of the cluster, which are tried after the named or local ones.
         self.learned: list[Endpoint] = []
         self._order = EndpointOrder()
+        #: The endpoints at which a node has responded, so that their addresses are right.
+        self._reached: set[Endpoint] = set()
         self._named = list(named)
         #: The local node that stands in for the named ones. It may be in another cluster, so the
         #: first connection decides for good which of the two this client uses.
@@ -381,7 +381,7 @@ class Transport:
                         pinned, round_.missing = endpoint, None
                 except _ForeignResponse as error:
                     round_.failures[endpoint] = error
-                    was_sent |= error.status >= 500
+                    was_sent |= error.is_outage
                 except (_NotConnected, _NoMajority) as error:
                     round_.failures[endpoint] = error
                 except BrokenConnection as error:
@@ -397,7 +397,7 @@ class Transport:
             deadline = deadline or min(request.deadline, time.monotonic() + self.retry_for)
             # If no node has ever responded, the address is probably wrong, so waiting is useless.
             if time.monotonic() >= deadline or (self.current is None and not was_sent):
-                raise _unreachable(round_.failures, key)
+                raise _proxy_failure(round_.failures, key) or _unreachable(round_.failures, key)
             time.sleep(RETRY_SECONDS)
 
     def _send_within_rate(
@@ -468,16 +468,20 @@ class Transport:
             raise
         has_majority = response.headers.get(_QUORUM_HEADER) != "lost"
         if response.status < 300:
+            if not _is_page(response):
+                self._reached.add(connection.endpoint)
             self._order.responded(connection.endpoint, has_majority if requires_quorum else None)
             return response
         with response:
             content = response.read()
         if not has_majority and response.status == 503:
+            self._reached.add(connection.endpoint)
             self._order.refused(connection.endpoint)
             raise _NoMajority("it cannot reach a majority of the voters")
         problem = _problem_in(content)
         if problem is None:
-            raise _ForeignResponse(response.status, _foreign_text(response.status, content))
+            raise _ForeignResponse(response.status, content, connection.endpoint in self._reached)
+        self._reached.add(connection.endpoint)
         refusal = error_of_problem(response.status, problem)
         if "x-skein-rate-limit" in response.headers:
             seconds = response.headers.get("Retry-After", "")
@@ -512,14 +516,24 @@ class _NoMajority(BrokenConnection):
 class _ForeignResponse(BrokenConnection):
     """A proxy or another server has answered with an error."""
 
-    def __init__(self, status: int, text: str) -> None:
-        super().__init__(text)
+    def __init__(self, status: int, body: bytes, has_reached_node: bool) -> None:
         self.status = status
+        #: Whether a proxy says that its node is down, overloaded or slow. Some, such as Traefik,
+        #: answer 404 while the node's container restarts.
+        self.is_outage = status >= 500 or (status == 404 and has_reached_node)
+        # A server at a wrong address may answer 500 too, and its response helps to recognise it.
+        is_proxy = self.is_outage and (status != 500 or has_reached_node)
+        text = f"the proxy answered {status}" if is_proxy else _foreign_text(status, body)
+        super().__init__(text)
+
+
+def _is_page(response: Response) -> bool:
+    """A proxy may answer with its login page."""
+    return response.headers.get_content_type() == "text/html"
 
 
 def _checked_stream(response: Response) -> Response:
-    # A proxy may answer with its login page.
-    if response.headers.get_content_type() == "text/html":
+    if _is_page(response):
         with response:
             raise BrokenConnection(_foreign_text(response.status, response.read_some()))
     return response
@@ -552,22 +566,38 @@ def _lasting_refusal(
     refusals = [
         (endpoint, error)
         for endpoint, error in reached.items()
-        if isinstance(error, _ForeignResponse) and error.status not in _GATEWAY_STATUSES
+        if isinstance(error, _ForeignResponse) and not error.is_outage
     ]
     if not refusals or len(refusals) < len(reached):
         return None
     endpoint, error = refusals[0]
     if request_key is not None:
-        detail = str(_unreachable(failures, request_key))
-        unknown = ProxyFailedError(error.status, {"detail": detail})
-        unknown.request_key = request_key
-        return unknown
+        return _proxy_error(error.status, failures, request_key)
     problem = {"detail": f"{endpoint}: {error}"}
     if error.status == 413:
         problem["hint"] = (
             "Raise the proxy's limit. nginx allows 1 MB unless you set client_max_body_size."
         )
     return error_of_problem(error.status, problem)
+
+
+def _proxy_failure(
+    failures: Mapping[Endpoint, Exception], request_key: str | None
+) -> SkeinError | None:
+    """Returns the error for a proxy's own 5xx that has outlasted the retries, if there is one."""
+    for error in failures.values():
+        status = error.status if isinstance(error, _ForeignResponse) else 0
+        if status >= 500 and status not in _GATEWAY_STATUSES:
+            return _proxy_error(status, failures, request_key)
+    return None
+
+
+def _proxy_error(
+    status: int, failures: Mapping[Endpoint, Exception], request_key: str | None
+) -> SkeinError:
+    error = ProxyFailedError(status, {"detail": str(_unreachable(failures, request_key))})
+    error.request_key = request_key
+    return error
 
 
 def _unreachable(failures: Mapping[Endpoint, Exception], request_key: str | None) -> SkeinError:

@@ -147,6 +147,21 @@ class Faults(ClientTest):
         self.assertEqual(error.status, 500)
         self.assertEqual(error.request_key, requests[0][1]["Idempotency-Key"])
 
+    def test_a_write_is_repeated_with_its_key_after_any_5xx_of_a_proxy(self):
+        url, requests = self.serve((500, b"<html>", 0), (521, b"<html>", 0), (200, b"1", 0))
+        self.assertEqual(skein.Client(url, discover=False).request("POST", "/x"), 1)
+        self.assertEqual(len({headers["Idempotency-Key"] for _, headers, _ in requests}), 1)
+
+    def test_a_proxys_404_is_waited_out_only_where_a_node_has_responded(self):
+        missing = (404, b"404 page not found", 0)
+        url, _ = self.serve(missing, (200, b"1", 0), missing, (200, b"2", 0), missing)
+        client = skein.Client(url, discover=False)
+        self.assertRaisesRegex(skein.NotFoundError, "not a Skein node", client.request, "GET", "/x")
+        self.assertEqual([client.request("GET", "/x"), client.request("POST", "/x")], [1, 2])
+        client.transport.retry_for = 0
+        with self.assertRaisesRegex(skein.UnreachableError, "404.*may have been applied"):
+            client.request("POST", "/x")
+
     def test_a_request_beyond_the_rate_is_repeated_after_retry_after(self):
         url, _ = self.serve((429, b'{"code":"LIMIT_EXCEEDED","retryable":true}', 0), (200, b"1", 0))
         client = skein.Client(url, discover=False, retry_for=0)

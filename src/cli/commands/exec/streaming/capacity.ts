@@ -14,10 +14,10 @@ export type Capacity = NonNullable<Awaited<ReturnType<typeof askCapacity>>>;
 /** Returns undefined if the cluster's runs cannot stream. */
 export async function askCapacity(client: Client, bytes: number) {
   try {
-    const input = { body: { bytes }, isRepeatable: true };
+    const input = { body: { bytes }, isRepeatable: true, isNewRoute: true } as const;
     return (await client.call('POST /api/v1/blobs:capacity', input)).capacity ?? undefined;
   } catch (error) {
-    // An older node does not have this route.
+    // An older node does not have this route, and a proxy may not allow it.
     if (isSkeinError(error, 'REQUEST_INVALID')) return undefined;
     throw error;
   }
