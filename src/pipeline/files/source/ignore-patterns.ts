@@ -6,6 +6,7 @@ import { lenientText } from '../../text/decode-text.ts';
  * tracks them or `source` names them explicitly.
  */
 export const IGNORED_BY_DEFAULT = ['.git', '.env'];
+const LINE_FEED = 0x0a;
 
 /**
  * Decodes an ignore file. Windows PowerShell writes UTF-16, which counts only for `.skeinignore`,
@@ -14,6 +15,17 @@ export const IGNORED_BY_DEFAULT = ['.git', '.env'];
 export function ignoreFileText(file: string, bytes: Uint8Array): string {
   const isOwn = /(?:^|[\\/])\.skeinignore$/.test(file);
   return isOwn ? lenientText(bytes) : new TextDecoder().decode(bytes);
+}
+
+/**
+ * Whether lines in UTF-16 were appended to an ignore file in UTF-8, as `>>` does in Windows
+ * PowerShell, or the other way round. The appended lines then match nothing.
+ */
+export function hasMixedEncodings(bytes: Uint8Array): boolean {
+  if (!bytes.includes(0)) return false;
+  // In UTF-16, a zero byte stands beside each line feed.
+  const endsInUtf8 = bytes.at(-1) === LINE_FEED && bytes.at(-2) !== 0;
+  return endsInUtf8 || bytes.length % 2 === 1 || lenientText(bytes).includes('\0');
 }
 
 /** Returns the patterns of an ignore file in `folder`, relative to the top directory. */

@@ -8,9 +8,10 @@ import path from 'node:path';
 import { checkoutOf, GitFailure, isCheckout, isWithin, realOf } from '../../git/run-git.ts';
 import { globalIgnoreFile, VisibleFiles } from '../../git/visible-files.ts';
 import { quote } from '../../text/problems.ts';
+import { hasMixedEncodings } from './ignore-patterns.ts';
 import { exclusionsFrom, IgnoreRules, type GitView } from './ignore-rules.ts';
 import { SourceProblem } from './source-problem.ts';
-import { readdirSync } from '../../disk.ts';
+import { readdirSync, readFileSync } from '../../disk.ts';
 
 /** What excludes an entry, if it is not an ignore file. */
 export const BY_SOURCE = '`source`';
@@ -109,6 +110,12 @@ export class SourceFilter {
     const isTop = entries.some(({ name }) => name === '.git') && isCheckout(folder);
     const outer = isTop ? this.#projectRules(where, above.rules) : above.rules;
     const names = new Set(entries.filter((entry) => entry.isFile()).map(({ name }) => name));
+    const own = path.posix.join(where, '.skeinignore');
+    const read = (): Uint8Array => readFileSync(path.join(this.top, own));
+    if (names.has('.skeinignore') && hasMixedEncodings(readable(where, read)))
+      this.warnings.add(
+        `may include files that ${own} lists, because that file is partly in UTF-16; save all of it as UTF-8`,
+      );
     return {
       entries,
       rules: readable(where, () => outer.in(this.top, where, names)),

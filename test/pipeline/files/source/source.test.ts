@@ -23,6 +23,7 @@ import { failure, folderWith } from '../../helpers.ts';
 import { specParts } from '../../../../src/core/cell/cache/parts.ts';
 import { hashParts } from '../../../../src/core/cell/cache/run-parts.ts';
 import { attachedFilesOf } from '../../../../src/pipeline/compile/origin.ts';
+import { findSource } from '../../../../src/pipeline/files/source/find-source.ts';
 import { pipelineToJson } from '../../../../src/pipeline/print/to-json.ts';
 
 interface Bed {
@@ -117,6 +118,23 @@ test('reads a .skeinignore in UTF-16, but no .gitignore', async (t) => {
   for (const [encoding, rules, sent] of cases) {
     writeFileSync(path.join(folder, '.skeinignore'), rules);
     assert.deepEqual(await along('.'), ['.gitignore', '.skeinignore', ...sent], encoding);
+  }
+});
+
+test('warns of a .skeinignore that is only partly in UTF-16', async (t) => {
+  const folder = await folderWith(t, { a: '' });
+  const [utf8, utf16] = [Buffer.from('abc\n'), Buffer.from('b\r\n', 'utf16le')];
+  const cases: readonly (readonly [parts: Buffer[], warnings: number])[] = [
+    [[utf8, utf16], 1],
+    [[utf16, utf8], 1],
+    [[utf8], 0],
+    [[utf16], 0],
+    [[Buffer.from(utf16).swap16()], 0],
+  ];
+  for (const [parts, count] of cases) {
+    writeFileSync(path.join(folder, '.skeinignore'), Buffer.concat(parts));
+    const { warnings } = await findSource(['.'], folder);
+    assert.equal(warnings.filter((text) => text.includes('partly in UTF-16')).length, count);
   }
 });
 
