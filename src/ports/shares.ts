@@ -53,6 +53,14 @@ export type ResultFinding =
   | { readonly type: 'renamed'; readonly name: string }
   | { readonly type: 'stuck'; readonly reason: string };
 
+/** A file that a command may write. */
+export interface ResultPath extends SharePath {
+  /** Set if the command touches the file. Only one with content can then be half written. */
+  readonly isMarker?: true;
+  /** The paths of markers on the same share. The file is finished if one of them has appeared. */
+  readonly finishedBy?: readonly string[];
+}
+
 export interface BegunResult {
   readonly path: SharePath;
   readonly finding: ResultFinding;
@@ -72,7 +80,7 @@ export interface ResultMarks {
   locate(absolute: string): SharePath | undefined;
   /** Renames what an earlier execution of the item has left, and marks the absent files. */
   begin(
-    paths: readonly SharePath[],
+    paths: readonly ResultPath[],
     writer: ResultWriter,
     done: (result: readonly BegunResult[] | Error) => void,
   ): () => void;

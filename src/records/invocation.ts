@@ -45,6 +45,19 @@ export const invocation = struct({
       batch: text(NAME_LENGTH_MAX, 1),
       /** Paths with placeholders, such as `{.}.mp4`. */
       paths: values(anyText, SHARE_RESULTS_MAX),
+      /** The files that the command tests before a step, and touches once that step is done. */
+      markers: added(
+        10,
+        list(
+          struct({
+            path: anyText,
+            /** The paths that the step writes. They are finished if the marker has appeared. */
+            results: values(anyText, SHARE_RESULTS_MAX),
+          }),
+          SHARE_RESULTS_MAX,
+        ),
+        drop('a repeated item finds these files, and the client warns of that'),
+      ),
     }),
     drop('a repeated item finds its files, as in older versions, and the client warns of that'),
   ),

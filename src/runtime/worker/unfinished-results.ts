@@ -13,14 +13,20 @@ import {
 import type { ModuleError, Outcome } from '../../core/cell/spec/types.ts';
 import { expandPlaceholders } from '../../core/lib/paths/exec-item.ts';
 import type { Execution } from '../../ports/executor.ts';
-import type { BegunResult, EndedResult, ResultMarks, ResultWriter } from '../../ports/shares.ts';
+import type {
+  BegunResult,
+  EndedResult,
+  ResultMarks,
+  ResultPath,
+  ResultWriter,
+} from '../../ports/shares.ts';
 
 const KEEP_ADVICE =
   'if a file must outlast an attempt, rename it back and name it with --keep-file, which `skein exec --resume` accepts too';
 
 export interface NamedResults {
   readonly writer: ResultWriter;
-  readonly paths: readonly SharePath[];
+  readonly paths: readonly ResultPath[];
 }
 
 /** Returns the files on this node's shares that the command names through its item. */
@@ -33,13 +39,23 @@ export function namedResultsOf(
   const row = execRowOf(item?.value);
   if (declared === undefined || row === undefined) return undefined;
   const argument = sharePathText(own);
-  const paths = new Map<string, SharePath>();
-  for (const template of declared.paths) {
+  const locate = (template: string): SharePath[] => {
     const text = withoutParents(expandPlaceholders(template, { argument, number: row.number }));
     const path = isSharePath(text) ? readSharePath(text) : marks.locate(text);
-    if (path !== undefined && 'name' in path && path.path !== '')
-      paths.set(sharePathText(path), path);
-  }
+    return path !== undefined && 'name' in path && path.path !== '' ? [path] : [];
+  };
+  const markers = (declared.markers ?? []).flatMap(({ path, results }) =>
+    locate(path).map((marker) => ({ marker, results: results.flatMap(locate) })),
+  );
+  const paths = new Map<string, ResultPath>();
+  for (const { marker } of markers) paths.set(sharePathText(marker), { ...marker, isMarker: true });
+  for (const path of declared.paths.flatMap(locate)) paths.set(sharePathText(path), path);
+  for (const { marker, results } of markers)
+    // A result whose marker cannot be seen from its share may be finished, so it is left alone.
+    for (const path of results.filter(({ name }) => name === marker.name)) {
+      const others = paths.get(sharePathText(path))?.finishedBy ?? [];
+      paths.set(sharePathText(path), { ...path, finishedBy: [...others, marker.path] });
+    }
   paths.delete(argument);
   const writer = { batch: declared.batch, item: row.number, execution: `${runId} ${fence}` };
   return paths.size === 0 ? undefined : { writer, paths: [...paths.values()] };

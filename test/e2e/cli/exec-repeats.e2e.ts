@@ -107,21 +107,51 @@ scenario(
       assert.deepEqual([code, ...contents], [0, 'sent\n', 'whole'], stderr);
     });
 
-    await step('a checkpoint outlasts an attempt, but a half-written result does not', async () => {
-      const train =
-        'echo step >> $2; test -e $3 && exit; echo half > $3; test $(wc -l < $2) = 2 && echo whole > $3';
+    for (const [directory, title, script, files] of [
+      [
+        'finished',
+        'a result stays if its marker has appeared',
+        'test -e {.}.done || { echo whole >> {.}.out && touch {.}.done; }; REPAIRED',
+        ['a.done', 'a.out'],
+      ],
+      [
+        'unfinished',
+        'a result is renamed if its marker has not appeared',
+        'test -e {.}.done || { echo whole >> {.}.out && REPAIRED && touch {.}.done; }',
+        ['a.done', 'a.out', 'a.out.incomplete'],
+      ],
+      [
+        'touched',
+        'a touched file with content is a result, not a marker',
+        'test -e {}.out || { sh pack {} && REPAIRED && touch {}.out; }; cp {}.out {.}.out; REPAIRED',
+        ['a.in.out', 'a.in.out.incomplete', 'a.out', 'a.out.incomplete'],
+      ],
+    ] as const)
+      await step(title, async () => {
+        const user = userOf(cluster, desk, { pack: 'echo whole >> $1.out' });
+        write(nas, { [`${directory}/a.in`]: '' });
+        const command = script.replaceAll('REPAIRED', `test -e ${nas}/${directory}-repaired`);
+        await user.run(
+          `echo share:nas/${directory}/a.in | skein exec --in pack --shell '${command}'`,
+        );
+        write(nas, { [`${directory}-repaired`]: '' });
+        const { code, stderr } = await user.run('skein exec --resume');
+        const found = readdirSync(join(nas, directory)).filter((name) => name !== 'a.in');
+        const result = readFileSync(join(nas, directory, 'a.out'), 'utf8');
+        assert.deepEqual([code, result, found.toSorted()], [0, 'whole\n', files], stderr);
+      });
+
+    await step('a checkpoint outlasts an attempt, with the result that it describes', async () => {
+      const train = 'echo step >> $2; wc -l < $2 | tr -d " " >> $3; test $(wc -l < $2) = 2';
       const user = userOf(cluster, desk, { train });
       write(nas, { 'state/a.in': '' });
       const first = await user.run(
         'echo share:nas/state/a.in | skein exec --in train -- sh train --checkpoint {.}.ckpt {.}.out',
       );
-      assert.match(first.stderr, /note: \{\.\}\.ckpt seems to hold the command's state/);
+      assert.match(first.stderr, /note: .* leaves \{\.\}\.ckpt and \{\.\}\.out in place/);
       const { code, stderr } = await user.run('skein exec --resume');
-      assert.deepEqual(
-        [code, readFileSync(join(nas, 'state/a.out'), 'utf8')],
-        [0, 'whole\n'],
-        stderr,
-      );
+      const result = readFileSync(join(nas, 'state/a.out'), 'utf8');
+      assert.deepEqual([code, result], [0, '1\n2\n'], stderr);
     });
 
     await step('--keep-file can be added to --resume, and lasts for the batch', async () => {

@@ -36,7 +36,7 @@ export const execOptions = {
     conflicts: ['stdin', 'literal', 'requestKey'],
   },
   '--keep-file <path>': repeatable(
-    "Leave this file on a share, such as '{.}.log', in place when its item runs again (repeatable)",
+    "Keep this file on a share, such as '{.}.log', when its item runs again (repeatable)",
   ),
   '-k, --keep-order': 'Print standard output in the order of the items, even on a terminal',
   '--dry-run': { help: 'Print the commands instead of running them', conflicts: ['resume'] },

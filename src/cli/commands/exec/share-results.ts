@@ -4,20 +4,28 @@ import { SHARE_RESULTS_MAX } from '../../../core/cell/spec/limits.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { placeholderVariables } from '../../../core/lib/paths/exec-item.ts';
 import { usageError } from '../../../errors.ts';
-import type { Mention } from './command/findings.ts';
-import { readCommand } from './command/read-command.ts';
+import type { InvocationSpec } from '../../../records/invocation.ts';
+import type { Call, Mention } from './command/findings.ts';
+import { readCommand, type TypedCommand } from './command/read-command.ts';
 import { hasPlaceholder } from './inputs/placeholders.ts';
-import type { Invocation } from './invocation.ts';
+import { scriptPosition, type Invocation } from './invocation.ts';
 
 /** These placeholders are paths on the share. */
 const STARTS_AT_ITEM = /^\{(?:\.|\/\/)?\}/;
 
+/** Matches a script in which a number may not identify a parameter, or which passes on all of them. */
+const RENUMBERS = /\$\{?[@*!]|\$\{\d+[^\d}]|\b(?:shift|set|for|eval)\b|\(\)/;
+
 type ShareCommand = Pick<Invocation, 'words' | 'isShell' | 'env'>;
+
+type Marker = NonNullable<NonNullable<InvocationSpec['shareResults']>['markers']>[number];
 
 export interface ResultPaths {
   /** The paths that a node renames before an item runs again. */
   readonly paths: readonly string[];
-  /** The paths that are left alone only because an option says that they hold state. */
+  /** The markers that the command tests. A node decides about them and their results. */
+  readonly markers: readonly Marker[];
+  /** The paths that are left alone because an option says that the command keeps state. */
   readonly states: readonly string[];
 }
 
@@ -27,14 +35,34 @@ export interface ResultPaths {
  * @param kept The values of `--keep-file`.
  */
 export function shareResultsOf(command: ShareCommand, kept: readonly string[] = []): ResultPaths {
-  const files = filesOf(command).filter(
-    (mentions) => !isMarker(mentions) && !kept.some((text) => isNamedBy(text, mentions)),
-  );
-  const results = files.filter((mentions) => !isState(mentions));
+  const all = mentionsOnShares(command);
+  const isKept = (mentions: readonly Mention[]): boolean =>
+    kept.some((text) => isNamedBy(text, mentions));
+  const files = filesOf(all);
+  // A checkpoint says how far its results have got, so they stay together.
+  const hasState = files.some(isState);
+  const staysWithState = (mentions: readonly Mention[]): boolean =>
+    isState(mentions) || (hasState && isContinued(mentions));
+  const written = files.filter((mentions) => !isMarker(mentions) && !isKept(mentions));
+  const results = written.filter((mentions) => !staysWithState(mentions));
+  const steps = files
+    .filter((mentions) => isMarker(mentions) && mentions.some(isTest))
+    .map((marker) => ({ marker, guarded: results.filter((one) => isGuarded(all, one, marker)) }));
+  const paths = results.filter((one) => steps.every(({ guarded }) => !guarded.includes(one)));
   return {
-    paths: results.map(pathOf).slice(0, SHARE_RESULTS_MAX),
-    states: files.filter(isState).map(pathOf),
+    paths: pathsOf(paths),
+    markers: steps
+      .filter(({ marker }) => !isKept(marker))
+      .map(({ marker, guarded }) => ({ path: marker[0]!.path, results: pathsOf(guarded) }))
+      .slice(0, SHARE_RESULTS_MAX),
+    states: pathsOf(written.filter(staysWithState)),
   };
+}
+
+/** Returns those of `paths` that the command tests. Such a file may be a marker after all. */
+export function testedAmong(command: ShareCommand, paths: readonly string[]): string[] {
+  const tested = filesOf(mentionsOnShares(command)).filter((mentions) => mentions.some(isTest));
+  return pathsOf(tested).filter((path) => paths.includes(path));
 }
 
 /**
@@ -43,10 +71,11 @@ export function shareResultsOf(command: ShareCommand, kept: readonly string[] = 
  */
 export function checkKeptFiles(command: ShareCommand, kept: readonly string[] = []): void {
   if (kept.length === 0) return;
-  const files = filesOf(command);
+  const files = filesOf(mentionsOnShares(command));
   const unknown = kept.find((text) => !files.some((mentions) => isNamedBy(text, mentions)));
   if (unknown === undefined) return;
-  const { paths } = shareResultsOf(command);
+  const { paths: always, markers } = shareResultsOf(command);
+  const paths = [...always, ...markers.flatMap(({ path, results }) => [path, ...results])];
   throw usageError(
     `--keep-file ${unknown} is not a path on a share that the command names with a placeholder`,
     paths.length === 0
@@ -55,14 +84,53 @@ export function checkKeptFiles(command: ShareCommand, kept: readonly string[] = 
   );
 }
 
-/** Returns the mentions of each file, in the order of the command. */
-function filesOf(command: ShareCommand): Mention[][] {
+/** Returns the mentions of paths that may be on a share, in the order of the command. */
+function mentionsOnShares(command: ShareCommand): Mention[] {
   const ofItem = Object.entries(placeholderVariables).map(([text, name]) => [name, text] as const);
-  const { paths } = readCommand(command, new Map([...ofItem, ...command.env]));
-  const onShare = paths
+  const parameters = parametersOf(command);
+  const mentions = mentionsOf(command, new Map([...ofItem, ...command.env, ...parameters]));
+  const inScript = new Set(mentions.flatMap(({ word, path }) => (word.inScript ? path : [])));
+  // The script says what happens to its parameters.
+  return mentions
+    .filter(({ word, path }) => word.inScript || parameters.length === 0 || !inScript.has(path))
     .filter(({ path }) => path !== '{}' && hasPlaceholder(path))
     .filter(({ path }) => STARTS_AT_ITEM.test(path) || posix.isAbsolute(path) || isSharePath(path));
-  return [...Map.groupBy(onShare, ({ path }) => normalized(path)).values()];
+}
+
+/** Returns `$0`, `$1` and so on of `sh -c SCRIPT ARGUMENTS`, if the script names each by its number. */
+function parametersOf({ words, isShell }: TypedCommand): (readonly [string, string])[] {
+  const at = isShell ? -1 : scriptPosition(words);
+  if (at === -1 || RENUMBERS.test(words[at] ?? '')) return [];
+  return words.slice(at + 1).map((word, number) => [String(number), word]);
+}
+
+/** Returns the mentions of each file. */
+function filesOf(mentions: readonly Mention[]): Mention[][] {
+  return [...Map.groupBy(mentions, ({ path }) => normalized(path)).values()];
+}
+
+/**
+ * A script inside the command, as in `flock LOCK -c SCRIPT`, is one word in which paths are guessed.
+ * Reading it as a script tells what it does with each of them.
+ */
+function mentionsOf(command: TypedCommand, values: ReadonlyMap<string, string>): Mention[] {
+  const { paths, calls } = readCommand(command, values);
+  const inScripts = new Map(
+    calls
+      .flatMap(scriptOf)
+      .map((script) => [script, mentionsOf({ words: [script], isShell: true }, values)]),
+  );
+  return paths.flatMap((mention) => {
+    const inner = inScripts.get(mention.word.text) ?? [];
+    const same = inner.filter(({ path }) => normalized(path) === normalized(mention.path));
+    return same.length > 0 ? same : mention;
+  });
+}
+
+function scriptOf({ program, args }: Call): string[] {
+  const words = [program, ...args];
+  const at = program === 'flock' ? words.indexOf('-c') + 1 : scriptPosition(words);
+  return at > 0 ? words.slice(at, at + 1) : [];
 }
 
 /** Gives one spelling to paths such as `{.}.log` and `{//}/./{/.}.log`. */
@@ -70,8 +138,8 @@ function normalized(path: string): string {
   return path.replaceAll(/\/(?:\.\/)+/g, '/').replace(/^\{\/\/\}\/\{\/(\.?)\}/, '{$1}');
 }
 
-function pathOf([first]: readonly Mention[]): string {
-  return first!.path;
+function pathsOf(files: readonly (readonly Mention[])[]): string[] {
+  return files.slice(0, SHARE_RESULTS_MAX).map(([first]) => first!.path);
 }
 
 function isNamedBy(text: string, mentions: readonly Mention[]): boolean {
@@ -82,14 +150,40 @@ function isNamedBy(text: string, mentions: readonly Mention[]): boolean {
 
 /** A file that is only tested is no marker: `flac {}` writes `{.}.flac` without naming it. */
 function isMarker(mentions: readonly Mention[]): boolean {
-  const untested = mentions.filter(({ purpose }) => purpose !== 'test');
-  return untested.length > 0 && untested.every(({ purpose }) => purpose === 'marker');
+  const writers = mentions.filter(({ purpose, use }) => purpose !== 'test' && use !== 'remove');
+  return writers.length > 0 && writers.every(({ purpose }) => purpose === 'marker');
+}
+
+function isTest({ purpose }: Mention): boolean {
+  return purpose === 'test';
+}
+
+function firstWriterOf(mentions: readonly Mention[]): Mention | undefined {
+  return mentions.find(
+    ({ purpose, use }) =>
+      purpose === 'state' ||
+      (purpose !== 'test' && purpose !== 'marker' && use !== 'read' && use !== 'remove'),
+  );
 }
 
 /** A file that an earlier program may write is its result, as in `encode OUT && put --resume OUT`. */
 function isState(mentions: readonly Mention[]): boolean {
-  const firstWriter = mentions.find(({ purpose, use }) =>
-    purpose === undefined ? use !== 'read' && use !== 'remove' : purpose === 'state',
-  );
-  return firstWriter?.purpose === 'state';
+  return firstWriterOf(mentions)?.purpose === 'state';
+}
+
+/** A command that tests a file takes it for finished, and does not continue it. */
+function isContinued(mentions: readonly Mention[]): boolean {
+  return firstWriterOf(mentions)?.purpose === 'continued' && !mentions.some(isTest);
+}
+
+/** Whether a file is first written between the test of a marker and its touch. */
+function isGuarded(
+  all: readonly Mention[],
+  file: readonly Mention[],
+  marker: readonly Mention[],
+): boolean {
+  const positionOf = (mention: Mention | undefined): number => all.indexOf(mention!);
+  const at = positionOf(firstWriterOf(file));
+  const touch = marker.findLast(({ purpose }) => purpose === 'marker');
+  return positionOf(marker.find(isTest)) < at && at < positionOf(touch);
 }

@@ -1,6 +1,7 @@
 /** Adapts the run of `skein exec` to the nodes of its cluster, and submits it. */
 import { supports } from '../../../core/cell/spec/level.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { isSkeinError } from '../../../errors.ts';
 import { postRun } from '../../../client/submission/post-run.ts';
 import { withReaderNode } from '../../client/submission/reader-node.ts';
@@ -10,7 +11,7 @@ import { withInvocations } from './invocation.ts';
 import { withRequiredPrograms } from './programs.ts';
 import { choosePlatform, onPlatformOf, sentPrograms } from './sent-programs.ts';
 import type { Job, Session } from './session.ts';
-import { shareResultsOf } from './share-results.ts';
+import { shareResultsOf, testedAmong } from './share-results.ts';
 import { sendsFiles, withUmask } from './umask.ts';
 
 const UNGUARDED =
@@ -31,20 +32,36 @@ export async function adaptToNodes(
 ): Promise<Submission> {
   const { flags, invocation, plan } = job;
   const isOnShare = plan.local.items?.some((item) => item.isOnShare) === true;
-  const { paths = [], states = [] } = isOnShare ? shareResultsOf(invocation, flags.keepFile) : {};
+  const {
+    paths = [],
+    markers = [],
+    states = [],
+  } = isOnShare ? shareResultsOf(invocation, flags.keepFile) : {};
   if (!isOnShare && flags.keepFile !== undefined) say(io, NOTHING_TO_KEEP);
-  for (const path of states)
+  if (states.length > 0)
     say(
       io,
-      `note: ${path} seems to hold the command's state, so it is left in place when an item runs again, even if it is half written`,
+      `note: the command seems to keep its own state, so Skein leaves ${states.join(' and ')} in place when an item runs again, even if half written`,
     );
-  const needsNodes = sendsFiles(job) || paths.length > 0;
+  for (const path of paths.length > 0 ? testedAmong(invocation, paths) : [])
+    say(
+      io,
+      `note: ${path} may be half written after a failure, so it is renamed before its item runs again; if it only records that a step is done, add --keep-file ${shellQuote(path)}`,
+    );
+  const hasResults = paths.length > 0 || markers.length > 0;
+  const needsNodes = sendsFiles(job) || hasResults;
   const nodes = needsNodes ? (await client.call('GET /api/v1/nodes')).nodes : [];
 
   let spec = withUmask(job, compiled, nodes);
-  if (paths.length > 0) {
-    spec = withInvocations(spec, { shareResults: { batch: batch.journal!.id, paths } });
-    if (nodes.some(({ level }) => level !== undefined && !supports(level, 'shareResults')))
+  if (hasResults) {
+    const shareResults = {
+      batch: batch.journal!.id,
+      paths,
+      ...(markers.length > 0 && { markers }),
+    };
+    spec = withInvocations(spec, { shareResults });
+    const feature = markers.length > 0 ? 'shareMarkers' : 'shareResults';
+    if (nodes.some(({ level }) => level !== undefined && !supports(level, feature)))
       say(io, UNGUARDED);
   }
   const programs = sentPrograms(io.cwd, job);

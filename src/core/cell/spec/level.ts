@@ -160,6 +160,7 @@
  *    - The `failures` of an assignment's dependencies may be longer than a name.
  *    - A held run does not restart an effectful module after its duplicate has failed.
  * 10: Version 0.7.0.
+ *    - The `shareResults` of an `invocation` have `markers`.
  */
 export const LEVEL = 10;
 
@@ -416,6 +417,9 @@ export const featureLevels = {
   longFailures: 9,
   /** A run whose effectful module was stopped for a duplicate ends if that duplicate fails. */
   stoppedEffects: 9,
+
+  /** A marker of `skein exec` tells which results on a share are finished. */
+  shareMarkers: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

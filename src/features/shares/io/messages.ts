@@ -5,10 +5,10 @@ import type {
   ShareProblem,
   ShareQuery,
 } from '../../../pipeline/files/params/param-files.ts';
-import type { SharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type {
   BegunResult,
   EndedResult,
+  ResultPath,
   ResultWriter,
   StampRequest,
   Stamps,
@@ -18,7 +18,7 @@ export type ReaderRequest =
   | { readonly type: 'check' }
   | { readonly type: 'list'; readonly queries: readonly ShareQuery[] }
   | { readonly type: 'stamp'; readonly requests: readonly StampRequest[] }
-  | { readonly type: 'begin'; readonly paths: readonly SharePath[]; readonly writer: ResultWriter }
+  | { readonly type: 'begin'; readonly paths: readonly ResultPath[]; readonly writer: ResultWriter }
   | {
       readonly type: 'end';
       readonly begun: readonly BegunResult[];

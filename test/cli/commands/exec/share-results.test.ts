@@ -1,7 +1,11 @@
 /** Which paths of a command may be half-written results on a share. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkKeptFiles, shareResultsOf } from '../../../../src/cli/commands/exec/share-results.ts';
+import {
+  checkKeptFiles,
+  shareResultsOf,
+  testedAmong,
+} from '../../../../src/cli/commands/exec/share-results.ts';
 
 test('lists the paths on a share that a command names through its item', () => {
   const cases: readonly (readonly [script: string, path: string | undefined])[] = [
@@ -32,12 +36,51 @@ test('leaves a file that the command touches or locks, and otherwise only tests'
     'test -e {.}.sent || { send {} && touch {.}.sent; }',
     'if [ ! -f "{.}.sent" ]; then send {}; /usr/bin/touch {//}/{/.}.sent; fi',
     'm={.}.sent; [[ $m -nt {} ]] || { send {} && touch "$m"; }',
+    'if [[ -f {} && ! -f {.}.sent ]]; then send {} && touch {.}.sent; fi',
+    '[[ ! -s {} || -e {.}.sent ]] || { send {} && : > {.}.sent; }',
+    'test -e {.}.sent || { send {} && touch {.}.sent; }; work {} && rm -f {.}.sent',
+    "flock {.}.lock -c 'test -e {.}.sent || { send {} && touch {.}.sent; }'",
+    "flock {.}.lock sh -c 'test -e {.}.sent || { send {} && touch {.}.sent; }'",
     'flock -w 5 {.}.lock send {}',
     'flock {.}.lock -c true',
     'exec 9>{.}.lock; flock -n 9 && send {}',
     '(flock -w 5 200; send {}) 200>> {.}.lock',
-  ])
-    assert.deepEqual(shareResultsOf(scriptOf(script)), { paths: [], states: [] }, script);
+  ]) {
+    const markers = script.includes('.sent') ? [{ path: '{.}.sent', results: [] }] : [];
+    assert.deepEqual(shareResultsOf(scriptOf(script)), { paths: [], markers, states: [] }, script);
+  }
+});
+
+test('follows the parameters of `sh -c`, unless the script may pass them on', () => {
+  const resultsOf = (script: string) =>
+    shareResultsOf({
+      words: ['sh', '-c', script, '_', '{}', '{.}.x'],
+      isShell: false,
+      env: new Map(),
+    });
+  const marking = '[ -e "$2" ] || { send "$1" && touch "$2"; }';
+  assert.deepEqual(resultsOf(marking), {
+    paths: [],
+    markers: [{ path: '{.}.x', results: [] }],
+    states: [],
+  });
+  for (const script of ['work "$1" "$2"; touch "$2"', 'work "$@"; touch "$2"', 'work "$1"'])
+    assert.deepEqual(resultsOf(script).paths, ['{.}.x'], script);
+});
+
+test('names the renamed files that the command tests, since they may be markers', () => {
+  const command = scriptOf('test -e {.}.sent || { send {} {.}.log && date > {.}.sent; }');
+  assert.deepEqual(testedAmong(command, shareResultsOf(command).paths), ['{.}.sent']);
+});
+
+test('pairs a marker with the results that are written between its test and its touch', () => {
+  const command = scriptOf(
+    'scan {} {.}.a; test -e {.}.done || { encode {.}.a {.}.b && touch {.}.done; }; pack {.}.b {.}.c',
+  );
+  const paths = ['{.}.a', '{.}.c'];
+  const markers = [{ path: '{.}.done', results: ['{.}.b'] }];
+  assert.deepEqual(shareResultsOf(command), { paths, markers, states: [] });
+  assert.deepEqual(shareResultsOf(command, ['{.}.done']), { paths, markers: [], states: [] });
 });
 
 test('lists a file that may be half written, even if it is also tested, touched or resumed', () => {
@@ -51,6 +94,13 @@ test('lists a file that may be half written, even if it is also tested, touched 
     'test -e {.}.out || ./touch {.}.out',
     'flock {.}.lock ffmpeg -n -i {} {.}.out',
     'flock {.}.out ffmpeg -n -i {} {.}.out',
+    "flock {.}.lock -c 'ffmpeg -n -i {} {.}.out && touch {.}.out'",
+    "sh -c 'test -e {.}.out || flac {}' && rm {}",
+    "work {} > {.}.out; sh -c 'touch {.}.out'",
+    '[[ -s {} && $(work {} {.}.out) = ok ]] && touch {.}.out',
+    '[[ -s {} ]] && work {} {.}.out && touch {.}.out',
+    'work --fast true > {.}.out',
+    'test -e {.}.out || flac {} || rm -f {.}.out',
     'time -o {.}.out work {}',
     'exec 9>{.}.out; flock 9; work {} >&9',
     'exec 8>{.}.out 9>{.}.lock; flock 9; work {}',
@@ -59,27 +109,41 @@ test('lists a file that may be half written, even if it is also tested, touched 
     'work --statement {.}.out',
     'work --state=new {.}.out',
   ])
-    assert.deepEqual(shareResultsOf(scriptOf(script)), { paths: ['{.}.out'], states: [] }, script);
+    assert.deepEqual(
+      shareResultsOf(scriptOf(script)),
+      { paths: ['{.}.out'], markers: [], states: [] },
+      script,
+    );
 });
 
 test('leaves and reports the value of an option that names state', () => {
   for (const script of [
-    'train --checkpoint {.}.ckpt {} {.}.out',
-    'train --state-file={.}.ckpt -o {.}.out',
+    'test -e {.}.out || train --checkpoint {.}.ckpt {} {.}.out',
+    'train --state-file={.}.ckpt && ffmpeg -n -i {} {.}.out',
     'train --save {.}.ckpt --resume {.}.ckpt > {.}.out',
     'test -e {.}.ckpt && train --resume_from_checkpoint {.}.ckpt; export-model {.}.ckpt {.}.out',
   ]) {
-    const expected = { paths: ['{.}.out'], states: ['{.}.ckpt'] };
+    const expected = { paths: ['{.}.out'], markers: [], states: ['{.}.ckpt'] };
+    assert.deepEqual(shareResultsOf(scriptOf(script)), expected, script);
+  }
+});
+
+test('leaves the results that a program may continue from its checkpoint', () => {
+  for (const script of [
+    'embed {} --checkpoint {.}.ckpt --out {.}.out',
+    'embed {} --checkpoint {.}.ckpt >> {.}.out',
+  ]) {
+    const expected = { paths: [], markers: [], states: ['{.}.ckpt', '{.}.out'] };
     assert.deepEqual(shareResultsOf(scriptOf(script)), expected, script);
   }
 });
 
 test('leaves the files of --keep-file, and refuses one that the command does not name', () => {
-  const command = scriptOf('work --state {.}.db {.}.out && cd {//} && date >> {/.}.log');
+  const command = scriptOf('work --state {.}.db > {.}.out && cd {//} && date >> {/.}.log');
   for (const log of ['{.}.log', '{/.}.log', '{//}/{/.}.log']) {
     const kept = [log, '{.}.db'];
     checkKeptFiles(command, kept);
-    const expected = { paths: ['{.}.out', '{//}'], states: [] };
+    const expected = { paths: ['{.}.out', '{//}'], markers: [], states: [] };
     assert.deepEqual(shareResultsOf(command, kept), expected, log);
   }
   assert.throws(() => checkKeptFiles(scriptOf('work {} >> {.}.log'), ['a.log']), {

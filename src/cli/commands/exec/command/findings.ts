@@ -13,8 +13,9 @@ export type Certainty = 'certain' | 'guessed';
  * - `test`: the command only asks about the file.
  * - `marker`: it touches or locks the file, and writes no content.
  * - `state`: the file is the value of an option such as `--checkpoint`.
+ * - `continued`: a program with such an option may continue the file where its state says.
  */
-export type PathPurpose = 'test' | 'marker' | 'state';
+export type PathPurpose = 'test' | 'marker' | 'state' | 'continued';
 
 /** One word of a command. */
 export interface Word {

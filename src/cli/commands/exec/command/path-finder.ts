@@ -6,7 +6,7 @@ import { hasWildcard } from '../inputs/path-search.ts';
 import { hasPlaceholder } from '../inputs/placeholders.ts';
 import { fileArguments } from './file-arguments.ts';
 import { certainIf, isCertain, type Call, type Mention, type Word } from './findings.ts';
-import { opensLock, purposeOfArgument } from './path-purposes.ts';
+import { purposeInScript, purposeOfArgument } from './path-purposes.ts';
 import { comparedCopies, readsWorkingDirectory, useOfArgument, type PathUse } from './path-uses.ts';
 
 const VARIABLE = /\$(?:(\w+)|\{(\w+)(?::?[?-][^{}]*)?\})/g;
@@ -93,12 +93,11 @@ export class PathFinder {
     this.#add(word, { program: '', use: REDIRECTIONS[operator]!, isFile });
   }
 
-  /** Finds the redirections that open a lock. Their `flock` may come later, so this is called last. */
-  markLocks(calls: readonly Call[]): void {
+  /** Finds the purposes that depend on the rest of the script, so this is called last. */
+  markPurposes(calls: readonly Call[]): void {
     for (const [at, mention] of this.found.entries()) {
-      const start = mention.word.inScript?.start;
-      if (mention.program === '' && start !== undefined && opensLock(this.#script, start, calls))
-        this.found[at] = { ...mention, purpose: 'marker' };
+      const purpose = purposeInScript(this.#script, mention, calls);
+      if (purpose !== undefined) this.found[at] = { ...mention, purpose };
     }
   }
 

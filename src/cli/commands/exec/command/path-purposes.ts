@@ -1,10 +1,14 @@
 /** Recognises the paths in which a command keeps track of its own progress. */
-import type { Call, PathPurpose } from './findings.ts';
+import type { Call, Mention, PathPurpose } from './findings.ts';
 
 const STATE_OPTION =
   /^--?(?:checkpoint|ckpt|resume|state)(?:[-_]?(?:file|path|dir|from(?:[-_]checkpoint)?))?$/;
 /** With one of these, `touch` dates a file that something else has written, as in `touch -r {} OUT`. */
 const DATING_OPTION = /^-(?:[a-z]*[cdrt]|-(?:date|no-create|reference))/;
+/** Matches a script up to an operand of `[[ … ]]`, unless that is inside a command substitution. */
+const IN_CONDITION = /(?:^|[\s;&|(])\[\[\s(?:(?!\]\]|\$\(|`)[^])*$/;
+/** Matches a script up to the file of `: > FILE`, which creates it as `touch` does. */
+const EMPTY_OUTPUT = /(?:^|[;&|(\n]|\{\s|\b(?:then|else|do)\s)\s*(?::|true)\s*>>?\s*$/;
 const FLOCK_VALUE_OPTION = /^(?:-[a-z]*[Ew]|--(?:conflict-exit-code|timeout|wait))$/;
 
 /** @param program It is '' unless it is the standard program of that name. */
@@ -18,7 +22,9 @@ export function purposeOfArgument(
   if (program === 'flock' && position === lockPosition(args)) return 'marker';
   // The program may get the same file twice, as in `--out model.pt --resume model.pt`.
   const value = args[position]!.replace(/^[\w-]+=/, '');
-  return stateValues(args).includes(value) ? 'state' : undefined;
+  const states = stateValues(args);
+  if (states.length === 0) return undefined;
+  return states.includes(value) ? 'state' : 'continued';
 }
 
 /** Returns the position of the file or descriptor among the arguments of `flock`. */
@@ -28,9 +34,27 @@ export function lockPosition(args: readonly string[]): number {
   );
 }
 
-/** Whether the redirection whose file begins at `start` only opens a lock, as in `flock 9 … 9>FILE`. */
-export function opensLock(script: string, start: number, calls: readonly Call[]): boolean {
-  const descriptor = /\b([3-9]|\d{2,})(?:>>?|<>?)\s*$/.exec(script.slice(0, start))?.[1];
+/** Returns the purpose that a path has because of the text around its command. */
+export function purposeInScript(
+  script: string,
+  { word, program }: Mention,
+  calls: readonly Call[],
+): PathPurpose | undefined {
+  if (word.inScript === undefined) return undefined;
+  const before = script.slice(0, word.inScript.start);
+  // `&&` and `||` divide a condition into what look like several commands.
+  if (IN_CONDITION.test(before)) return 'test';
+  if (program !== '') return undefined;
+  if (EMPTY_OUTPUT.test(before) || opensLock(script, before, calls)) return 'marker';
+  const isAppended = />>\s*$/.test(before);
+  return isAppended && calls.some(({ args }) => stateValues(args).length > 0)
+    ? 'continued'
+    : undefined;
+}
+
+/** Whether the redirection at the end of `before` only opens a lock, as in `flock 9 … 9>FILE`. */
+function opensLock(script: string, before: string, calls: readonly Call[]): boolean {
+  const descriptor = /\b([3-9]|\d{2,})(?:>>?|<>?)\s*$/.exec(before)?.[1];
   if (descriptor === undefined || script.includes(`>&${descriptor}`)) return false;
   return calls.some(
     ({ program, args }) => program === 'flock' && args[lockPosition(args)] === descriptor,

@@ -114,7 +114,7 @@ class Reader {
       if ('words' in step) this.readCommand(step.words.map(wordOf), true);
       else this.paths.redirection(wordOf(step), step.operator);
     }
-    this.paths.markLocks(this.calls);
+    this.paths.markPurposes(this.calls);
   }
 
   readCommand(words: readonly Word[], isInScript: boolean): void {

@@ -11,9 +11,9 @@ import type {
   BegunResult,
   EndedResult,
   ResultFinding,
+  ResultPath,
   ResultWriter,
 } from '../../../../ports/shares.ts';
-import type { SharePath } from '../../../../core/cell/spec/shares/share-path.ts';
 import { isRecord } from '../../../../records/json.ts';
 import type { ShareView } from './share-view.ts';
 
@@ -37,11 +37,24 @@ function ownerOf(mark: Mark | undefined, { batch, item }: ResultWriter): Owner {
   return mark.item === item ? 'item' : 'batch';
 }
 
-/** Prepares a path for a command that is about to start. */
-export function beginResult(view: ShareView, path: SharePath, writer: ResultWriter): BegunResult {
+/** Prepares a path for a command that is about to start. Markers must come before their results. */
+export function beginResult(view: ShareView, path: ResultPath, writer: ResultWriter): BegunResult {
   const file = new MarkedFile(view, path.path);
-  const finding = prepare(file, writer);
+  const finding = isKnownWhole(view, file, path)
+    ? ({ type: 'clear' } as const)
+    : prepare(file, writer);
   return { path, finding, version: file.version() };
+}
+
+/** Whether the file exists, and the command's own markers show that it is not half written. */
+function isKnownWhole(view: ShareView, file: MarkedFile, path: ResultPath): boolean {
+  const { isMarker = false, finishedBy = [] } = path;
+  const there = isMarker || finishedBy.length > 0 ? file.stats() : undefined;
+  if (there === undefined) return false;
+  if (isMarker) return there.size === 0 || !there.isFile();
+  return finishedBy
+    .map((where) => new MarkedFile(view, where))
+    .some((marker) => marker.stats() !== undefined && marker.readMark() !== undefined);
 }
 
 function prepare(file: MarkedFile, writer: ResultWriter): ResultFinding {
