@@ -4,6 +4,9 @@ import type { ModuleSpec } from './types.ts';
 /** A module that `uses` this name runs a task. A generated entry exports it, not the user's file. */
 export const TASK_EXPORT = 'runSkeinTask';
 
+/** The environment variable with the name of the task that a module runs. */
+export const TASK_VARIABLE = '_SKEIN_TASK';
+
 /** The environment variable with the names of errors in a task's `retry.never`, joined by commas. */
 export const FINAL_ERRORS_VARIABLE = '_SKEIN_FINAL_ERRORS';
 

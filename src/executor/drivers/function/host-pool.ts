@@ -195,6 +195,7 @@ export class HostPool implements JobQueue {
   #mayRun(host: PooledHost, job: CallJob): boolean {
     const { task } = job.head;
     return (
+      !host.isRetired &&
       host.isLoadedFor(job) &&
       (task === undefined || this.#failing.mayJoin(job.poolKey, task, host.tasks))
     );

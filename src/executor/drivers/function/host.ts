@@ -40,7 +40,7 @@ import { OwnFiles } from './own-files.ts';
 import { callOrigins, failsCall, unhandledWarning } from './unhandled.ts';
 import type { CallOrigin, UnhandledKind } from './unhandled.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
-import { watchEnvironment } from './watched-environment.ts';
+import { WatchedEnvironment } from './watched-environment.ts';
 import { TASK_HOST, type ChildJobReply, type TaskHost } from '../../../ports/task-host.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
@@ -180,6 +180,7 @@ let loadError: unknown;
 let ownFiles: OwnFiles | undefined;
 let byImports: readonly string[] = [];
 let loading: Promise<string> | undefined;
+let environment: WatchedEnvironment | undefined;
 /** The working directory and the umask after loading. Each call starts with them. */
 let loadedState: { readonly directory: string; readonly umask: number } | undefined;
 
@@ -191,7 +192,10 @@ async function loadFor(
 ): Promise<string> {
   for (const name of processVariables?.names ?? []) process.env[name] = env[name];
   const perCall = processVariables?.perCall;
-  const stopWatching = perCall && watchEnvironment(Object.keys(perCall));
+  if (perCall !== undefined)
+    environment = new WatchedEnvironment(Object.keys(perCall), (digests) =>
+      send(lineText('loaded', current?.id ?? id, '{}', JSON.stringify(digests))),
+    );
   try {
     await load(process.argv[2] ?? '', process.argv[3]);
     return '';
@@ -199,10 +203,10 @@ async function loadFor(
     loadError = error;
     return thrownMessage(error, codeFolder) + packageAdvice(error, codeFolder, true);
   } finally {
-    if (stopWatching !== undefined) {
+    if (environment !== undefined) {
       // Node.js announces a worker thread only after the pending promise callbacks have run.
       await turn();
-      send(lineText('loaded', id, '{}', JSON.stringify(stopWatching())));
+      environment.loaded();
     }
   }
 }
@@ -473,7 +477,8 @@ function lastChangeIn(folder: string): number {
 function applyEnv(env: Readonly<Record<string, string>>): () => void {
   const names = Object.keys(env);
   if (names.length === 0) return () => {};
-  const before = names.map((name) => process.env[name]);
+  const unwatched = environment?.unwatched() ?? process.env;
+  const before = names.map((name) => unwatched[name]);
   Object.assign(process.env, env);
   return () =>
     names.forEach((name, index) => {

@@ -14,7 +14,7 @@
  * `children` if the call has had a child process. Either may have made the function return early.
  * `unwatched` precedes `end` too, and names a stop signal that native code may have handled unnoticed.
  * The supervisor forwards a `request` to the node, whose `reply` repeats its head.
- * `loaded` lists those of `ProcessVariables.perCall` that the bundle has read while it loaded.
+ * `loaded` has the digests of those of `ProcessVariables.perCall` that loading has read so far.
  */
 import type { JobHead } from '../../shared/messages.ts';
 

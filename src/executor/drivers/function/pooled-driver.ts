@@ -23,11 +23,8 @@ import { givenIdentity } from '../../shared/environment.ts';
 import { cachedCallOf, variantOf } from './variants.ts';
 import { typedContext } from './typed-context.ts';
 import { stringify } from '../../../core/lib/values/output-values.ts';
-import { isTaskModule } from '../../../core/cell/spec/task-modules.ts';
+import { isTaskModule, TASK_VARIABLE } from '../../../core/cell/spec/task-modules.ts';
 import { childJobHandler } from './child-job-handler.ts';
-
-/** The variable in which `skein/tasks` names the task of a module. */
-const TASK_VARIABLE = '_SKEIN_TASK';
 
 type FunctionType = 'bundle' | 'python';
 

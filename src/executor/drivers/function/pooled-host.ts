@@ -8,6 +8,7 @@ import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { isDeepStrictEqual } from 'node:util';
 import { tryOr, type ErrorCode } from '../../../errors.ts';
+import { isRecord } from '../../../records/json.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import type { Language } from './language.ts';
 import type { CallHead } from './messages.ts';
@@ -107,12 +108,14 @@ export class PooledHost implements JobHost {
   /** The key of the shared values that the process has. */
   #needsKey: string | undefined;
   /**
-   * The first call's `ProcessVariables.perCall`. Once the bundle has loaded, only those that it has
-   * read remain.
+   * The first call's `ProcessVariables.perCall`. Once the bundle has loaded, these are the values that
+   * it has read outside its functions.
    */
-  #loadedValues: (readonly [name: string, digest: string])[] = [];
+  #loadedValues: (readonly [name: string, digest: unknown])[] = [];
   /** The tasks that have run in this process. */
   readonly tasks = new Set<string>();
+  /** Whether the process gets no more jobs. It ends as any idle one, so background work can finish. */
+  isRetired = false;
   /** The devices that the process was given, as `gpuKeysOf` names them. */
   gpus: readonly string[] = [];
   executions = 0;
@@ -363,8 +366,7 @@ export class PooledHost implements JobHost {
   /** Handles a `loaded` message. User code may have written it, so it can contain anything. */
   #onLoaded(json: string): void {
     const read = tryOr((): unknown => JSON.parse(json), undefined);
-    if (Array.isArray(read))
-      this.#loadedValues = this.#loadedValues.filter(([name]) => read.includes(name));
+    if (isRecord(read)) this.#loadedValues = Object.entries(read);
   }
 
   /** Logs an `unhandled` message. User code may have written it, so it can contain anything. */
@@ -446,7 +448,7 @@ export class PooledHost implements JobHost {
     if (task !== undefined && job.hasFailed(line.head)) {
       this.#events.taskFailed(task.name);
       // Another task may have caused the failure. See failing-tasks.ts.
-      if (this.tasks.size > 1) this.#spent = true;
+      if (this.tasks.size > 1) this.isRetired = true;
     }
     const hasInstalled = this.#overlay !== undefined && isOverlayChanged(this.#overlay);
     if (this.#spent || !job.isPooled || hasInstalled) {

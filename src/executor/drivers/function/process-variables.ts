@@ -14,6 +14,8 @@ import type { CallHead } from './messages.ts';
 /** The variables with this prefix tell a bundle which task to call, and how. */
 const TASK_PREFIX = '_SKEIN_';
 const READS_SECRET = /\bsecrets[.[]/;
+/** Matches an expression that only inserts the item, a field of it or another variable. */
+const INSERTION = /\$\{\{\s*(?:toJSON\(\s*)?(?:item|env)(?:\.[\w-]+)*\s*\)?\s*\}\}/gi;
 /** Node.js reads these variables in native code, where no read can be observed. */
 const READ_NATIVELY =
   /^(?:TZ|LANG|HOME|USERPROFILE|PATH|TMPDIR|TMP|TEMP|(?:LC|NODE|UV|SSL|OPENSSL)_\w+)$/i;
@@ -53,6 +55,9 @@ interface Sources {
   readonly others: () => unknown[];
 }
 
+/** Calls share a process only if they agree on the whole value. */
+const SEPARATING: Sources = { isPerCall: false, others: () => [] };
+
 function sourcesOf(name: string, { execution, expressionContext }: Task): Sources {
   const { spec, env } = execution;
   const templates: string[] = [];
@@ -62,12 +67,13 @@ function sourcesOf(name: string, { execution, expressionContext }: Task): Source
     const template = spec.env[variable] ?? env[variable];
     // The value is a secret, or comes from a variable that this scan cannot identify.
     if (typeof template !== 'string' || spec.variableSecrets?.includes(variable) === true)
-      return { isPerCall: false, others: () => [] };
+      return SEPARATING;
     templates.push(template);
     for (const reference of referencesIn(template))
       if (reference.name === 'env') variables.add(reference.property ?? '');
       else references.push(reference);
   }
+  if (mayChooseByItem(templates, references)) return SEPARATING;
   const isPerCall = (reference: Reference): boolean =>
     // Cached calls may differ in nothing but their item (`variants.ts`).
     reference.name === 'item' || (spec.cache !== true && identifiesRun(reference));
@@ -80,6 +86,18 @@ function sourcesOf(name: string, { execution, expressionContext }: Task): Source
         .map((reference) => valueOfReference(reference, expressionContext())),
     ],
   };
+}
+
+/**
+ * Whether the item may select a constant, a parameter or a secret, as in `params.databases[item]`,
+ * or the server that a secret is for. The values of a matrix are items too.
+ */
+function mayChooseByItem(templates: readonly string[], references: readonly Reference[]): boolean {
+  if (references.every(({ name }) => name !== 'item')) return false;
+  if (references.some(({ name }) => name === 'secrets')) return true;
+  return templates
+    .flatMap((template) => referencesIn(template.replaceAll(INSERTION, '')))
+    .some(({ name }) => name === 'item' || name === 'env');
 }
 
 function identifiesRun({ name, property }: Reference): boolean {

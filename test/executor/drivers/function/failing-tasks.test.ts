@@ -1,14 +1,15 @@
 /** What one task can do to the process that it shares with the other tasks of its file. */
 import assert from 'node:assert/strict';
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { Outcome } from '../../../../src/core/cell/spec/types.ts';
 import {
   FailingTasks,
   SEPARATION_MS,
 } from '../../../../src/executor/drivers/function/failing-tasks.ts';
-import { bench, temporaryFolder, type ExecutionOptions } from '../../harness.ts';
+import { bench, temporaryFolder, until, type ExecutionOptions } from '../../harness.ts';
 import { taskCall } from './task-calls.ts';
 
 const file = `
@@ -26,6 +27,10 @@ const file = `
     },
     other() {},
     broken() { throw new Error('always'); },
+    reportError({ params }) {
+      setTimeout(() => writeFileSync(params.file, ''), 200);
+      throw new Error('reported');
+    },
     move({ params }) { process.chdir(params.directory); process.umask(0o077); },
     place: () => [process.cwd(), process.umask()],
   };
@@ -47,6 +52,14 @@ test('tasks share a process until one fails in it [full]', async (t) => {
   assert.equal(shared[2]!.error?.code, 'MODULE_THREW');
   assert.notEqual(pidOf(await call('other')), pidOf(shared[0]!));
   assert.equal((await call('mail')).error, null);
+});
+
+test('a retired process finishes its background work [full]', async (t) => {
+  const call = caller(t);
+  const params = { file: join(temporaryFolder(t), 'report') };
+  await call('other');
+  assert.equal((await call('reportError', { params })).error?.code, 'MODULE_THREW');
+  assert.ok(await until(() => existsSync(params.file)));
 });
 
 test('a timeout retires a shared process [full]', async (t) => {

@@ -1,10 +1,13 @@
 /** Which differences in `env` give calls different processes. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { build } from 'esbuild';
 import type { RunId } from '../../../../src/core/lib/ids.ts';
 import { evaluateEnv } from '../../../../src/pipeline/expressions/expressions.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
-import { bench, bundled, type ExecutionOptions } from '../../harness.ts';
+import { bench, bundled, temporaryFolder, type ExecutionOptions } from '../../harness.ts';
 import { taskCall } from './task-calls.ts';
 
 const READS_IN_CALL = 'const tasks = { f: () => process.env.ID };';
@@ -45,6 +48,7 @@ test("the run's ID, a trigger's time and the item cost no process [full]", async
     [RUN_ID, ['r1', 'r2']],
     [{ ID: '${{ trigger.time }}' }, ['1970-01-01T00:00:01Z', '1970-01-01T00:00:02Z']],
     [{ ID: '${{ item }}' }, ['item1', 'item2']],
+    [{ ID: '${{ run.name }}/${{ toJSON(item) }}' }, ['f/"item1"', 'f/"item2"']],
     [{ ID: "${{ format('{0}/{1}', run.name, env.RUN) }}", RUN: '${{ run.id }}' }, ['f/r1', 'f/r2']],
   ];
   for (const [env, values] of cases)
@@ -77,6 +81,8 @@ const readsWhileLoading = {
   'from the entries': "const id = new Map(Object.entries(process.env)).get('ID');",
   'from a descriptor': "const id = Object.getOwnPropertyDescriptor(process.env, 'ID').value;",
   'from a clone': 'const id = structuredClone(process.env).ID;',
+  'in start-up work that nothing awaits':
+    'const id = new Promise((done) => setTimeout(done, 200)).then(() => process.env.ID);',
   'in a child process': `import { execFileSync } from 'node:child_process';
     const id = String(execFileSync(process.execPath, ['-p', 'process.env.ID'])).trim();`,
   'in an asynchronous child process': `import { execFile } from 'node:child_process';
@@ -92,6 +98,39 @@ for (const [how, code] of Object.entries(readsWhileLoading))
     const calls = twoCalls(`${code} const tasks = { f: () => id };`, RUN_ID);
     assert.deepEqual((await runner(t)(calls)).values, ['r1', 'r2']);
   });
+
+test('a value that a module reads when a call imports it is right for each call [full]', async (t) => {
+  const config = 'data:text/javascript,export const id = process.env.ID';
+  const source = `const tasks = { f: async () => (await import('${config}')).id };`;
+  assert.deepEqual((await runner(t)(twoCalls(source, RUN_ID))).values, ['r1', 'r2']);
+});
+
+test('a value that a bundled module reads when a call imports it is right for each call [full]', async (t) => {
+  const directory = temporaryFolder(t);
+  writeFileSync(join(directory, 'config.ts'), 'export const id = process.env.ID;');
+  const contents = "globalThis.read = async () => (await import('./config.ts')).id;";
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: directory },
+    bundle: true,
+    format: 'esm',
+    write: false,
+  });
+  const source = `${outputFiles[0]!.text} const tasks = { f: () => read() };`;
+  assert.deepEqual((await runner(t)(twoCalls(source, RUN_ID))).values, ['r1', 'r2']);
+});
+
+test('`process.env` can be cloned inside another value, and sent to a thread [full]', async (t) => {
+  const source = `import { Worker } from 'node:worker_threads';
+    const config = { env: process.env };
+    const code = "const threads = require('node:worker_threads'); threads.parentPort.postMessage(threads.workerData.env.ID)";
+    const inThread = () =>
+      new Promise((done) => new Worker(code, { eval: true, workerData: config }).on('message', done));
+    const tasks = { f: async () => structuredClone([config])[0].env.ID + (await inThread()) };`;
+  assert.deepEqual(await runner(t)(twoCalls(source, RUN_ID)), {
+    values: ['r1r1', 'r2r2'],
+    processes: 1,
+  });
+});
 
 test('loading an addon counts as reading every variable [full]', async (t) => {
   const source = `try { process.dlopen({}, 'absent.node'); } catch {} ${READS_IN_CALL}`;
@@ -134,6 +173,27 @@ test("constants, parameters and secrets separate processes, also beside the run'
     taskCall('const tasks = { f() {} };', 'f', { secrets: [{ name: 'DB', value }], spec }),
   );
   assert.equal((await run(withSecrets)).processes, 2);
+});
+
+test('what the item chooses separates processes, as does an item beside a secret [full]', async (t) => {
+  const run = runner(t);
+  const cases: Record<string, string>[] = [
+    { ID: "${{ item == 'item1' && 'east' || 'west' }}" },
+    { ID: '${{ params[item] }}' },
+    { ID: '${{ params[env.KEY] }}', KEY: '${{ item }}' },
+  ];
+  const params = { item1: 'east', item2: 'west' };
+  for (const env of cases) {
+    const calls = twoRuns().map((options) =>
+      taskCall(READS_ON_FIRST_USE, 'f', { ...options, params, spec: { env } }),
+    );
+    assert.deepEqual((await run(calls)).values, ['east', 'west'], env['ID']);
+  }
+  const secrets = [{ name: 'PASSWORD', value: 'open-sesame' }];
+  const spec = { env: { ID: 'postgres://app:${{ secrets.PASSWORD }}@${{ item }}/db' } };
+  const source = 'let url; const tasks = { f: () => (url ??= new URL(process.env.ID)).host };';
+  const calls = twoRuns().map((options) => taskCall(source, 'f', { ...options, secrets, spec }));
+  assert.deepEqual((await run(calls)).values, ['item1', 'item2']);
 });
 
 test("a cached call never gets another run's ID from its process [full]", async (t) => {
