@@ -90,7 +90,9 @@ function forgetDefinition(state: CellState, run: RunRecord): void {
   writable.spec = bareSpec(run.spec);
   writable.reason = '';
   writable.images = [];
-  for (const module of run.modules) editModule(state, module).note = '';
+  // The log of a failed attempt is no part of a result.
+  for (const module of run.modules)
+    Object.assign(editModule(state, module), { note: '', executions: [] });
 }
 
 /** Lists the fields to keep, so that a new field of a spec is not saved by accident. */
