@@ -88,6 +88,10 @@ class NotFoundError(ApiError):
     """The run, module or file does not exist."""
 
 
+class ProxyNotFoundError(ProxyFailedError, NotFoundError):
+    """A proxy keeps answering 404. Its node is down, or it replaces the node's own 404."""
+
+
 class UnauthorizedError(ApiError):
     """The token is missing or wrong, or its role is too low."""
 

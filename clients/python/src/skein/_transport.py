@@ -24,6 +24,7 @@ from ._endpoints import Connection, Connector, Endpoint, endpoints_of_nodes
 from ._errors import (
     ApiError,
     ProxyFailedError,
+    ProxyNotFoundError,
     SkeinError,
     UnreachableError,
     UntrustedError,
@@ -584,18 +585,20 @@ def _lasting_refusal(
 def _proxy_failure(
     failures: Mapping[Endpoint, Exception], request_key: str | None
 ) -> SkeinError | None:
-    """Returns the error for a proxy's own 5xx that has outlasted the retries, if there is one."""
+    """Returns the error for a proxy's own 404 or 5xx that has outlasted the retries, if there is one."""
     for error in failures.values():
-        status = error.status if isinstance(error, _ForeignResponse) else 0
-        if status >= 500 and status not in _GATEWAY_STATUSES:
-            return _proxy_error(status, failures, request_key)
+        if not isinstance(error, _ForeignResponse) or not error.is_outage:
+            continue
+        if error.status not in _GATEWAY_STATUSES:
+            return _proxy_error(error.status, failures, request_key)
     return None
 
 
 def _proxy_error(
     status: int, failures: Mapping[Endpoint, Exception], request_key: str | None
 ) -> SkeinError:
-    error = ProxyFailedError(status, {"detail": str(_unreachable(failures, request_key))})
+    kind = ProxyNotFoundError if status == 404 else ProxyFailedError
+    error = kind(status, {"detail": str(_unreachable(failures, request_key))})
     error.request_key = request_key
     return error
 

@@ -162,6 +162,12 @@ class Faults(ClientTest):
         with self.assertRaisesRegex(skein.UnreachableError, "404.*may have been applied"):
             client.request("POST", "/x")
 
+    def test_a_proxys_lasting_404_is_also_not_found(self):
+        url, _ = self.serve((200, b"1", 0), (404, b"<html>", 0))
+        client = skein.Client(url, discover=False, retry_for=0)
+        client.request("GET", "/x")
+        self.assertRaises(skein.NotFoundError, client.request, "GET", "/x")
+
     def test_a_request_beyond_the_rate_is_repeated_after_retry_after(self):
         url, _ = self.serve((429, b'{"code":"LIMIT_EXCEEDED","retryable":true}', 0), (200, b"1", 0))
         client = skein.Client(url, discover=False, retry_for=0)
