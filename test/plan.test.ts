@@ -1,7 +1,6 @@
 /** The build deletes dist/, which tests and static checks read. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { execute } from './support/execute.ts';
 import { parseLane } from './support/lanes.ts';
 import { planFiles, planTier, STEPS, type Plan } from './support/plan.ts';
@@ -18,7 +17,7 @@ async function eventsOf(plan: Plan, failing?: string): Promise<string[]> {
   const events: string[] = [];
   await execute(plan, ({ name }) => {
     events.push(`start ${name}`);
-    const outcome = nextTurn().then(() => {
+    const outcome = new Promise((resolve) => setImmediate(resolve)).then(() => {
       events.push(`end ${name}`);
       return { name, failed: name === failing, seconds: 0, excerpt: '', ...parseResults('') };
     });

@@ -220,11 +220,17 @@ test('the audit example stays within the output size limit despite many long pac
   assert.equal((await callBundles(t, spec)).get('report')?.['packages'], 60);
 });
 
-test('the audit example checks this repository by default, using 100 to 250 modules', async () => {
+test('the audit example checks this repository by default, with a module for each package', async () => {
   const spec = await compileFile(audit);
-  assert.ok(
-    spec.modules.length >= 100 && spec.modules.length <= 250,
-    `${spec.modules.length} modules`,
+  const { packages } = JSON.parse(readFileSync('node_modules/.package-lock.json', 'utf8')) as {
+    packages: Record<string, { link?: boolean }>;
+  };
+  const audits = spec.modules.filter(({ name }) => name.startsWith('audit:'));
+  assert.deepEqual(
+    audits.map(({ name }) => name.replace('audit:', 'node_modules/')).toSorted(),
+    Object.keys(packages)
+      .filter((name) => name.startsWith('node_modules/') && !packages[name]!.link)
+      .toSorted(),
   );
   assert.equal(Object.keys(spec.bundles).length, 1);
 });

@@ -33,7 +33,7 @@ function exportsOf({ checker, program }: Project, file: string): ReadonlyMap<str
       const isValue = (symbol.flags & SymbolFlags.Value) !== 0;
       return [
         each.name,
-        isValue ? checker.getTypeOfSymbol(symbol)! : checker.getDeclaredTypeOfSymbol(symbol),
+        isValue ? checker.getTypeOfSymbol(symbol) : checker.getDeclaredTypeOfSymbol(symbol),
       ];
     }),
   );
@@ -129,17 +129,15 @@ class Comparison {
       (type) => checker.getSignaturesOfType(type, SignatureKind.Call)[0],
     );
     if (old === undefined || now === undefined) return;
-    const [oldResult, newResult] = [old, now].map((each) =>
-      checker.getReturnTypeOfSignature(each)!,
-    );
+    const [oldResult, newResult] = [old, now].map((each) => checker.getReturnTypeOfSignature(each));
     this.add(`${path}()`, oldResult!, newResult!, use);
     const given = old.getParameters();
     const opposite = use === 'creates' ? 'receives' : 'creates';
     for (const at of now.getParameters().keys())
       this.add(
         `${path}(${at})`,
-        at < given.length ? checker.getParameterType(old, at)! : checker.getUndefinedType(),
-        checker.getParameterType(now, at)!,
+        at < given.length ? checker.getParameterType(old, at) : checker.getUndefinedType(),
+        checker.getParameterType(now, at),
         opposite,
       );
   }

@@ -11,15 +11,17 @@ import { trustsLocalUsers } from '../../../src/options/isolation.ts';
 import { refuseLocalRepositories } from '../../../src/pipeline/git/local-repositories.ts';
 import { withCheckout } from '../../../src/pipeline/git/remote-checkout.ts';
 import type { Capabilities } from '../../../src/records/capabilities.ts';
+import { lacks } from '../../support/portable.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
+const WITH_GETENT = { skip: skip || lacks('getent') };
 const isRoot = !skip && process.geteuid!() === 0;
 const noSetpriv =
   !(isRoot && spawnSync('setpriv', ['-V']).status === 0) && 'needs root and setpriv';
 
 test(
   'reads the confinement from flags, variables and the configuration file',
-  { skip },
+  WITH_GETENT,
   async () => {
     const file = parseConfig('allow-container-option: [privileged, --network=host]', '/c.yaml', {});
     const env = { SKEIN_MODULE_USER: '61001', SKEIN_ALLOW_CONTAINER_VOLUME: '/srv/data:ro,cache' };
@@ -42,7 +44,7 @@ test('a module user turns off local trust', () => {
   );
 });
 
-test("refuses a module user who is missing, root or the node's user", { skip }, async () => {
+test("refuses a module user who is missing, root or the node's user", WITH_GETENT, async () => {
   await assert.rejects(checkModuleUser('no-such-user-here', 1000), /there is no such user/);
   await assert.rejects(checkModuleUser('root', 1000), /it is root/);
   await assert.rejects(checkModuleUser('0', 1000), /it is root/);

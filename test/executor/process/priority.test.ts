@@ -32,12 +32,14 @@ import {
   temporaryFolder,
   until,
 } from '../harness.ts';
+import { lacks } from '../../support/portable.ts';
 
 const NICE = 7;
 const PATH = process.env['PATH'] ?? '';
 const own = getPriority();
 const lowered = Math.min(own + NICE, 19);
 const LINUX = { skip: process.platform !== 'linux' && 'needs Linux' };
+const WITH_NICE = { skip: LINUX.skip || lacks('nice') };
 const hasAutogroups = existsSync('/proc/self/autogroup');
 
 /** Returns the nice values that a process's threads have. */
@@ -180,7 +182,7 @@ test(
   },
 );
 
-test("a helper program in the node's session does not lower that session", LINUX, async () => {
+test("a helper program in the node's session does not lower that session", WITH_NICE, async () => {
   const before = sessionNiceOf('self');
   const program = { argv: ['nice'], mode: 'foreground', timeoutMs: Infinity } as const;
   assert.equal((await runAtLowPriority(program, 19)).stdout, '19\n');
@@ -192,7 +194,7 @@ test('a missing helper program is still reported as missing', async () => {
   assert.equal(result.end, 'missing');
 });
 
-test('package builds and image transfers have the priority of modules', LINUX, async (t) => {
+test('package builds and image transfers have the priority of modules', WITH_NICE, async (t) => {
   const directory = temporaryFolder(t);
   const mamba = new Micromamba('micromamba', { PATH }, undefined, t.signal, directory, NICE);
   assert.equal(await mamba.output(['nice']), `${lowered}\n`);

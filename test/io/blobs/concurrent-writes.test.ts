@@ -23,28 +23,31 @@ async function growing(t: TestContext, bytes: Uint8Array): Promise<string> {
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, 'file');
   writeFileSync(file, bytes);
+  // The store makes the file read-only, which does not stop a writer that has it open.
+  const writer = fs.openSync(file, 'a');
+  t.after(() => fs.closeSync(writer));
   const handle = await open(file);
   const handles = Object.getPrototypeOf(handle) as FileHandle;
   await handle.close();
   const stat = Reflect.get(handles, 'stat') as (this: FileHandle) => Promise<Stats>;
   t.mock.method(handles, 'stat', async function (this: FileHandle) {
     const stats = await stat.call(this);
-    appendFileSync(file, 'more');
+    appendFileSync(writer, 'more');
     return stats;
   });
   // A large output is opened after its size has been read.
   const { openSync } = fs;
   t.mock.method(fs, 'openSync', (...given: Parameters<typeof openSync>) => {
-    const [path, flags] = given;
+    const [path] = given;
     const isLarge = bytes.byteLength > BLOB_CHUNK_BYTES;
-    if (isLarge && path === file && flags !== 'a') appendFileSync(file, 'more');
+    if (isLarge && path === file) appendFileSync(writer, 'more');
     return openSync(...given);
   });
   // Small outputs are read synchronously.
   const { readSync } = fs;
   t.mock.method(fs, 'readSync', (...given: Parameters<typeof readSync>) => {
     const count = readSync(...given);
-    if (count === 0) appendFileSync(file, 'more');
+    if (count === 0) appendFileSync(writer, 'more');
     return count;
   });
   return file;

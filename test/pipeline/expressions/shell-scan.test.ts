@@ -9,9 +9,11 @@ import { withExpandableExpressions } from '../../../src/import/shell-text.ts';
 import { unexpandedRemark } from '../../../src/executor/node/unexpanded.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { temporaryFolder } from '../../executor/harness.ts';
+import { lacks } from '../../support/portable.ts';
 import { load, problemsOf } from '../helpers.ts';
 
-const skip = existsSync('/bin/bash') ? false : 'bash is not installed';
+/** Some of the commands start another bash by its name. */
+const skip = existsSync('/bin/bash') ? lacks('bash') : 'bash is not installed';
 
 /** Each command has `@` in place of an expression, and prints it. '' means that it is expanded. */
 const commands: readonly (readonly [command: string, cause: string])[] = [

@@ -138,12 +138,7 @@ export function* fromSectionsInSlices(
   } catch (error) {
     if (error instanceof SkeinError) throw error;
     // Malformed data that no explicit check catches is still damage, not a bug in this reader.
-    throw new SkeinError(
-      'LOG_DAMAGED',
-      'snapshot: the data is malformed',
-      {},
-      { cause: error },
-    );
+    throw new SkeinError('LOG_DAMAGED', 'snapshot: the data is malformed', {}, { cause: error });
   }
   return state;
 }

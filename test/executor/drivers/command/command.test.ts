@@ -288,7 +288,11 @@ test('names CRLF as the cause when a shell reports an error in such a script', a
   const cases: readonly (readonly [content: string, call: string, RegExp])[] = [
     ['if true; then\\r\\n:\\r\\nfi\\r\\n', 'sh x.sh', /: x\.sh has Windows line endings/],
     ['\\r\\n', '. ./x.sh', /x\.sh has Windows line endings/],
-    ['#!/bin/sh\\r\\ncd .\\r\\n', 'mv x.sh go; sh "$PWD/go"', /\/go has Windows line endings/],
+    [
+      '#!/bin/sh\\r\\nif true; then\\r\\n:\\r\\nfi\\r\\n',
+      'mv x.sh go; sh "$PWD/go"',
+      /\/go has Windows line endings/,
+    ],
     ['#!/bin/sh -e\\r\\n', 'chmod +x x.sh; ./x.sh', /: a script has Windows line endings/],
     ['if true; then\\n', 'sh x.sh', /^exit code \d$/],
     ['a,b\\r\\n', 'mv x.sh x.csv; echo "x.csv: line 1: bad"; exit 1', /^exit code 1$/],

@@ -27,6 +27,7 @@ import {
   withLaunchers,
   type Bench,
 } from '../../harness.ts';
+import { lacks } from '../../../support/portable.ts';
 
 const skip = hasLaunchers ? false : 'needs Perl, and Linux on x64 or arm64';
 
@@ -47,7 +48,7 @@ function pidFile(t: TestContext): { file: string; pids: () => number[] } {
 
 test(
   'a command sees the same environment with and without a launcher process',
-  { skip },
+  { skip: skip || lacks('nice') },
   async (t) => {
     const lab = bench(t);
     const found = temporaryFolder(t);
