@@ -194,7 +194,7 @@ async function loadFor(
   const perCall = processVariables?.perCall;
   if (perCall !== undefined)
     environment = new WatchedEnvironment(Object.keys(perCall), (digests) =>
-      send(lineText('loaded', current?.id ?? id, '{}', JSON.stringify(digests))),
+      send(lineText('loaded', id, '{}', JSON.stringify(digests))),
     );
   try {
     await load(process.argv[2] ?? '', process.argv[3]);

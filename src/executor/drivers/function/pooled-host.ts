@@ -325,6 +325,8 @@ export class PooledHost implements JobHost {
 
   #onLine(line: Line): void {
     if (line.kind === 'unhandled') return this.#noteUnhandled(line.body);
+    // Start-up work may read a variable between two calls.
+    if (line.kind === 'loaded') return this.#onLoaded(line.body);
     const job = this.#job;
     if (job === undefined || line.id !== job.id || this.#dying) return;
     if (line.kind === 'end') {
@@ -353,8 +355,6 @@ export class PooledHost implements JobHost {
       if (this.#progressTimer === undefined) this.#forwardProgress();
     } else if (line.kind === 'request') {
       this.#tools.onRequest?.(line);
-    } else if (line.kind === 'loaded') {
-      this.#onLoaded(line.body);
     } else if (line.kind === 'spent') {
       this.#spent = true;
     } else if (line.kind === 'fatal') {

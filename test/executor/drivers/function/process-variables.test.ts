@@ -1,13 +1,13 @@
 /** Which differences in `env` give calls different processes. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { build } from 'esbuild';
 import type { RunId } from '../../../../src/core/lib/ids.ts';
 import { evaluateEnv } from '../../../../src/pipeline/expressions/expressions.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
-import { bench, bundled, temporaryFolder, type ExecutionOptions } from '../../harness.ts';
+import { bench, bundled, temporaryFolder, until, type ExecutionOptions } from '../../harness.ts';
 import { taskCall } from './task-calls.ts';
 
 const READS_IN_CALL = 'const tasks = { f: () => process.env.ID };';
@@ -98,6 +98,28 @@ for (const [how, code] of Object.entries(readsWhileLoading))
     const calls = twoCalls(`${code} const tasks = { f: () => id };`, RUN_ID);
     assert.deepEqual((await runner(t)(calls)).values, ['r1', 'r2']);
   });
+
+test('a value that start-up work reads between calls separates processes [full]', async (t) => {
+  const [gate, read] = ['gate', 'read'].map((name) => join(temporaryFolder(t), name)) as [
+    string,
+    string,
+  ];
+  const source = `import { existsSync, writeFileSync } from 'node:fs';
+    let id;
+    const timer = setInterval(() => {
+      if (!existsSync(${JSON.stringify(gate)})) return;
+      clearInterval(timer);
+      id = process.env.ID;
+      setImmediate(() => writeFileSync(${JSON.stringify(read)}, ''));
+    }, 5);
+    const tasks = { f: () => id ?? process.env.ID };`;
+  const run = runner(t);
+  const [first, second] = twoCalls(source, RUN_ID);
+  await run([first!]);
+  writeFileSync(gate, '');
+  assert.ok(await until(() => existsSync(read)));
+  assert.deepEqual((await run([second!])).values, ['r2']);
+});
 
 test('a value that a module reads when a call imports it is right for each call [full]', async (t) => {
   const config = 'data:text/javascript,export const id = process.env.ID';
