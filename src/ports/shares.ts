@@ -44,21 +44,20 @@ export interface ResultWriter {
 /**
  * What was at the path of a result before its command started.
  * - `clear`: nothing, or a file that no unfinished execution of the item has written.
+ * - `left`: a file that an unfinished execution has written, and that stays.
  * - `renamed`, `stuck`: a half-written file, which now has this name, or could not be renamed.
  * - `doubtful`: something that may be half written, but is not this item's to rename.
  * - `unmarkable`: a file about which an earlier execution cannot have left a mark.
  */
 export type ResultFinding =
-  | { readonly type: 'clear' | 'doubtful' | 'unmarkable' }
+  | { readonly type: 'clear' | 'left' | 'doubtful' | 'unmarkable' }
   | { readonly type: 'renamed'; readonly name: string }
   | { readonly type: 'stuck'; readonly reason: string };
 
 /** A file that a command may write. */
 export interface ResultPath extends SharePath {
-  /** Set if the command touches the file. Only one with content can then be half written. */
-  readonly isMarker?: true;
-  /** The paths of markers on the same share. The file is finished if one of them has appeared. */
-  readonly finishedBy?: readonly string[];
+  /** When the file is not renamed, whatever its mark says. */
+  readonly stays?: 'always' | 'ifEmpty';
 }
 
 export interface BegunResult {

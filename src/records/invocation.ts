@@ -51,6 +51,8 @@ export const invocation = struct({
         list(
           struct({
             path: anyText,
+            /** Whether the user has named it, so that it stays even if it has content. */
+            isKept: flag,
             /** The paths that the step writes. They are finished if the marker has appeared. */
             results: values(anyText, SHARE_RESULTS_MAX),
           }),

@@ -26,7 +26,10 @@ const KEEP_ADVICE =
 
 export interface NamedResults {
   readonly writer: ResultWriter;
-  readonly paths: readonly ResultPath[];
+  readonly markers: readonly ResultPath[];
+  readonly results: readonly SharePath[];
+  /** Each marker with one of the results of its step, as texts. */
+  readonly guards: readonly (readonly [marker: string, result: string])[];
 }
 
 /** Returns the files on this node's shares that the command names through its item. */
@@ -42,23 +45,38 @@ export function namedResultsOf(
   const locate = (template: string): SharePath[] => {
     const text = withoutParents(expandPlaceholders(template, { argument, number: row.number }));
     const path = isSharePath(text) ? readSharePath(text) : marks.locate(text);
-    return path !== undefined && 'name' in path && path.path !== '' ? [path] : [];
+    const isFile = path !== undefined && 'name' in path && path.path !== '';
+    return isFile && sharePathText(path) !== argument ? [path] : [];
   };
-  const markers = (declared.markers ?? []).flatMap(({ path, results }) =>
-    locate(path).map((marker) => ({ marker, results: results.flatMap(locate) })),
+  const steps = declared.markers ?? [];
+  const markers = steps.flatMap(({ path, isKept }) =>
+    locate(path).map((marker): ResultPath => ({ ...marker, stays: isKept ? 'always' : 'ifEmpty' })),
   );
-  const paths = new Map<string, ResultPath>();
-  for (const { marker } of markers) paths.set(sharePathText(marker), { ...marker, isMarker: true });
-  for (const path of declared.paths.flatMap(locate)) paths.set(sharePathText(path), path);
-  for (const { marker, results } of markers)
-    // A result whose marker cannot be seen from its share may be finished, so it is left alone.
-    for (const path of results.filter(({ name }) => name === marker.name)) {
-      const others = paths.get(sharePathText(path))?.finishedBy ?? [];
-      paths.set(sharePathText(path), { ...path, finishedBy: [...others, marker.path] });
-    }
-  paths.delete(argument);
+  const named = [...declared.paths, ...steps.flatMap(({ results }) => results)].flatMap(locate);
+  const results = [...new Map(named.map((path) => [sharePathText(path), path])).values()];
+  const guards = steps.flatMap((step) =>
+    locate(step.path).flatMap((marker) =>
+      step.results
+        .flatMap(locate)
+        .map((path) => [sharePathText(marker), sharePathText(path)] as const),
+    ),
+  );
   const writer = { batch: declared.batch, item: row.number, execution: `${runId} ${fence}` };
-  return paths.size === 0 ? undefined : { writer, paths: [...paths.values()] };
+  return markers.length + results.length === 0 ? undefined : { writer, markers, results, guards };
+}
+
+/** A result whose marker has appeared is finished. Its step is skipped, so renaming it would lose it. */
+export function resultsAfter(
+  markers: readonly BegunResult[],
+  { results, guards }: NamedResults,
+): ResultPath[] {
+  const appeared = markers.flatMap(({ path, finding }) =>
+    finding.type === 'left' ? sharePathText(path) : [],
+  );
+  const finished = guards.flatMap(([marker, result]) => (appeared.includes(marker) ? result : []));
+  return results.map((path) =>
+    finished.includes(sharePathText(path)) ? { ...path, stays: 'always' } : path,
+  );
 }
 
 /** Resolves the `..` in a path such as `{//}/../small/{/}`. */

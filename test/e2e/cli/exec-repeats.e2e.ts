@@ -121,6 +121,12 @@ scenario(
         ['a.done', 'a.out', 'a.out.incomplete'],
       ],
       [
+        'kept',
+        'a file of --keep-file is a marker, although it has content',
+        'test -e {.}.done || { echo whole >> {.}.out && date > {.}.done; }; REPAIRED',
+        ['a.done', 'a.out'],
+      ],
+      [
         'touched',
         'a touched file with content is a result, not a marker',
         'test -e {}.out || { sh pack {} && REPAIRED && touch {}.out; }; cp {}.out {.}.out; REPAIRED',
@@ -130,9 +136,10 @@ scenario(
       await step(title, async () => {
         const user = userOf(cluster, desk, { pack: 'echo whole >> $1.out' });
         write(nas, { [`${directory}/a.in`]: '' });
+        const flags = directory === 'kept' ? '--keep-file {.}.done' : '';
         const command = script.replaceAll('REPAIRED', `test -e ${nas}/${directory}-repaired`);
         await user.run(
-          `echo share:nas/${directory}/a.in | skein exec --in pack --shell '${command}'`,
+          `echo share:nas/${directory}/a.in | skein exec --in pack ${flags} --shell '${command}'`,
         );
         write(nas, { [`${directory}-repaired`]: '' });
         const { code, stderr } = await user.run('skein exec --resume');

@@ -2,9 +2,9 @@
 import { posix } from 'node:path';
 import { SHARE_RESULTS_MAX } from '../../../core/cell/spec/limits.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
+import type { InvocationSpec } from '../../../core/cell/spec/types.ts';
 import { placeholderVariables } from '../../../core/lib/paths/exec-item.ts';
 import { usageError } from '../../../errors.ts';
-import type { InvocationSpec } from '../../../records/invocation.ts';
 import type { Call, Mention } from './command/findings.ts';
 import { readCommand, type TypedCommand } from './command/read-command.ts';
 import { hasPlaceholder } from './inputs/placeholders.ts';
@@ -14,7 +14,8 @@ import { scriptPosition, type Invocation } from './invocation.ts';
 const STARTS_AT_ITEM = /^\{(?:\.|\/\/)?\}/;
 
 /** Matches a script in which a number may not identify a parameter, or which passes on all of them. */
-const RENUMBERS = /\$\{?[@*!]|\$\{\d+[^\d}]|\b(?:shift|set|for|eval)\b|\(\)/;
+const RENUMBERS =
+  /\$\{?[@*!]|\$\{\d+[^\d}]|\b(?:shift|for|eval)\b|\bset(?! [-+]\w+(?: pipefail)? *(?:[;&\n]|$))\b|\(\)/;
 
 type ShareCommand = Pick<Invocation, 'words' | 'isShell' | 'env'>;
 
@@ -46,14 +47,17 @@ export function shareResultsOf(command: ShareCommand, kept: readonly string[] = 
   const written = files.filter((mentions) => !isMarker(mentions) && !isKept(mentions));
   const results = written.filter((mentions) => !staysWithState(mentions));
   const steps = files
-    .filter((mentions) => isMarker(mentions) && mentions.some(isTest))
+    .filter((mentions) => (isMarker(mentions) || isKept(mentions)) && mentions.some(isTest))
     .map((marker) => ({ marker, guarded: results.filter((one) => isGuarded(all, one, marker)) }));
   const paths = results.filter((one) => steps.every(({ guarded }) => !guarded.includes(one)));
   return {
     paths: pathsOf(paths),
     markers: steps
-      .filter(({ marker }) => !isKept(marker))
-      .map(({ marker, guarded }) => ({ path: marker[0]!.path, results: pathsOf(guarded) }))
+      .map(({ marker, guarded }) => ({
+        path: marker[0]!.path,
+        isKept: isKept(marker),
+        results: pathsOf(guarded),
+      }))
       .slice(0, SHARE_RESULTS_MAX),
     states: pathsOf(written.filter(staysWithState)),
   };
@@ -150,8 +154,12 @@ function isNamedBy(text: string, mentions: readonly Mention[]): boolean {
 
 /** A file that is only tested is no marker: `flac {}` writes `{.}.flac` without naming it. */
 function isMarker(mentions: readonly Mention[]): boolean {
-  const writers = mentions.filter(({ purpose, use }) => purpose !== 'test' && use !== 'remove');
+  const writers = mentions.filter(mayWrite);
   return writers.length > 0 && writers.every(({ purpose }) => purpose === 'marker');
+}
+
+function mayWrite({ purpose, use }: Mention): boolean {
+  return purpose !== 'test' && use !== 'remove';
 }
 
 function isTest({ purpose }: Mention): boolean {
@@ -176,14 +184,14 @@ function isContinued(mentions: readonly Mention[]): boolean {
   return firstWriterOf(mentions)?.purpose === 'continued' && !mentions.some(isTest);
 }
 
-/** Whether a file is first written between the test of a marker and its touch. */
+/** Whether a file is first written, or else first named, between a marker's test and its touch. */
 function isGuarded(
   all: readonly Mention[],
   file: readonly Mention[],
   marker: readonly Mention[],
 ): boolean {
   const positionOf = (mention: Mention | undefined): number => all.indexOf(mention!);
-  const at = positionOf(firstWriterOf(file));
-  const touch = marker.findLast(({ purpose }) => purpose === 'marker');
+  const at = positionOf(firstWriterOf(file) ?? file[0]);
+  const touch = marker.findLast(mayWrite);
   return positionOf(marker.find(isTest)) < at && at < positionOf(touch);
 }

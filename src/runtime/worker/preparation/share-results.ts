@@ -1,11 +1,12 @@
 /** Renames the half-written results of an item on a share, and marks those that it will write. */
 import type { Outcome } from '../../../core/cell/spec/types.ts';
-import type { BegunResult } from '../../../ports/shares.ts';
+import type { BegunResult, ResultPath } from '../../../ports/shares.ts';
 import { wait, type Flow } from '../../flow.ts';
 import { editableItemOf } from '../editable-item.ts';
 import { isOwnFailure, SHARE_LOST } from '../share-guard.ts';
 import {
   namedResultsOf,
+  resultsAfter,
   resultWarnings,
   stuckResultError,
   supersededError,
@@ -23,11 +24,15 @@ export const shareResultsStep: PreparationStep = {
     const item = editableItemOf(execution, found.shares?.uses ?? []);
     const named = marks && item && namedResultsOf(execution, item.share, marks);
     if (marks === undefined || named === undefined) return { execution };
-    const { paths, writer } = named;
-    const begun = yield* wait<readonly BegunResult[] | Error>((done) =>
-      onCancel(marks.begin(paths, writer, done)),
-    );
-    if (begun instanceof Error) return { error: { code: SHARE_LOST, message: begun.message } };
+    const { writer } = named;
+    const begin = (paths: readonly ResultPath[]): Flow<readonly BegunResult[] | Error> =>
+      wait((done) => onCancel(marks.begin(paths, writer, done)));
+    // The markers decide about the results, which may be on other shares.
+    const markers = named.markers.length === 0 ? [] : yield* begin(named.markers);
+    if (markers instanceof Error) return { error: { code: SHARE_LOST, message: markers.message } };
+    const results = named.results.length === 0 ? [] : yield* begin(resultsAfter(markers, named));
+    if (results instanceof Error) return { error: { code: SHARE_LOST, message: results.message } };
+    const begun = [...markers, ...results];
     const stuck = stuckResultError(begun);
     if (stuck !== undefined) return { error: stuck };
     const warnings = resultWarnings(begun, execution.isStillFirst?.() === true);

@@ -46,7 +46,9 @@ test('leaves a file that the command touches or locks, and otherwise only tests'
     'exec 9>{.}.lock; flock -n 9 && send {}',
     '(flock -w 5 200; send {}) 200>> {.}.lock',
   ]) {
-    const markers = script.includes('.sent') ? [{ path: '{.}.sent', results: [] }] : [];
+    const markers = script.includes('.sent')
+      ? [{ path: '{.}.sent', isKept: false, results: [] }]
+      : [];
     assert.deepEqual(shareResultsOf(scriptOf(script)), { paths: [], markers, states: [] }, script);
   }
 });
@@ -58,13 +60,18 @@ test('follows the parameters of `sh -c`, unless the script may pass them on', ()
       isShell: false,
       env: new Map(),
     });
-  const marking = '[ -e "$2" ] || { send "$1" && touch "$2"; }';
+  const marking = 'set -euo pipefail; [ -e "$2" ] || { send "$1" && touch "$2"; }';
   assert.deepEqual(resultsOf(marking), {
     paths: [],
-    markers: [{ path: '{.}.x', results: [] }],
+    markers: [{ path: '{.}.x', isKept: false, results: [] }],
     states: [],
   });
-  for (const script of ['work "$1" "$2"; touch "$2"', 'work "$@"; touch "$2"', 'work "$1"'])
+  for (const script of [
+    'work "$1" "$2"; touch "$2"',
+    'work "$@"; touch "$2"',
+    'work "$1"',
+    'set -- "$2"; work "$1"; touch "$2"',
+  ])
     assert.deepEqual(resultsOf(script).paths, ['{.}.x'], script);
 });
 
@@ -78,9 +85,16 @@ test('pairs a marker with the results that are written between its test and its 
     'scan {} {.}.a; test -e {.}.done || { encode {.}.a {.}.b && touch {.}.done; }; pack {.}.b {.}.c',
   );
   const paths = ['{.}.a', '{.}.c'];
-  const markers = [{ path: '{.}.done', results: ['{.}.b'] }];
+  const markers = [{ path: '{.}.done', isKept: false, results: ['{.}.b'] }];
   assert.deepEqual(shareResultsOf(command), { paths, markers, states: [] });
-  assert.deepEqual(shareResultsOf(command, ['{.}.done']), { paths, markers: [], states: [] });
+  for (const step of ['flac {} && test -s {.}.b', 'encode {} {.}.b']) {
+    const dated = scriptOf(`test -e {.}.done || { ${step} && date > {.}.done; }`);
+    assert.deepEqual(shareResultsOf(dated, ['{.}.done']), {
+      paths: [],
+      markers: [{ ...markers[0], isKept: true }],
+      states: [],
+    });
+  }
 });
 
 test('lists a file that may be half written, even if it is also tested, touched or resumed', () => {

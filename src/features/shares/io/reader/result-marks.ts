@@ -37,24 +37,19 @@ function ownerOf(mark: Mark | undefined, { batch, item }: ResultWriter): Owner {
   return mark.item === item ? 'item' : 'batch';
 }
 
-/** Prepares a path for a command that is about to start. Markers must come before their results. */
+/** Prepares a path for a command that is about to start. */
 export function beginResult(view: ShareView, path: ResultPath, writer: ResultWriter): BegunResult {
   const file = new MarkedFile(view, path.path);
-  const finding = isKnownWhole(view, file, path)
-    ? ({ type: 'clear' } as const)
-    : prepare(file, writer);
+  const finding = findingIfLeft(file, path) ?? prepare(file, writer);
   return { path, finding, version: file.version() };
 }
 
-/** Whether the file exists, and the command's own markers show that it is not half written. */
-function isKnownWhole(view: ShareView, file: MarkedFile, path: ResultPath): boolean {
-  const { isMarker = false, finishedBy = [] } = path;
-  const there = isMarker || finishedBy.length > 0 ? file.stats() : undefined;
-  if (there === undefined) return false;
-  if (isMarker) return there.size === 0 || !there.isFile();
-  return finishedBy
-    .map((where) => new MarkedFile(view, where))
-    .some((marker) => marker.stats() !== undefined && marker.readMark() !== undefined);
+/** Returns undefined unless the file exists and stays. */
+function findingIfLeft(file: MarkedFile, { stays }: ResultPath): ResultFinding | undefined {
+  const there = stays && file.stats();
+  if (there === undefined || (stays === 'ifEmpty' && there.isFile() && there.size > 0))
+    return undefined;
+  return { type: file.readMark() === undefined ? 'clear' : 'left' };
 }
 
 function prepare(file: MarkedFile, writer: ResultWriter): ResultFinding {
