@@ -184,14 +184,19 @@ function isContinued(mentions: readonly Mention[]): boolean {
   return firstWriterOf(mentions)?.purpose === 'continued' && !mentions.some(isTest);
 }
 
-/** Whether a file is first written, or else first named, between a marker's test and its touch. */
+/** Whether a file is first written, or else first named and only tested, between a marker's test and its touch. */
 function isGuarded(
   all: readonly Mention[],
   file: readonly Mention[],
   marker: readonly Mention[],
 ): boolean {
   const positionOf = (mention: Mention | undefined): number => all.indexOf(mention!);
-  const at = positionOf(firstWriterOf(file) ?? file[0]);
-  const touch = marker.findLast(mayWrite);
-  return positionOf(marker.find(isTest)) < at && at < positionOf(touch);
+  const start = positionOf(marker.find(isTest));
+  // A kept file may be a log, whose later lines say nothing about a step.
+  const touch = isMarker(marker)
+    ? marker.findLast(mayWrite)
+    : firstWriterOf(marker.filter((mention) => positionOf(mention) > start));
+  const writer = firstWriterOf(file);
+  const deciding = writer === undefined ? [file[0]!, ...file.filter(isTest)] : [writer];
+  return deciding.map(positionOf).every((at) => start < at && at < positionOf(touch));
 }

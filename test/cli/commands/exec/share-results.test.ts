@@ -130,6 +130,14 @@ test('lists a file that may be half written, even if it is also tested, touched 
     );
 });
 
+test('pairs no result with a marker that appears before the result is finished', () => {
+  for (const script of [
+    'test -e {.}.log || echo header > {.}.log; ffmpeg -n -i {} {.}.out 2>> {.}.log && rm {}',
+    'test -e {.}.log || { rm -f {.}.out; touch {.}.log; }; test -e {.}.out || flac {} && rm {}',
+  ])
+    assert.deepEqual(shareResultsOf(scriptOf(script), ['{.}.log']).paths, ['{.}.out'], script);
+});
+
 test('leaves and reports the value of an option that names state', () => {
   for (const script of [
     'test -e {.}.out || train --checkpoint {.}.ckpt {} {.}.out',
