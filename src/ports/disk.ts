@@ -1,3 +1,4 @@
+import { systemErrorName } from '../core/lib/system-error.ts';
 import { sizeText } from '../core/text/size.ts';
 
 /**
@@ -65,8 +66,7 @@ export interface DiskSpace {
  * errors do not indicate a faulty disk.
  */
 export function isDiskFull(error: Error): boolean {
-  const { code } = error as Error & { readonly code?: unknown };
-  return code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG';
+  return ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(systemErrorName(error));
 }
 
 /** The minimum free space, in bytes, that a node needs to accept modules. */
