@@ -135,6 +135,7 @@ export class SkeinError extends Error {
     options?: { cause?: unknown },
   ) {
     super(message, options);
+    this.message = withSystemErrorNames(this.message);
     this.name = 'SkeinError';
     this.code = code;
     this.data = data;
@@ -157,7 +158,7 @@ export function isSkeinError(error: unknown, code?: ErrorCode): error is SkeinEr
 
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function errorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return withSystemErrorNames(String(error instanceof Error ? error.message : error));
 }
 
 /** Returns the result of the synchronous function `read`, or `fallback` if it throws. */
@@ -167,4 +168,36 @@ export function tryOr<T>(read: () => T, fallback: T): T {
   } catch {
     return fallback;
   }
+}
+
+/** A system error for which libuv has no name. */
+interface UnnamedError {
+  readonly name: string;
+  readonly meaning: string;
+}
+
+const QUOTA: UnnamedError = { name: 'EDQUOT', meaning: 'disk quota exceeded' };
+const STALE: UnnamedError = { name: 'ESTALE', meaning: 'stale file handle' };
+
+/**
+ * The numbers of Linux, and those of macOS and the BSDs. One table serves both, because no file
+ * operation returns the other system's numbers.
+ */
+const UNNAMED: ReadonlyMap<number, UnnamedError> = new Map([
+  [122, QUOTA],
+  [116, STALE],
+  [69, QUOTA],
+  [70, STALE],
+]);
+
+/** Node.js puts this text in the code, and twice in the message: as the name and as the meaning. */
+const UNKNOWN = /Unknown system error -(\d+)(: Unknown system error -\d+)?/g;
+
+/** Rewrites the message of an unnamed error in the form that Node.js gives to all others. */
+export function withSystemErrorNames(text: string): string {
+  return text.replaceAll(UNKNOWN, (unknown: string, number: string, repeated?: string) => {
+    const error = UNNAMED.get(Number(number));
+    if (error === undefined) return unknown;
+    return repeated === undefined ? error.name : `${error.name}: ${error.meaning}`;
+  });
 }

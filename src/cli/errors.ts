@@ -3,7 +3,7 @@
  * piped.
  */
 import { hintOf } from '../error-hints.ts';
-import { isSkeinError, SkeinError } from '../errors.ts';
+import { isSkeinError, SkeinError, withSystemErrorNames } from '../errors.ts';
 import { withExecutableName } from '../io/program-name.ts';
 import { painter } from './output/format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
@@ -20,7 +20,10 @@ export function printError(io: CliIo, error: unknown, command?: string): void {
   const paint = painter(hasColour(io, io.stderr));
   if (!isSkeinError(error)) {
     const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    line(io.stderr, `${paint('red', 'error')}: this is a bug in Skein: ${stack}`);
+    line(
+      io.stderr,
+      `${paint('red', 'error')}: this is a bug in Skein: ${withSystemErrorNames(stack)}`,
+    );
     return;
   }
   line(io.stderr, `${paint('red', 'error')} ${error.code}: ${error.message}`);

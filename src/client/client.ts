@@ -266,16 +266,18 @@ export class Client {
    * Uploads a file, and resumes the upload if the connection breaks.
    * @param open Opens the file at a byte offset. It must report read errors as a SkeinError.
    * @param resumed Called with the offset at which the upload resumes.
+   * @param size Lets the node refuse a file that cannot fit before it stores any of it.
    */
   async uploadFile(
     path: '/api/v1/blobs',
     open: (offset: number) => Readable,
     resumed: (offset: number) => void = () => undefined,
     signal?: AbortSignal,
+    size?: number,
   ): Promise<Stored<typeof path>> {
     const message = { method: 'POST', path, isRepeatable: true, signal };
     const plan = planOf(message, { ...this.#uploadRules, resumesOnSameNode: true });
-    const attempt = uploadAttempt(this.#exchanges, { path, open, resumed, signal });
+    const attempt = uploadAttempt(this.#exchanges, { path, open, resumed, signal, size });
     return (await this.#failover.run(plan, attempt)) as Stored<typeof path>;
   }
 

@@ -20,6 +20,12 @@ export interface StoredBlob {
   readonly pinned: boolean;
 }
 
+/** The number and total size of interrupted uploads. */
+export interface RemovedUploads {
+  readonly count: number;
+  readonly bytes: number;
+}
+
 /** A partially fetched blob. `size` is the size of the partial file. */
 export type StoredPart = Pick<StoredBlob, 'cid' | 'size' | 'usedAt'>;
 
@@ -60,6 +66,8 @@ export interface BlobStore {
   dropPart(cid: Cid, done: BlobDone): void;
   /** Lists the partially fetched blobs. */
   parts(done: BlobDone<readonly StoredPart[]>): void;
+  /** Removes the uploads that no client is continuing. A store that takes no uploads lacks it. */
+  removeInterruptedUploads?(dryRun: boolean): RemovedUploads;
   /** Pins or unpins a blob. The change is durable when `done` is called. */
   pin(cid: Cid, on: boolean, done: BlobDone): void;
   /** Reports the free and total space of the disk that stores the blobs. */

@@ -69,6 +69,21 @@ export function isDiskFull(error: Error): boolean {
   return ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(systemErrorName(error));
 }
 
+/** Free space does not show a quota of the file system, so the node must be told of it. */
+export const QUOTA_ADVICE = 'set --blob-quota below that quota';
+
+/** Whether a write failed because of a quota of the file system, whatever space is free. */
+export function isOverQuota(error: unknown): boolean {
+  return systemErrorName(error) === 'EDQUOT';
+}
+
+/** Says why a node could not store a blob, for an error that `isDiskFull` accepts. */
+export function fullStoreText(error: unknown): string {
+  return isOverQuota(error)
+    ? `the disk quota of the node's data directory is exceeded; ${QUOTA_ADVICE}`
+    : 'not enough disk space';
+}
+
 /** The minimum free space, in bytes, that a node needs to accept modules. */
 export const DISK_LOW_BYTES = 64 * 1024 * 1024;
 /** The minimum number of free inodes that a node needs to accept modules. */
@@ -118,7 +133,7 @@ export function spaceShortageOf(message: string): 'work' | 'store' | undefined {
   return isFull || /\((?:ENOSPC|EDQUOT)\)/.test(message) ? 'work' : undefined;
 }
 
-/** Whether a program has printed the C library's text for ENOSPC, as most do. */
+/** Whether a program has printed the C library's text for ENOSPC or EDQUOT, as most do. */
 export function reportsNoSpace(printed: string): boolean {
-  return /no space left on device/i.test(printed);
+  return /no space left on device|dis[ck] quota exceeded/i.test(printed);
 }

@@ -1,4 +1,5 @@
 /** The state shared by all components of a node: identity, ports, timers and message sending. */
+import { withSystemErrorNames } from '../errors.ts';
 import { Hasher } from '../core/lib/hash.ts';
 import { LEVEL, supports } from '../core/cell/spec/level.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
@@ -109,7 +110,8 @@ export class NodeContext {
     return new Hasher().text(this.self).text(this.bootId).number(this.#writes).hex();
   }
 
-  note(level: NoteLevel, event: string, message: string, data?: Record<string, unknown>): void {
+  note(level: NoteLevel, event: string, text: string, data?: Record<string, unknown>): void {
+    const message = withSystemErrorNames(text);
     this.ports.observer.notify(
       data === undefined ? { level, event, message } : { level, event, message, data },
     );

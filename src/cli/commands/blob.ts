@@ -180,7 +180,8 @@ const gc = defineCommand({
     if (flags.allNodes === true) return onAllNodes(session, dryRun ? 'list' : 'collect');
     const sweep = await client.call('POST /api/v1/blobs:gc', { body: { dryRun } });
     const parts = sweep.parts === 0 ? '' : ` and ${formatCount(sweep.parts, 'incomplete one')}`;
-    const empty = `${dryRun ? 'Nothing would be' : 'Nothing was'} removed.`;
+    const none = sweep.parts === 0 ? 'Nothing' : 'No complete blob';
+    const empty = `${none} ${dryRun ? 'would be' : 'was'} removed.`;
     const sweepColumns: Column<BlobSweepJson['blobs'][number]>[] = [
       { head: 'BLOB', cell: ({ cid }) => cid },
       { head: 'SIZE', cell: (blob) => shortSize(blob.size) },
@@ -294,6 +295,8 @@ async function putFile(io: CliIo, client: Client, file: string): Promise<BlobSto
           `the connection broke; resuming at ${shortSize(offset)} of ${shortSize(source.size)}`,
         );
       },
+      undefined,
+      source.storedBytes,
     );
   } finally {
     meter.end();

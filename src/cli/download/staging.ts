@@ -86,6 +86,11 @@ export class Staging {
     return copies?.pop();
   }
 
+  /** Undoes `take`. */
+  giveBack(file: Content, copy: string): void {
+    getOrCreate(this.#ready, keyOf(file), () => []).push(copy);
+  }
+
   /** Ends all downloads. */
   abort(): void {
     this.#closed.abort();

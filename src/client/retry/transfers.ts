@@ -26,12 +26,14 @@ export interface FileUpload {
   /** Is called with the offset at which the upload resumes after its connection broke. */
   readonly resumed: (offset: number) => void;
   readonly signal: AbortSignal | undefined;
+  /** The size of the whole file, with which the node can refuse it at once. */
+  readonly size: number | undefined;
 }
 
 /** Returns the attempt of a file's upload, which continues after the bytes that its node has. */
 export function uploadAttempt(
   exchanges: Exchanges,
-  { path, open, resumed, signal }: FileUpload,
+  { path, open, resumed, signal, size }: FileUpload,
 ): (turn: Turn) => Promise<unknown> {
   const key = randomUUID();
   /** The most bytes that each endpoint has had. */
@@ -65,6 +67,8 @@ export function uploadAttempt(
     const response = exchanges.send(turn, {
       method: 'POST',
       path: `${path}?upload=${key}&offset=${offset}`,
+      // With Content-Length, the node would store a file that has changed before the client notices.
+      headers: size === undefined ? {} : { 'upload-length': String(size) },
       bytes: () => open(offset),
       isRepeatable: true,
       signal,

@@ -98,7 +98,9 @@ export function remoteBlobStore(
     uploadFile: (file) => {
       const metered = meter.add(file.size);
       const open = (offset: number): Readable => metered(offset, file.from(offset));
-      return client.uploadFile('/api/v1/blobs', open, undefined, signal()).then(namedBlob);
+      return client
+        .uploadFile('/api/v1/blobs', open, undefined, signal(), file.storedBytes)
+        .then(namedBlob);
     },
     uploadPack: async (pack) => {
       const metered = meter.add(pack.byteLength);

@@ -66,17 +66,22 @@ export const blobOperations = [
     summary: 'Upload a file',
     role: 'runner',
     isAudited: false,
-    description: 'The body is the content of the file. Set `upload` to make the upload resumable.',
+    description:
+      'The body is the content of the file. Set `upload` to make the upload resumable. If `Upload-Length` (the size of the whole file) or `Content-Length` shows that the file cannot fit, the node refuses it at once.',
     query: uploadQuerySchema,
+    headers: { 'Upload-Length': z.coerce.number().int().min(0) },
     body: 'bytes',
     bodyBytesMax: BLOB_BYTES_MAX,
     answer: view.blobStoredSchema,
     status: 201,
-    handle: async ({ blobs }, { query: { upload, offset }, body, reply }) => {
+    handle: async ({ blobs }, { query: { upload, offset }, headers, body, request, reply }) => {
+      const length = request.headers['content-length'];
+      const size = headers['Upload-Length'] ?? (length === undefined ? 0 : offset + Number(length));
+      if (upload === undefined) await blobs.uploads.makeRoom?.(size, 0);
       const imported =
         upload === undefined
           ? await blobs.put(body)
-          : await blobs.uploads.put(upload, offset, body);
+          : await blobs.uploads.put(upload, offset, body, size);
       blobs.offer?.([imported.cid]);
       reply.header('location', `/api/v1/blobs/${imported.cid}`);
       return imported;
@@ -86,7 +91,7 @@ export const blobOperations = [
     summary: 'Get the state of a resumable upload',
     role: 'runner',
     description:
-      'Aborts a transfer that is still in progress for this upload. To resume, send the rest of the file to `POST /api/v1/blobs` with `offset` set to `received`. An interrupted upload is kept for ten minutes.',
+      'Aborts a transfer that is still in progress for this upload. To resume, send the rest of the file to `POST /api/v1/blobs` with `offset` set to `received`. An interrupted upload is kept for ten minutes, unless another upload needs its space or garbage collection is requested.',
     answer: view.uploadStateSchema,
     handle: ({ blobs }, { params: { upload } }) =>
       blobs.uploads.state(checked(uploadKeySchema, upload, 'The upload name')),

@@ -11,6 +11,7 @@ import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { tryOr } from '../../errors.ts';
 import type {
+  RemovedUploads,
   BlobDone,
   BlobHasher,
   BlobStore,
@@ -145,6 +146,7 @@ export class DirectoryBlobStore implements BlobStore {
    * and `bytes` more are about to be written. Rejects with BLOB_DISK_FULL.
    */
   makeRoom: (bytes: number, written: number) => Promise<void> = () => Promise.resolve();
+  removeInterruptedUploads: (dryRun: boolean) => RemovedUploads = () => ({ count: 0, bytes: 0 });
   /**
    * Called for each file in the blob directory that is not a valid blob. Such files are left
    * untouched.

@@ -19,6 +19,9 @@ const KEPT_MS = 30 * 86_400_000;
 const TICK_MS = 100;
 const COARSE_TICK_MS = 2100;
 
+/** The metadata by which a file counts as unchanged. */
+export type FileFacts = Pick<LocalFile, 'file' | 'size' | 'modifiedMs' | 'changedMs' | 'inode'>;
+
 /** The cache entry for one file: its size, mtime, ctime, inode and CID. */
 type Seen = readonly [number, number, number, number, Cid];
 
@@ -33,7 +36,7 @@ export class FileHashCache {
 
   /**
    * @param cache The directory of all cache files.
-   * @param folder The source directory.
+   * @param folder The source directory, or another name for the set of files.
    */
   static async of(cache: string, folder: string): Promise<FileHashCache> {
     const name = createHash('sha256').update(folder).digest('hex').slice(0, 32);
@@ -55,7 +58,7 @@ export class FileHashCache {
     }
   }
 
-  cidOf({ file, size, modifiedMs, changedMs, inode }: LocalFile): Cid | undefined {
+  cidOf({ file, size, modifiedMs, changedMs, inode }: FileFacts): Cid | undefined {
     const [length, modified, changed, number, cid] = this.#seen.get(file) ?? [];
     const isSame =
       length === size && modified === modifiedMs && changed === changedMs && number === inode;
@@ -66,18 +69,22 @@ export class FileHashCache {
    * Records the CID of a file.
    * @param readAt The wall-clock time in ms at which reading began.
    */
-  note({ file, size, modifiedMs, changedMs, inode }: LocalFile, cid: Cid, readAt: number): void {
+  note({ file, size, modifiedMs, changedMs, inode }: FileFacts, cid: Cid, readAt: number): void {
     const tick = changedMs % 1000 === 0 ? COARSE_TICK_MS : TICK_MS;
     if (readAt - changedMs < tick) return;
     this.#seen.set(file, [size, modifiedMs, changedMs, inode, cid]);
     this.#changed = true;
   }
 
+  forget(file: string): void {
+    if (this.#seen.delete(file)) this.#changed = true;
+  }
+
   /**
    * Saves the cache. Write errors are ignored, because they only slow down the next submission.
    * @param files All current files; entries for other files are dropped.
    */
-  async keep(files: readonly LocalFile[]): Promise<void> {
+  async keep(files: readonly Pick<LocalFile, 'file'>[]): Promise<void> {
     const folder = path.dirname(this.#file);
     try {
       const entries = files.flatMap(({ file }) => {

@@ -11,7 +11,7 @@ import type { Cid } from '../../core/lib/ids.ts';
 import { totalSize } from '../../core/lib/total-size.ts';
 import { isSkeinError, SkeinError, tryOr } from '../../errors.ts';
 import type { SyncTime } from '../../ports/blobs.ts';
-import { isDiskFull } from '../../ports/disk.ts';
+import { isDiskFull, fullStoreText } from '../../ports/disk.ts';
 import { encodeManifest, needsManifest } from '../../protocol/blobs/blob-manifest.ts';
 import { cidOf, DIGEST_BYTES } from '../../protocol/blobs/cid.ts';
 import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
@@ -394,7 +394,7 @@ export async function nameChunks(
   return { size, ...(await nameOf({ size, digests: joined(digests) })) };
 }
 
-function tooLarge(): SkeinError {
+export function tooLarge(): SkeinError {
   return new SkeinError('BLOB_TOO_LARGE', `the file exceeds the limit of ${BLOB_BYTES_MAX} bytes`, {
     bytesMax: BLOB_BYTES_MAX,
   });
@@ -419,7 +419,7 @@ export async function stored<T>(operation: Promise<T>): Promise<T> {
     const full = isDiskFull(error);
     throw new SkeinError(
       full ? 'BLOB_DISK_FULL' : 'BLOB_STORE_FAILED',
-      `the file could not be stored: ${full ? 'not enough disk space' : error.message}`,
+      `the file could not be stored: ${full ? fullStoreText(error) : error.message}`,
       {},
       { cause },
     );

@@ -153,17 +153,19 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /**
-   * Deletes unneeded blobs whose retention period has expired.
+   * Deletes unneeded blobs whose retention period has expired, and interrupted uploads.
    * @throws SkeinError NO_LEADER, BLOB_STORE_FAILED
    */
-  gc(dryRun: boolean): Promise<SweepReport> {
-    return new Promise((resolve, reject) =>
+  async gc(dryRun: boolean): Promise<SweepReport> {
+    const uploads = this.#store.removeInterruptedUploads(dryRun);
+    const swept = await new Promise<SweepReport>((resolve, reject) =>
       this.#housekeeper.sweep({ dryRun, bytes: 0 }, (error, report) =>
         report === undefined
           ? reject(error ?? new Error('garbage collection returned no report'))
           : resolve(report),
       ),
     );
+    return { ...swept, bytes: swept.bytes + uploads.bytes, parts: swept.parts + uploads.count };
   }
 
   /**

@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
-import { isDiskFull } from '../../ports/disk.ts';
+import { isDiskFull, fullStoreText } from '../../ports/disk.ts';
 import { cidOf } from '../../protocol/blobs/cid.ts';
 import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/blobs/pack-codec.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
@@ -136,7 +136,7 @@ function storeError(cause: unknown): SkeinError {
   const full = isDiskFull(cause as Error);
   return new SkeinError(
     full ? 'BLOB_DISK_FULL' : 'BLOB_STORE_FAILED',
-    `a file could not be stored: ${full ? 'not enough disk space' : String(cause)}`,
+    `a file could not be stored: ${full ? fullStoreText(cause) : String(cause)}`,
     {},
     { cause },
   );

@@ -2,9 +2,10 @@
  * A local file to upload. The upload may take several attempts, and the file must not change
  * between attempts.
  */
-import { createReadStream } from 'node:fs';
+import { createReadStream, type Stats } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
+import { mayBeSparse } from '../disk/sparse-files.ts';
 import { errorMessage, SkeinError } from '../../errors.ts';
 
 /** The size of each read. */
@@ -14,13 +15,16 @@ export class SourceFile {
   readonly #file: string;
   readonly #handle: FileHandle;
   readonly size: number;
+  /** The space that the file takes on a node. It is unknown for a sparse file, whose holes stay. */
+  readonly storedBytes: number | undefined;
   readonly #modifiedMs: number;
 
-  private constructor(file: string, handle: FileHandle, size: number, modifiedMs: number) {
+  private constructor(file: string, handle: FileHandle, stats: Stats) {
     this.#file = file;
     this.#handle = handle;
-    this.size = size;
-    this.#modifiedMs = modifiedMs;
+    this.size = stats.size;
+    this.storedBytes = mayBeSparse(stats) ? undefined : stats.size;
+    this.#modifiedMs = stats.mtimeMs;
   }
 
   /** @throws SkeinError OPTION_INVALID if the path is not a readable file. */
@@ -29,7 +33,7 @@ export class SourceFile {
     try {
       const stats = await handle.stat();
       if (!stats.isFile()) throw new SkeinError('OPTION_INVALID', `${file} is not a file`);
-      return new SourceFile(file, handle, stats.size, stats.mtimeMs);
+      return new SourceFile(file, handle, stats);
     } catch (error) {
       await handle.close();
       throw error;

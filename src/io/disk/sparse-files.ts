@@ -105,7 +105,7 @@ export async function copyWithHoles(
   target: string,
   { size, blocks }: Stats,
 ): Promise<void> {
-  if (size < HOLE_BYTES || blocks * BLOCK_BYTES >= size) return await copyWhole(source, target);
+  if (!mayBeSparse({ size, blocks })) return await copyWhole(source, target);
   try {
     return await copyFile(source, target, constants.COPYFILE_FICLONE_FORCE);
   } catch {
@@ -145,4 +145,9 @@ async function copyParts(from: FileHandle, to: FileHandle): Promise<void> {
     await writeParts(to, buffer.subarray(0, bytesRead), position);
     position += bytesRead;
   }
+}
+
+/** Whether a copy of the file may take less space than its size. */
+export function mayBeSparse({ size, blocks }: Pick<Stats, 'size' | 'blocks'>): boolean {
+  return size >= HOLE_BYTES && blocks * BLOCK_BYTES < size;
 }

@@ -14,6 +14,7 @@ import {
   SHORTAGE_SETTLE_MS,
   SPENT_SWEEP_REST_FACTOR,
 } from './limits.ts';
+import { runsOf } from './owners.ts';
 
 export interface SpaceShortageInit {
   readonly context: NodeContext;
@@ -158,7 +159,8 @@ export function crowdingRuns(usages: readonly BlobUsage[], capacity: number): st
   let total = 0;
   for (const { blob, need } of usages) {
     if (need?.owner?.reason !== 'unfinished-run' || !need.live) continue;
-    bytesByRun.set(need.owner.runId, (bytesByRun.get(need.owner.runId) ?? 0) + blob.size);
+    for (const runId of runsOf(need.owner))
+      bytesByRun.set(runId, (bytesByRun.get(runId) ?? 0) + blob.size);
     total += blob.size;
   }
   if (total < CROWDING_SHARE * capacity) return [];

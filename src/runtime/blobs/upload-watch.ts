@@ -19,6 +19,8 @@ import type { Replica } from '../member/replica.ts';
 const SEARCH_EVERY_MS = 1000;
 
 const CHANGED = 'an input file changed or became unreadable before the client could upload it';
+const NOT_SENT =
+  'the client could not upload an input file, which has changed, is unreadable or does not fit on the node';
 const SILENT = `the client has not reported on its upload for ${UPLOAD_SILENCE_MS / 1000} s`;
 
 export interface UploadWatchInit {
@@ -131,7 +133,7 @@ export class UploadWatch implements Duty {
       const now = replica.stamp();
       replica.propose({ type: 'uploadFailed', now, run: run.number, sequence, modules, message });
     };
-    fail(failed, CHANGED);
+    fail(failed, windows.length === 0 ? CHANGED : NOT_SENT);
     if (stopped === '') return;
     fail(pending, `an input file was never uploaded: ${stopped}`);
     if (run.spec.delivers === true && isWindowFull(state, run))

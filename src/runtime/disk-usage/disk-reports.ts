@@ -97,10 +97,11 @@ export class DiskReports {
 
   /** Returns the number of bytes that were freed. */
   *#sweep(): Flow<number | Error> {
+    const uploads = this.#context.ports.blobs.removeInterruptedUploads?.(false);
     const report = yield* attempt<SweepReport>((done) =>
       this.#housekeeper.sweep({ dryRun: false, bytes: 0 }, done),
     );
-    return report instanceof Error ? report : report.bytes;
+    return report instanceof Error ? report : report.bytes + (uploads?.bytes ?? 0);
   }
 
   *#keptDirectories(): Flow<readonly KeptDirectory[]> {

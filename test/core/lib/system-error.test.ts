@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemErrorName, withSystemErrorNames } from '../../../src/core/lib/system-error.ts';
-import { isDiskFull } from '../../../src/ports/disk.ts';
+import { isShareFullError } from '../../../src/features/shares/io/publisher/write-publication.ts';
+import { SkeinError, withSystemErrorNames } from '../../../src/errors.ts';
+import { systemErrorName } from '../../../src/core/lib/system-error.ts';
+import { isDiskFull, reportsNoSpace } from '../../../src/ports/disk.ts';
 import { systemError } from '../../support/system-errors.ts';
 
 test('names the errors for which Node.js has no name', () => {
@@ -20,4 +22,11 @@ test('gives their messages the usual form, and leaves other numbers alone', () =
 test('treats an exceeded quota as a full disk', () => {
   assert.ok(isDiskFull(systemError('EDQUOT')));
   assert.ok(!isDiskFull(systemError('ESTALE')));
+});
+
+test('an exceeded quota is recognised on a share, in the output of a command and in errors', () => {
+  const cause = systemError('EDQUOT');
+  assert.ok(isShareFullError(new Error('cannot publish', { cause })));
+  assert.ok(reportsNoSpace("cp: error writing 'a': Disk quota exceeded"));
+  assert.match(new SkeinError('DISK_FAILED', cause.message).message, /^EDQUOT: disk quota/);
 });

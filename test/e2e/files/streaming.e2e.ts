@@ -210,6 +210,37 @@ scenario(
       assert.deepEqual(desk.ran, []);
     });
 
+    await step('an item that exceeds the quota goes last, and fails alone', async () => {
+      const desk = new Desk(cluster);
+      const films = desk.films();
+      desk.write('12-large.in', randomBytes(9 * KIB * KIB));
+      const command = `cat {} > {.}.out; echo {#} {}`;
+      const text = await desk.run(`skein exec --shell '${command}' ::: *.in > order`, 125);
+      assert.match(text, /warning: 1 item may not fit .* so it runs last: 12-large\.in \(9 MiB\)/);
+      assert.match(text, /12-large\.in has 9 MiB, and does not fit on the node: not enough space/);
+      assert.match(text, /1 of 31 items failed/);
+      desk.assertHas('%.out', films);
+      const listed = NAMES.toSpliced(2, 0, '12-large').map((name, at) => `${at + 1} ${name}.in\n`);
+      assert.equal(
+        fs.readFileSync(join(desk.cwd, 'order'), 'utf8'),
+        listed.toSpliced(2, 1).join(''),
+      );
+
+      fs.rmSync(join(desk.cwd, '12-large.in'));
+      assert.match(
+        await desk.run('skein exec --resume >> order'),
+        /skipping 1 item whose input no longer exists, such as 12-large\.in/,
+      );
+    });
+
+    await step('equal files of one item count once against the quota', async () => {
+      const desk = new Desk(cluster);
+      const film = randomBytes(FILM_BYTES);
+      for (const name of NAMES) desk.write(`copies/${name}`, film);
+      await desk.run(`skein exec --shell 'ls {} | wc -l > count' ::: copies`);
+      assert.equal(Number(fs.readFileSync(join(desk.cwd, 'count'), 'utf8')), FILMS);
+    });
+
     for (const [what, write] of [
       ['one output that exceeds', 'cat > out'],
       ['small outputs that exceed', 'split -b 32768'],

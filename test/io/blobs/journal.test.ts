@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { systemError } from '../../support/system-errors.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
@@ -152,7 +153,7 @@ test(
 
 test('blobs are synced themselves if the journal fails or is deleted', options, async (t) => {
   const disk = await Disk.of(t);
-  disk.failure = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+  disk.failure = systemError('ENOSPC');
   await disk.put(['full']);
   disk.failure = undefined;
   await disk.put(['journaled']);

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
+import { systemError } from '../../support/system-errors.ts';
 import { importFile } from '../../../src/io/blobs/import-file.ts';
 import { UPLOAD_KEPT_MS, UPLOADS_MAX } from '../../../src/io/blobs/limits.ts';
 import { UploadSessions } from '../../../src/io/blobs/upload-sessions.ts';
@@ -19,10 +20,10 @@ interface Lab extends TestBlobs {
   readonly halves: () => string[];
 }
 
-function lab(t: TestContext): Lab {
+function lab(t: TestContext, more?: Parameters<typeof testBlobs>[1]): Lab {
   const folder = mkdtempSync(join(tmpdir(), 'skein-uploads-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const blobs = testBlobs(folder);
+  const blobs = testBlobs(folder, more);
   return {
     ...blobs,
     sessions: new UploadSessions(blobs.store),
@@ -175,4 +176,57 @@ test('a resumed upload does not expire after its previous connection closes', as
   long.end(bytes);
   assert.equal((await second).cid, await nameOf(one, bytes));
   assert.equal((await one.sessions.state('upload-1')).stored?.size, bytes.length);
+});
+
+test('an upload of known size that cannot fit is refused before any of it is read', async (t) => {
+  const one = lab(t, { quota: { bytes: 2 * BLOB_CHUNK_BYTES } });
+  const source = Readable.from([randomBytes(3 * BLOB_CHUNK_BYTES)]);
+  await assert.rejects(one.sessions.put('upload-1', 0, source, 3 * BLOB_CHUNK_BYTES), {
+    code: 'BLOB_DISK_FULL',
+  });
+  assert.equal(source.readableDidRead, false);
+});
+
+async function interrupt({ sessions }: Lab, key: string): Promise<void> {
+  await assert.rejects(sessions.put(key, 0, breaking(randomBytes(BLOB_CHUNK_BYTES + 1))));
+}
+
+test('garbage collection removes only the uploads that no client continues', async (t) => {
+  const one = lab(t);
+  for (const key of ['abandoned', 'resuming']) await interrupt(one, key);
+  await one.sessions.state('resuming');
+  const running = new PassThrough();
+  const stored = one.sessions.put('running', 0, running);
+  running.write(randomBytes(BLOB_CHUNK_BYTES + 1));
+  for (const dryRun of [true, false]) {
+    const { parts, bytes } = await one.node.gc(dryRun);
+    assert.deepEqual([parts, bytes], [1, BLOB_CHUNK_BYTES]);
+  }
+  await assert.rejects(one.sessions.state('abandoned'), { code: 'BLOB_NOT_FOUND' });
+  assert.equal((await one.sessions.state('resuming')).received, BLOB_CHUNK_BYTES);
+  running.end();
+  await stored;
+  assert.equal(one.halves().length, 1);
+});
+
+test('an interrupted upload gives way to one that needs its space', async (t) => {
+  const one = lab(t);
+  await interrupt(one, 'abandoned');
+  const put = (key: string) => one.sessions.put(key, 0, Readable.from([randomBytes(100)]), 100);
+  await put('with-space');
+  assert.equal(one.halves().length, 1);
+  const total = 100 * BLOB_CHUNK_BYTES;
+  one.store.diskSpace = (done) =>
+    done(undefined, { total, free: one.halves().length > 0 ? 0 : total });
+  await put('without-space');
+  assert.deepEqual(one.halves(), []);
+});
+
+test('an exceeded disk quota is named, with the option that avoids it', async (t) => {
+  const one = lab(t);
+  one.store.takeIn = () => Promise.reject(systemError('EDQUOT'));
+  await assert.rejects(nameOf(one, randomBytes(10)), {
+    code: 'BLOB_DISK_FULL',
+    message: /disk quota .* is exceeded; set --blob-quota/,
+  });
 });

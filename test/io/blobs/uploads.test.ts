@@ -1,12 +1,14 @@
 /** The client's side of uploads: groups, deferred files, and the loop that sends and reports. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import test, { type TestContext } from 'node:test';
+import { FileHashCache } from '../../../src/io/blobs/file-hash-cache.ts';
+import { WindowSender } from '../../../src/io/blobs/upload/window-sender.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../src/errors.ts';
@@ -216,4 +218,62 @@ test('an unusually large file is uploaded first and only once, unless the order 
     assert.equal(missing.mock.calls[0]!.arguments[0][0] === large.cid, mayReorder);
     assert.deepEqual([bed.stored.size, bed.requests], [6, 2]);
   }
+});
+
+/** Returns the next command of a batch whose file `stale` has changed without a trace in its metadata. */
+async function resumedBatch(bed: Bed) {
+  const [intact, stale] = [bed.write(32), bed.write(32)];
+  const earlier = await bed.upload(randomBytes(32));
+  const known = await FileHashCache.of(bed.directory, 'batch 1');
+  const remember = (file: string, cid: Cid): void => {
+    const { size, mtimeMs, ctimeMs, ino } = statSync(file);
+    known.note({ file, size, modifiedMs: mtimeMs, changedMs: ctimeMs, inode: ino }, cid, Infinity);
+  };
+  remember(intact, (await hashBytes(readFileSync(intact))).cid);
+  remember(stale, earlier.cid);
+  const files = [intact, stale];
+  await known.keep(files.map((file) => ({ file })));
+  const start = async () => {
+    const place = new DeferredUploads(bed, bed.directory, () => undefined);
+    Object.assign(place, { defersAll: 'always', batchId: '1' });
+    return { place, named: await place.putFiles(files) };
+  };
+  return { files, earlier, start, ...(await start()) };
+}
+
+test('a remembered CID is checked before an item gets a blob that the node already has', async (t) => {
+  const bed = new Bed(t);
+  const { files, earlier, place, named, start } = await resumedBatch(bed);
+  assert.equal(named[1]!.cid, earlier.cid, 'the file has not been read');
+  const sender: WindowSender = new WindowSender({
+    node: bed,
+    lists: [],
+    items: files.map((file, position) => ({
+      module: 0,
+      position,
+      blobs: [{ ...named[position]!, file }],
+      verify: (uploaded) => place.verify([file], uploaded),
+    })),
+    sequence: 0,
+    delivered: [],
+    limits: () => ({ slots: 2, capacityBytes: Infinity }),
+    isTransient: () => false,
+    onBlocked: assert.fail,
+    onFailure: ({ message }) => bed.failures.push(message),
+    report: async (report) => {
+      bed.reports.push(report);
+      if (report.windows![0]!.arrived === 2) sender.stop(new Error('done'));
+      return [];
+    },
+  });
+  await assert.rejects(sender.send(), /done/);
+  assert.deepEqual(bed.reports.at(-1)!.windows![0]!.failed, [1]);
+  assert.deepEqual(bed.failures, [`${files[1]} has changed since it was hashed`]);
+  assert.deepEqual((await start()).named[1], await hashBytes(readFileSync(files[1]!)));
+});
+
+test('a wrong remembered CID stops a batch that does not stream', async (t) => {
+  const { files, place } = await resumedBatch(new Bed(t));
+  await place.verifyAllBut(new Set([files[1]!]));
+  await assert.rejects(place.verifyAllBut(new Set()), /has changed since it was hashed/);
 });

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { systemError } from '../../support/system-errors.ts';
 import { Prng } from '../../../sim/kernel/prng.ts';
 import type { DiskFault, DiskOperation } from '../../../sim/ports/disk.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
@@ -11,16 +12,16 @@ import { DiskGuard } from '../../../src/runtime/storage/disk-guard.ts';
 import { readIdentity, writeIdentity } from '../../../src/runtime/storage/identity.ts';
 import { command, commands, LogNode, meta, sameEntries, stateAt, vote } from './support.ts';
 
-const noRoom = (code = 'ENOSPC'): DiskFault => ({
-  type: 'error',
-  error: Object.assign(new Error(`${code}: no space left on device`), { code }),
-});
+const CODES = ['ENOSPC', 'EDQUOT', 'EFBIG'] as const;
+type Code = (typeof CODES)[number];
+
+const noRoom = (code: Code = 'ENOSPC'): DiskFault => ({ type: 'error', error: systemError(code) });
 
 class FullDisk {
   isFull = false;
   /** The operation that reports the full disk. NFS accepts the write and fails the sync. */
   shows: DiskOperation['type'] = 'write';
-  code = 'ENOSPC';
+  code: Code = 'ENOSPC';
   #grown = new Set<string>();
 
   readonly fault = ({ type, name, grows }: DiskOperation): DiskFault | undefined => {
@@ -44,7 +45,7 @@ function prepared(disk: FullDisk, reserve: boolean, seed = 'full'): LogNode {
 }
 
 for (const shows of ['write', 'sync'] as const)
-  for (const code of ['ENOSPC', 'EDQUOT', 'EFBIG'])
+  for (const code of CODES)
     test(`log writes wait for space on a full disk (${code} from ${shows})`, () => {
       const disk = new FullDisk();
       const node = prepared(disk, false);

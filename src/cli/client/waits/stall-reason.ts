@@ -18,6 +18,8 @@ export interface StallReason {
   readonly isUnfit?: boolean;
   /** Whether that is so for at least one of them. */
   readonly hasUnfit?: boolean;
+  /** The codes of all reasons, each once. */
+  readonly codes?: readonly string[];
 }
 
 /**
@@ -48,6 +50,7 @@ export async function stallReason(
     ),
     isUnfit: unfit.length === groups.length,
     hasUnfit: unfit.length > 0,
+    codes: [...new Set(groups.flatMap(({ reasons }) => reasons.map(({ code }) => code)))],
   };
 }
 

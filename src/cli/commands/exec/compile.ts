@@ -63,6 +63,12 @@ export interface Task {
   readonly item?: Item;
 }
 
+/**
+ * How an item exceeds the space of the client's node. It is `tight` if its files fit, but not with
+ * their copies in the working directory.
+ */
+export type Excess = 'tight' | 'oversized';
+
 /** One module of the run. A list longer than a `foreach` allows is divided among several. */
 interface Batch {
   readonly name: string;
@@ -71,6 +77,8 @@ interface Batch {
   /** What older nodes run instead of `invocation`. */
   readonly script: string;
   readonly items: readonly Item[];
+  /** Set if these items run last, so that they cannot hold up the others. */
+  readonly excess?: Excess | undefined;
 }
 
 export interface Plan {
@@ -94,10 +102,12 @@ export async function planRun(
   local: LocalFiles,
   flags: ExecFlags,
   cwd = '.',
+  large: ReadonlyMap<Item, Excess> = new Map(),
 ): Promise<Plan> {
   const batches = batchesOf(
     invocationSpecOf(invocation, local.items !== undefined, flags.out === undefined),
     local.items,
+    large,
   );
   const named = local.outputs.map((output) => remotePath(local.root, output));
   const patterns = flags.out === undefined ? [FILES] : named;
@@ -151,7 +161,11 @@ export async function planRun(
   return { local, pipeline, packages, batches, outputs, tasks: tasks ?? [{ module: 'command' }] };
 }
 
-function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefined): Batch[] {
+function batchesOf(
+  invocation: InvocationSpec,
+  items: readonly Item[] | undefined,
+  large: ReadonlyMap<Item, Excess>,
+): Batch[] {
   const batch = (name: string, kind: ModuleKind, own: readonly Item[]): Batch => {
     const script = legacyScriptOf(invocation, kind);
     if (Buffer.byteLength(script) > COMMAND_LENGTH_MAX)
@@ -162,16 +176,18 @@ function batchesOf(invocation: InvocationSpec, items: readonly Item[] | undefine
     return { name, kind, invocation, script, items: own };
   };
   if (items === undefined) return [batch('command', 'command', [])];
-  const kinds = Map.groupBy(items, kindOfItem);
-  return [...kinds].flatMap(([kind, all]) =>
-    Array.from({ length: Math.ceil(all.length / LEGACY_FOREACH_ITEMS_MAX) }, (_, at) =>
-      batch(
-        at === 0 ? kind : `${kind}${at + 1}`,
-        kind,
-        all.slice(at * LEGACY_FOREACH_ITEMS_MAX, (at + 1) * LEGACY_FOREACH_ITEMS_MAX),
-      ),
-    ),
-  );
+  const batches: Batch[] = [];
+  for (const excess of [undefined, 'tight', 'oversized'] as const) {
+    const alike = items.filter((item) => large.get(item) === excess);
+    for (const [kind, all] of Map.groupBy(alike, kindOfItem))
+      for (let first = 0; first < all.length; first += LEGACY_FOREACH_ITEMS_MAX) {
+        const earlier = batches.filter((other) => other.kind === kind).length;
+        const name = earlier === 0 ? kind : `${kind}${earlier + 1}`;
+        const own = all.slice(first, first + LEGACY_FOREACH_ITEMS_MAX);
+        batches.push({ ...batch(name, kind, own), excess });
+      }
+  }
+  return batches;
 }
 
 function kindOfItem({ file, inputs, isOnShare }: Item): ModuleKind {

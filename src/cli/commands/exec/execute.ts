@@ -19,11 +19,11 @@ import { Journal, type StoredBatch } from './batches/journal.ts';
 import {
   checkItems,
   checkPartialEdits,
-  checkPresent,
   checkShared,
   checkStdout,
   collectEarlier,
   findBatch,
+  findDeleted,
   hasBatch,
   keyOf,
   latestCommand,
@@ -61,6 +61,7 @@ import { reviewShareItems } from './batches/share-items.ts';
 import { closingNotes } from './lookahead/closing-notes.ts';
 import { formatCommandLine, type CommandLine } from './lookahead/command-line.ts';
 import { lookAhead, type Lookahead } from './lookahead/lookahead.ts';
+import { measureFit, type BatchFit } from './streaming/capacity.ts';
 import { confirmRest } from './streaming/confirm.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
@@ -249,16 +250,25 @@ function resume(
       );
       for (const text of messages) say(io, text);
       session.hold(held);
-      const rest = numbers.filter((number) => !batch.isDone(number) && !held.has(number));
-      checkPresent(batch, rest);
+      const open = numbers.filter((number) => !batch.isDone(number) && !held.has(number));
+      const deleted = findDeleted(io, batch, open);
+      session.skip(deleted);
+      const rest = open.filter((number) => !deleted.has(number));
       await checkPartialEdits(io, batch, rest);
       await warnOfOutdatedItems(io, batch, wanted, localFiles);
-      const finished = `${numbers.length - rest.length - held.size} of ${formatCount(numbers.length, 'item')}`;
+      const finished = `${numbers.length - open.length - held.size} of ${formatCount(numbers.length, 'item')}`;
       say(
         io,
         `${finished} finished earlier${rest.length + held.size === 0 ? ', so nothing is left to run' : ''}`,
       );
-      for (const text of [note, orderWarning(io, batch, numbers)])
+      for (const text of [
+        note,
+        orderWarning(
+          io,
+          batch,
+          numbers.filter((number) => !deleted.has(number)),
+        ),
+      ])
         if (text !== undefined) say(io, text);
       if (rest.length === 0) return (await session.finish()) ? exitCodes.ok : EXEC_FAILED;
       const foundMs = Date.now();
@@ -266,8 +276,7 @@ function resume(
       const local = withoutResults(io, batch, ahead.local);
       warnOfChangedShared(io, batch, local);
       for (const text of ahead.warnings) say(io, `warning: ${text}`);
-      const job = await withNamedNode(session, await jobOf(io, command, local, foundMs));
-      return run(session, { ...job, plan: withEarlierVersions(batch, job.plan) });
+      return run(session, await withNamedNode(session, await jobOf(io, command, local, foundMs)));
     });
   });
 }
@@ -318,12 +327,27 @@ async function withNamedNode({ io, client }: Session, job: Job): Promise<Job> {
   return { ...job, flags, plan: await planRun(job.invocation, job.plan.local, flags, io.cwd) };
 }
 
-async function run(session: Session, job: Job): Promise<number> {
-  const { io, client } = session;
-  const { flags } = job;
-  await hintAtShares(io, client, job.plan.local);
+/** Returns the job with its large items last, and with the package versions of earlier runs. */
+async function withFinalPlan({ io, batch }: Session, job: Job, fit?: BatchFit): Promise<Job> {
+  const { invocation, flags } = job;
+  const plan =
+    fit === undefined || fit.large.size === 0
+      ? job.plan
+      : await planRun(invocation, job.plan.local, flags, io.cwd, fit.large);
+  return { ...job, plan: withEarlierVersions(batch, plan) };
+}
+
+async function run(session: Session, given: Job): Promise<number> {
+  const { io, client, batch } = session;
+  const { flags } = given;
+  const { local } = given.plan;
+  await hintAtShares(io, client, local);
+  const mayStream =
+    local.items !== undefined && flags.requestKey === undefined && batch.journal?.isOpen === true;
+  const fit = mayStream ? await measureFit(client, local, flags.node) : undefined;
+  const job = await withFinalPlan(session, given, fit);
   const upload = new RunUpload(io, client, flags.requestKey === undefined);
-  const stream = await session.openStream(job, upload);
+  const stream = fit && session.openStream(job, upload, fit);
   const { spec: compiled, sent } = await compile(io, client, job, upload);
   const spec = stream === undefined ? compiled : { ...compiled, delivers: true };
   if (flags.local === true) await prepareLocalRun(io, client, spec);

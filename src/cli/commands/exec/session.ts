@@ -20,6 +20,7 @@ import { say, resumeCommand, warnOfEditedInputs } from './batches/resume.ts';
 import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './delivery/stdout.ts';
 import { BatchStream } from './streaming/batch-stream.ts';
+import type { BatchFit } from './streaming/capacity.ts';
 import { cancelRun, watchRun } from './watch.ts';
 import { checkUnedited } from './batches/share-items.ts';
 import { changedTimesNote } from './delivery/changed-times.ts';
@@ -49,7 +50,7 @@ export class Session {
   /** The specification that the cluster has accepted. */
   submitted: RunSpec | undefined;
   /** The items of the batch that the user has listed, in order. */
-  readonly #numbers: readonly number[];
+  #numbers: readonly number[];
   readonly #command: Command;
   /** What earlier runs of the command have made. */
   readonly #ownDirectories: ReadonlySet<string>;
@@ -97,6 +98,12 @@ export class Session {
   /** Notes the unfinished items that must not run, and so keep the batch from succeeding. */
   hold(numbers: ReadonlySet<number>): void {
     this.#held = numbers;
+  }
+
+  /** Leaves items out, as if the user had not listed them. Call this before any output is written. */
+  skip(numbers: ReadonlySet<number>): void {
+    this.#numbers = this.#numbers.filter((number) => !numbers.has(number));
+    this.#stdout.skip(numbers);
   }
 
   /**
@@ -155,12 +162,11 @@ export class Session {
       line(io.stderr, `skein: to run the rest: ${resumeCommand(io)}`);
   }
 
-  /** Call this before any file is uploaded. Returns undefined if the job's run cannot stream. */
-  async openStream({ plan }: Job, upload: RunUpload): Promise<BatchStream | undefined> {
-    if (plan.local.items === undefined) return undefined;
+  /** Call this before any file is uploaded. */
+  openStream({ plan }: Job, upload: RunUpload, fit: BatchFit): BatchStream {
     const { io, client, batch, delivery } = this;
     const init = { io, client, batch, delivery, stdout: this.#stdout, plan, upload };
-    return (this.#stream = await BatchStream.open(init));
+    return (this.#stream = new BatchStream(init, fit));
   }
 
   /**

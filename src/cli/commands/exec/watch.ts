@@ -1,5 +1,6 @@
 /** Follows the run of `skein exec`, and shows its output and why it waits. */
 import { unreachable } from '../../../core/lib/assert.ts';
+import type { ReasonCode } from '../../../core/plan/explain/reason-code.ts';
 import { isSkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { availableRun } from '../../client/available.ts';
@@ -18,6 +19,9 @@ import type { BatchProgress } from './progress.ts';
 
 /** The log of an item is followed once it has run for this long. Shorter items need no request. */
 const ITEM_LOG_DELAY_MS = 500;
+
+/** Items wait for these between any two others of a healthy batch, so each is shown only once. */
+const ROUTINE_REASONS: ReadonlySet<string> = new Set<ReasonCode>(['inputs', 'delivery', 'soon']);
 
 export interface Watched {
   readonly runId: string;
@@ -71,13 +75,19 @@ export async function watchRun(
   }
 }
 
-function newsPrinter(
+export function newsPrinter(
   io: CliIo,
-  { isLocal, hasPackages, progress, onEnded }: Watched,
+  {
+    isLocal,
+    hasPackages,
+    progress,
+    onEnded,
+  }: Pick<Watched, 'isLocal' | 'hasPackages' | 'progress' | 'onEnded'>,
 ): (news: Exclude<RunNews, { type: 'ended' }>) => void {
   const say = (text: string): void => line(io.stderr, `skein: ${text}`);
   const preparation = new PreparationLines();
   let shownKey = '';
+  const shownCodes = new Set<string>();
   return (news) => {
     switch (news.type) {
       case 'changed': {
@@ -89,9 +99,11 @@ function newsPrinter(
       }
       case 'stalled': {
         if (news.reason === undefined) return;
-        const { text, key, isUnfit = false } = news.reason;
+        const { text, key, isUnfit = false, codes = [] } = news.reason;
         if (isLocal && isUnfit && news.isLasting) throw usageError(`This host cannot run ${text}`);
-        if (key !== shownKey) say(`waiting: ${text}`);
+        const isRepeated = codes.every((code) => ROUTINE_REASONS.has(code) && shownCodes.has(code));
+        if (key !== shownKey && !(codes.length > 0 && isRepeated)) say(`waiting: ${text}`);
+        for (const code of codes) shownCodes.add(code);
         shownKey = key;
         return;
       }

@@ -1,4 +1,5 @@
 /** The real `ImageEngine`. It does nothing until an image is needed. */
+import { errorMessage } from '../../../errors.ts';
 import { ImageError, type EngineDone, type ImageEngine } from '../../../ports/image-engine.ts';
 import type { DirectoryBlobStore } from '../../../io/blobs/directory-store.ts';
 import {
@@ -47,7 +48,8 @@ async function classified(error: Error): Promise<ImageError> {
   if (knownEngine() !== undefined) forgetEngine();
   if ((await findEngine()) === undefined) return new ImageError('unavailable', error.message);
   if (error instanceof ImageError) return error;
-  return new ImageError(TRANSIENT.test(error.message) ? 'exhausted' : 'missing', error.message);
+  const message = errorMessage(error);
+  return new ImageError(TRANSIENT.test(message) ? 'exhausted' : 'missing', message);
 }
 
 function engineDown(): ImageError {

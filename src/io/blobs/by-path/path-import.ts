@@ -1,6 +1,7 @@
 /** Copies the files of one import request into the store, and hashes exactly the bytes it stores. */
 import { constants } from 'node:fs';
 import { chown, copyFile, open, rm, type FileHandle } from 'node:fs/promises';
+import { mayBeSparse } from '../../disk/sparse-files.ts';
 import { isSkeinError } from '../../../errors.ts';
 import type { NamedBlob } from '../../../pipeline/files/params/param-files.ts';
 import { needsManifest } from '../../../protocol/blobs/blob-manifest.ts';
@@ -106,7 +107,7 @@ export class PathImport {
     const rest = this.#chunks(source);
     const first = (await rest.next()).value as HashedChunk;
     const chunks = prepended(first, rest);
-    if (!(await this.#seemsStored(source.size, first))) return importChunks(this.#store, chunks);
+    if (!(await this.#seemsStored(source.size, first))) return this.#write(source, chunks);
     const named = await nameChunks(chunks);
     const { cid, size } = named;
     if (
@@ -117,7 +118,13 @@ export class PathImport {
       return { cid, size };
     }
     this.bytes -= size;
-    return importChunks(this.#store, this.#chunks(source));
+    return this.#write(source, this.#chunks(source));
+  }
+
+  /** A file that cannot fit is refused before any of it is written. */
+  async #write({ handle, size }: OpenFile, chunks: AsyncIterable<HashedChunk>): Promise<NamedBlob> {
+    if (!mayBeSparse(await handle.stat())) await this.#store.makeRoom(size, 0);
+    return importChunks(this.#store, chunks);
   }
 
   async #seemsStored(size: number, { digest }: HashedChunk): Promise<boolean> {

@@ -20,6 +20,7 @@ import { hashFile } from '../import-file.ts';
 import { OVERLAPPED_BYTES_MIN, OVERLAPPED_FILES_MIN } from '../limits.ts';
 import { PACK_FILES_MAX } from '../pack.ts';
 import { sized, Uploads } from '../uploads.ts';
+import { BatchHashes } from './batch-hashes.ts';
 import type { BlobClient } from './blob-client.ts';
 import {
   GROUPS_IN_FLIGHT,
@@ -49,6 +50,7 @@ export interface UnsentList {
 
 export class DeferredUploads extends Uploads {
   readonly #node: BlobClient;
+  readonly #cacheDirectory: string;
   readonly #onHashed: (bytes: number, total: number) => void;
   readonly #unsent = new Set<Cid>();
   /** All files, including those that the node has taken, because it may fail before the run has them. */
@@ -61,10 +63,17 @@ export class DeferredUploads extends Uploads {
    * It changes from `when-full` to `always` if the node refuses one.
    */
   defersAll: 'never' | 'when-full' | 'always' = 'never';
+  /**
+   * Set to remember the CIDs of files that do not fit, for the next command of this batch. The caller
+   * must then verify each file before a module can get it.
+   */
+  batchId: string | undefined;
+  #hashes: BatchHashes | undefined;
 
   constructor(node: BlobClient, cache: string, onHashed: (bytes: number, total: number) => void) {
     super(node, cache);
     this.#node = node;
+    this.#cacheDirectory = cache;
     this.#onHashed = onHashed;
   }
 
@@ -83,7 +92,36 @@ export class DeferredUploads extends Uploads {
         if (this.defersAll === 'never' || !isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
         this.defersAll = 'always';
       }
-    return this.#hash(sized(paths));
+    const files = sized(paths);
+    if (this.batchId === undefined) return this.#hash(files);
+    const hashes = (this.#hashes = await BatchHashes.of(this.#cacheDirectory, this.batchId, files));
+    return this.#hash(files, hashes).finally(() => hashes.save());
+  }
+
+  /** See `BatchHashes.verify`. */
+  async verify(
+    files: readonly string[],
+    uploaded: ReadonlySet<string>,
+  ): Promise<Error | undefined> {
+    return this.#hashes?.verify(files, uploaded);
+  }
+
+  /** @throws SkeinError OPTION_INVALID if the remembered CID of any other file is wrong. */
+  async verifyAllBut(later: ReadonlySet<string>): Promise<void> {
+    const hashes = this.#hashes;
+    if (hashes === undefined) return;
+    const files = hashes.unverified.filter(({ file }) => !later.has(file));
+    const total = totalSize(files);
+    const failures: Error[] = [];
+    let hashed = 0;
+    const verifyGroup = async ({ first, end }: Group): Promise<void> => {
+      const group = files.slice(first, end);
+      const failure = await hashes.verify(group.map(({ file }) => file));
+      if (failure !== undefined) failures.push(failure);
+      this.#onHashed((hashed += totalSize(group)), total);
+    };
+    await inParallel(groupsOf(files), verifyGroup, HASHING_LANES);
+    if (failures.length > 0) throw failures[0]!;
   }
 
   protected override putSized(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
@@ -92,7 +130,7 @@ export class DeferredUploads extends Uploads {
     return !isLarge || files.length === 1 ? super.putSized(files) : this.#hash(files);
   }
 
-  async #hash(files: readonly SizedFile[]): Promise<readonly NamedBlob[]> {
+  async #hash(files: readonly SizedFile[], hashes?: BatchHashes): Promise<readonly NamedBlob[]> {
     const total = totalSize(files);
     const named: NamedBlob[] = [];
     const buffer = Buffer.allocUnsafe(BLOB_CHUNK_BYTES);
@@ -100,7 +138,9 @@ export class DeferredUploads extends Uploads {
     const hashGroup = async ({ first, end }: Group): Promise<void> => {
       for (let at = first; at < end; at++) {
         const one = files[at]!;
-        named[at] = one.size < BLOB_CHUNK_BYTES ? hashSmall(one, buffer) : await hashFile(one.file);
+        const read = () =>
+          one.size < BLOB_CHUNK_BYTES ? hashSmall(one, buffer) : hashFile(one.file);
+        named[at] = await (hashes?.blobOf(one.file, read) ?? read());
         hashed += one.size;
       }
       this.#onHashed(hashed, total);
@@ -129,14 +169,14 @@ export class DeferredUploads extends Uploads {
     return this.#made.get(cid)!;
   }
 
-  /** Returns the total size of the unsent files that the node lacks. */
-  async missingBytes(): Promise<number> {
+  /** Returns the unsent files that the node lacks. */
+  async missing(): Promise<Map<Cid, NamedBlob>> {
     const cids = [...this.#unsent];
-    let bytes = 0;
+    const missing = new Map<Cid, NamedBlob>();
     for (let first = 0; first < cids.length; first += PACK_FILES_MAX)
       for (const cid of await this.#node.missing(cids.slice(first, first + PACK_FILES_MAX)))
-        bytes += this.#local.get(cid)!.size;
-    return bytes;
+        missing.set(cid, this.#local.get(cid)!);
+    return missing;
   }
 
   /** Whether any local file was stored or hashed. */
@@ -207,11 +247,13 @@ function hashSmall({ file, size }: SizedFile, buffer: Buffer): NamedBlob {
 
 /**
  * Uploads those blobs of a group that the node lacks.
+ * @param uploaded Receives the files that were uploaded, and had the expected content.
  * @returns The blobs whose files no longer have the content that was hashed, each with the reason.
  */
 export async function sendMissing(
   node: BlobClient,
   group: readonly ListedBlob[],
+  uploaded?: Set<string>,
 ): Promise<Map<Cid, SkeinError>> {
   const failures = new Map<Cid, SkeinError>();
   const fail = (cid: Cid, why: string): void =>
@@ -232,6 +274,7 @@ export async function sendMissing(
     if (stored instanceof SkeinError) failures.set(cid, stored);
     else if (stored instanceof Error) fail(cid, `${file} cannot be read: ${stored.message}`);
     else if (stored.cid !== cid) fail(cid, `${file} changed before it was uploaded`);
+    else uploaded?.add(file);
   }
   return failures;
 }

@@ -119,10 +119,9 @@ export async function sendResumably(node: BlobClient, file: string): Promise<Nam
     return await node.uploadFile(source);
   } catch (error) {
     if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
-    // The node knows only how much of the file it has received.
     throw new SkeinError(
       error.code,
-      `${file} has ${sizeText(source.size)}, and the node has ${error.message}`,
+      `${file} has ${sizeText(source.size)}, and does not fit on the node: ${error.message}`,
       error.data,
       { cause: error },
     );

@@ -2,6 +2,7 @@
  * Uploads the files of a streaming run's items as earlier items are delivered, and reports the
  * window to the cluster. See src/core/cell/streams/DESIGN.md.
  */
+import { DISK_FULL_BACKOFF_MS } from '../../../runtime/blobs/limits.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { totalSize } from '../../../core/lib/total-size.ts';
 import { errorMessage, isSkeinError, SkeinError } from '../../../errors.ts';
@@ -22,9 +23,18 @@ import { patiently } from './patience.ts';
 const RECHECK_MS = 2000;
 /** A full node is tried again this soon while delivered files are being dropped. */
 const FULL_RETRY_MS = 500;
+/** An oversized item fails once an idle node has refused uploads for longer than it repeats a refusal. */
+const OVERSIZED_PATIENCE_MS = DISK_FULL_BACKOFF_MS + RECHECK_MS / 2;
 
 export interface StreamedItem extends Omit<WindowItem, 'bytes'> {
   readonly blobs: readonly ListedBlob[];
+  /** Whether the item fails if the node has no space for it, instead of waiting. */
+  readonly isOversized?: boolean;
+  /**
+   * Returns an error if one of the item's files does not have the content that its blob stands for.
+   * @param uploaded The files that the node has just hashed.
+   */
+  readonly verify?: (uploaded: ReadonlySet<string>) => Promise<Error | undefined>;
 }
 
 export interface StreamedFiles {
@@ -157,7 +167,8 @@ export class WindowSender {
       this.#groupsInFlight++;
       for (const at of group) this.#sending.add(at);
       void this.#sendItems(group)
-        .catch((error: Error) => this.#refused(error))
+        .catch((error: Error) => this.#refused(error, group))
+        .catch((error: Error) => this.stop(error))
         .finally(() => {
           this.#groupsInFlight--;
           for (const at of group) this.#sending.delete(at);
@@ -170,16 +181,18 @@ export class WindowSender {
     const { node, items } = this.#init;
     const blobs = group.flatMap((at) => items[at]!.blobs);
     const failures = new Map<Cid, Error>();
+    const uploaded = new Set<string>();
     for (const { first, end } of groupsOf(blobs))
       for (const [cid, failure] of await this.#patiently(() =>
-        sendMissing(node, blobs.slice(first, end)),
+        sendMissing(node, blobs.slice(first, end), uploaded),
       ))
         failures.set(cid, failure);
     this.#full = undefined;
     for (const at of group) {
       const failed = items[at]!.blobs.find(({ cid }) => failures.has(cid));
-      if (failed === undefined) this.#window.arrive(at);
-      else if (this.#window.isUnsent(at)) this.#fail(at, failures.get(failed.cid)!);
+      const failure = (await items[at]!.verify?.(uploaded)) ?? (failed && failures.get(failed.cid));
+      if (failure === undefined) this.#window.arrive(at);
+      else if (this.#window.isUnsent(at)) this.#fail(at, failure);
     }
   }
 
@@ -187,19 +200,24 @@ export class WindowSender {
     if (this.#window.failures === UPLOAD_FAILURES_MAX)
       throw new SkeinError(
         'OPTION_INVALID',
-        `more than ${UPLOAD_FAILURES_MAX} files changed or became unreadable`,
+        `more than ${UPLOAD_FAILURES_MAX} files changed, became unreadable or did not fit`,
       );
     this.#window.fail(at);
     this.#init.onFailure(failure);
   }
 
-  #refused(error: Error): void {
+  #refused(error: Error, [at, ...others]: readonly number[]): void {
     if (!isSkeinError(error, 'BLOB_DISK_FULL')) return this.stop(error);
     const now = performance.now();
     const since = this.#window.hasWorkInProgress ? now : (this.#full?.since ?? now);
     const isBlocked = now - since >= 2 * RECHECK_MS;
     this.#full = { since, retryAt: now + (isBlocked ? RECHECK_MS : FULL_RETRY_MS) };
-    if (isBlocked) this.#init.onBlocked(error);
+    if (others.length > 0 || this.#init.items[at!]!.isOversized !== true) {
+      if (isBlocked) this.#init.onBlocked(error);
+    } else if (now - since >= OVERSIZED_PATIENCE_MS && this.#window.isUnsent(at!)) {
+      this.#fail(at!, error);
+      this.#full = undefined;
+    }
   }
 
   #state(): Pick<ListReport, 'windows' | 'awaitsItems'> {

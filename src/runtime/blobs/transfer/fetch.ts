@@ -7,7 +7,7 @@ import { equalBytes } from '../../../core/lib/bytes.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
-import { isDiskFull } from '../../../ports/disk.ts';
+import { isDiskFull, fullStoreText } from '../../../ports/disk.ts';
 import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
 import {
   chunkDigest,
@@ -480,7 +480,7 @@ export class Fetch {
 
   #notStored(error: Error): SkeinError {
     const full = isDiskFull(error);
-    const what = full ? 'the disk is full' : error.message;
+    const what = full ? fullStoreText(error) : error.message;
     if (full) this.#init.store.dropPart(this.cid, () => undefined);
     return new SkeinError(
       full ? 'BLOB_DISK_FULL' : 'BLOB_STORE_FAILED',

@@ -38,6 +38,8 @@ export interface Placement {
   /** The size and modification time, which show whether the user has changed the file since. */
   readonly size: number;
   readonly modifiedMs: number;
+  /** The `fileVersion` of a large edited input just after the move. */
+  readonly version?: string;
   /** What had the path before: an identical file, another file, or the command's input. */
   readonly replaced?: 'same' | 'other' | 'input';
   /** Where the replaced file is now. */

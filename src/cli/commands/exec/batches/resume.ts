@@ -1,6 +1,7 @@
 /** `skein exec --resume`: finds the earlier batch, and decides which of its items must still run. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { fileVersion } from '../../../../io/blobs/by-path/import-request.ts';
 import { formatCount } from '../../../../core/text/count.ts';
 import { shellQuote } from '../../../../core/text/shell-quote.ts';
 import { isSkeinError, tryOr, usageError } from '../../../../errors.ts';
@@ -208,8 +209,11 @@ async function hasContent(file: string, cid: string): Promise<boolean> {
 
 /** Whether the file has the content that an item of the batch gave it. */
 async function isResult(batch: Batch, file: string): Promise<boolean> {
-  const content = batch.results.get(file)?.writers[0]?.content;
+  const { writers, placement } = batch.results.get(file) ?? {};
+  const content = writers?.[0]?.content;
   if (content === undefined) return false;
+  const version = tryOr(() => fileVersion(fs.statSync(file, { bigint: true })), '');
+  if (version === placement?.version) return true;
   const link = tryOr(() => path.resolve(path.dirname(file), fs.readlinkSync(file)), undefined);
   return link === content || hasContent(file, content);
 }
@@ -230,7 +234,7 @@ async function firstEdited(
 ): Promise<string | undefined> {
   for (const file of files) {
     if (!pathExists(file.path) || isOutputFile(batch, file.path)) continue;
-    if (!(await isUnchanged(file, foundMs)) && !(await isResult(batch, file.path)))
+    if (!(await isResult(batch, file.path)) && !(await isUnchanged(file, foundMs)))
       return file.path;
   }
   return undefined;
@@ -373,9 +377,7 @@ export async function warnOfOutdatedItems(
 
 /** Returns the first of an item's own files that is gone, unless the item itself is gone too. */
 function firstDeleted(io: CliIo, batch: Batch, task: RunTask): string | undefined {
-  const item = path.resolve(io.cwd, task.argument!);
-  const wasSent = filesOfTask(task).some((file) => isWithin(item, file.path));
-  if (wasSent && !pathExists(item)) return undefined;
+  if (isDeleted(io, task)) return undefined;
   return untouched(batch, task.inputs).find((file) => !pathExists(file.path))?.path;
 }
 
@@ -442,15 +444,30 @@ export function warnOfChangedShared(io: CliIo, batch: Batch, { files }: LocalFil
   }
 }
 
-/** @throws SkeinError OPTION_INVALID if one of these items would now run without its file */
-export function checkPresent(batch: Batch, numbers: readonly number[]): void {
+/**
+ * Returns those of the items that were sent as a file or directory that is gone, and warns of them.
+ * They stay unfinished, so a later `--resume` runs them if their files are back.
+ */
+export function findDeleted(io: CliIo, batch: Batch, numbers: readonly number[]): Set<number> {
   const remaining = new Set(numbers);
-  for (const task of tasksOf(batch))
-    if (remaining.has(task.number) && task.file !== undefined && !pathExists(task.file.path))
-      throw usageError(
-        `The file of ${nameOf(task)} no longer exists`,
-        'Restore it, or repeat the command with --resume and a list without it.',
-      );
+  const deleted = new Map<number, RunTask>();
+  for (const { layout } of batch.runs.values())
+    for (const task of layout.tasks)
+      if (remaining.has(task.number) && isDeleted(io, task)) deleted.set(task.number, task);
+  const [first] = deleted.values();
+  if (first !== undefined)
+    say(
+      io,
+      `warning: skipping ${formatCount(deleted.size, 'item')} whose input no longer exists, such as ${first.argument}`,
+    );
+  return new Set(deleted.keys());
+}
+
+/** Whether the item itself was sent, and is gone. */
+function isDeleted(io: CliIo, task: RunTask): boolean {
+  if (task.file !== undefined) return !pathExists(task.file.path);
+  const item = path.resolve(io.cwd, task.argument!);
+  return filesOfTask(task).some((file) => isWithin(item, file.path)) && !pathExists(item);
 }
 
 /** @throws SkeinError OPTION_INVALID if a killed process delivered only some of an item's edits */

@@ -4,8 +4,9 @@
  * same file, but only while there is space.
  */
 import { rmSync, statfsSync } from 'node:fs';
+import { diskSpaceFromStatfs } from '../../../../io/disk/disk-space.ts';
 import { tryOr } from '../../../../errors.ts';
-import { isDiskFull } from '../../../../ports/disk.ts';
+import { isDiskFull, isOverQuota } from '../../../../ports/disk.ts';
 import { line, type CliIo } from '../../../io.ts';
 
 /** Free space that originals never take, as a share of the disk and at most. */
@@ -17,6 +18,12 @@ const STREAMING_SHARE = 0.25;
 /** Whether a result could not be saved because the user's disk is full. */
 export function isOutOfSpace(error: unknown): boolean {
   return error instanceof Error && (isDiskFull(error) || isOutOfSpace(error.cause));
+}
+
+/** Says what is wrong with a disk, such as "is full", for an error that `isOutOfSpace` accepts. */
+export function outOfSpaceText(error: unknown): string {
+  if (isOverQuota(error)) return 'is over its quota';
+  return error instanceof Error ? outOfSpaceText(error.cause) : 'is full';
 }
 
 export interface LocalSpaceInit {
@@ -113,10 +120,10 @@ export class LocalSpace {
 
   /** Returns the space that is free or holds originals, and that no download has claimed. */
   #unclaimed(): number {
-    const disk = tryOr(() => statfsSync(this.#init.home), undefined);
+    const disk = tryOr(() => diskSpaceFromStatfs(statfsSync(this.#init.home)), undefined);
     // Some network file systems report no size.
-    if (disk === undefined || disk.blocks === 0) return Infinity;
-    const reserve = Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * disk.blocks * disk.bsize);
-    return disk.bavail * disk.bsize - reserve + this.#originalBytes - this.#downloadBytes;
+    if (disk === undefined || disk.total === 0) return Infinity;
+    const reserve = Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * disk.total);
+    return disk.free - reserve + this.#originalBytes - this.#downloadBytes;
   }
 }

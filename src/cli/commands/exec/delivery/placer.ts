@@ -7,6 +7,8 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { fileVersion } from '../../../../io/blobs/by-path/import-request.ts';
+import { isOutOfSpace } from './local-space.ts';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { formatCount } from '../../../../core/text/count.ts';
 import { errorMessage, tryOr } from '../../../../errors.ts';
@@ -31,6 +33,9 @@ import { applyAccess, type FileAccess } from './file-access.ts';
 /** A copy on another file system may have a slightly different time. */
 const TIME_ROUNDING_MS = 1;
 
+/** From this size, the version of an edited input is recorded, so that `--resume` need not read it. */
+const VERSIONED_BYTES_MIN = 1024 * 1024;
+
 /** A result that has been downloaded. Paths are absolute. */
 export interface Result {
   readonly staged: string;
@@ -42,6 +47,8 @@ export interface Result {
   readonly original: SentFile | undefined;
   /** The permissions that the command left. */
   readonly mode?: number | undefined;
+  /** Whether the result waits if its disk is full, instead of being set aside. */
+  readonly waitsForSpace?: boolean;
 }
 
 export interface PlacerInit {
@@ -83,6 +90,7 @@ export class Placer {
   /**
    * Delivers a result of a command that succeeded.
    * @param beforeMove Called when nothing but a rename is left to do, unless the result is set aside.
+   * @throws If a result that `waitsForSpace` has none. It is then still staged, and not recorded.
    */
   async place(result: Result, beforeMove?: () => void): Promise<void> {
     const { batch } = this.#init;
@@ -105,6 +113,8 @@ export class Placer {
         problem = await this.#problemOf(result);
         if (problem === undefined) return await this.#putInPlace(result, beforeMove);
       } catch (error) {
+        const isRecorded = (batch.results.get(target)?.writers.length ?? 0) > 0;
+        if (result.waitsForSpace === true && isOutOfSpace(error) && !isRecorded) throw error;
         problem = errorMessage(error);
         this.hasFailedWrites = true;
       }
@@ -228,38 +238,67 @@ export class Placer {
     });
   }
 
-  /** A local file is replaced without a backup only if it is still the one that the command got. */
+  /** A result is first copied to the disk of its place, so that a full disk changes nothing there. */
   async #putInPlace(result: Result, beforeMove?: () => void): Promise<void> {
-    const { staged, target, writer, link, original } = result;
+    const { staged, target, link, original } = result;
     const there = tryOr(() => fs.lstatSync(target, { throwIfNoEntry: false }), undefined);
+    if (there === undefined) await this.#createDirectory(path.dirname(target));
+    else if (!there.isFile() && (link === undefined || !there.isSymbolicLink()))
+      await checkDestination(target);
+    // A command that changes a file through a symlink changes the link's target.
+    const isThroughLink =
+      there?.isSymbolicLink() === true &&
+      original !== undefined &&
+      (link ?? original.link) === undefined;
+    const real = isThroughLink ? tryOr(() => fs.realpathSync(target), target) : target;
+    const isOnOtherDisk = fs.statSync(path.dirname(real)).dev !== fs.lstatSync(staged).dev;
+    if (!isOnOtherDisk || (there !== undefined && (await isSame(staged, target))))
+      return this.#replace(result, there, real, beforeMove);
+    const copy = partialPath(real);
+    try {
+      await copyFile(staged, copy);
+      await this.#replace({ ...result, staged: copy }, there, real, beforeMove);
+    } finally {
+      await rm(copy, { force: true });
+    }
+    fs.rmSync(staged);
+  }
+
+  /**
+   * A local file is replaced without a backup only if it is still the one that the command got.
+   * @param real The file that a change of the command's input would replace.
+   */
+  async #replace(
+    { staged, target, writer, link, original, mode }: Result,
+    there: fs.Stats | undefined,
+    real: string,
+    beforeMove?: () => void,
+  ): Promise<void> {
+    const { io, batch } = this.#init;
     let how: Pick<Placement, 'real' | 'replaced' | 'kept'> = {};
     let access: FileAccess | undefined;
-    if (there === undefined) await this.#createDirectory(path.dirname(target));
-    else {
-      if (!there.isFile() && (link === undefined || !there.isSymbolicLink()))
-        await checkDestination(target);
-      if (original !== undefined && (await isAsSent(original))) {
-        // A command that changes a file through a symlink changes the link's target.
-        const isThroughLink = there.isSymbolicLink() && (link ?? original.link) === undefined;
-        const real = isThroughLink ? fs.realpathSync(target) : target;
-        how = { real, replaced: 'input', kept: await this.#keep(real) };
-        const { uid, gid } = fs.lstatSync(real);
-        access = { uid, gid, mode: result.mode };
-      } else if (!isBytecode(target)) {
-        const made = await backUpExisting(this.#init.io, staged, target);
-        if (made === 'same') how = { replaced: made };
-        else if (made !== undefined) how = { replaced: 'other', kept: made.backup };
-        access = { uid: there.uid, gid: there.gid };
-      }
+    if (there !== undefined && original !== undefined && (await isAsSent(original))) {
+      how = { real, replaced: 'input', kept: await this.#keep(real) };
+      const { uid, gid } = fs.lstatSync(real);
+      access = { uid, gid, mode };
+    } else if (pathExists(target) && !isBytecode(target)) {
+      const { uid, gid } = fs.lstatSync(target);
+      const made = await backUpExisting(io, staged, target);
+      if (made === 'same') how = { replaced: made };
+      else if (made !== undefined) how = { replaced: 'other', kept: made.backup };
+      access = { uid, gid };
     }
     const { size, mtimeMs } = fs.lstatSync(how.replaced === 'same' ? target : staged);
     const placement = { ...how, size, modifiedMs: mtimeMs };
-    this.#init.batch.add({ type: 'result', path: target, writer, placement });
+    batch.add({ type: 'result', path: target, writer, placement });
     beforeMove?.();
     if (how.replaced === 'same') fs.rmSync(staged);
     else await moveFile(staged, how.real ?? target, access);
     if (link !== undefined && original === undefined) this.made.add(target);
     this.written.add(how.real ?? target);
+    if (how.replaced !== 'input' || size < VERSIONED_BYTES_MIN) return;
+    const version = fileVersion(fs.lstatSync(real, { bigint: true }));
+    batch.add({ type: 'result', path: target, writer, placement: { ...placement, version } });
   }
 
   async #createDirectory(directory: string): Promise<void> {
@@ -275,7 +314,10 @@ export class Placer {
     const link = (): boolean => (fs.linkSync(file, kept), true);
     // On macOS, a hard link to a symlink follows it.
     if (!(mayLink && fs.lstatSync(file).isFile() && tryOr(link, false))) {
-      await copyFile(file, kept);
+      await copyFile(file, kept).catch(async (error: unknown) => {
+        await rm(kept, { force: true });
+        throw error;
+      });
       applyAccess(kept, fs.lstatSync(file));
     }
     return kept;
@@ -342,6 +384,10 @@ function copyFile(from: string, to: string): Promise<void> {
   return cp(from, to, { preserveTimestamps: true, verbatimSymlinks: true });
 }
 
+function partialPath(to: string): string {
+  return path.join(path.dirname(to), `.skein-${randomBytes(6).toString('hex')}.part`);
+}
+
 /** Moves a file so that `to` is never partial, even on another file system. */
 export async function moveFile(from: string, to: string, access?: FileAccess): Promise<void> {
   if (!pathExists(path.dirname(to))) await ensureDirectory(path.dirname(to));
@@ -350,7 +396,7 @@ export async function moveFile(from: string, to: string, access?: FileAccess): P
     fs.renameSync(from, to);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
-    const copy = path.join(path.dirname(to), `.skein-${randomBytes(6).toString('hex')}.part`);
+    const copy = partialPath(to);
     try {
       await copyFile(from, copy);
       if (access !== undefined) applyAccess(copy, access);

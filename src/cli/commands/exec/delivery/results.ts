@@ -1,5 +1,6 @@
 /** Downloads the files that the commands of `skein exec` created or changed, as each one finishes. */
 import path from 'node:path';
+import { pathExists } from '../../../download/backup-file.ts';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { totalSize } from '../../../../core/lib/total-size.ts';
 import { formatCount } from '../../../../core/text/count.ts';
@@ -23,7 +24,7 @@ import {
   type RunTask,
   type SentFile,
 } from './layout.ts';
-import { isOutOfSpace, LocalSpace } from './local-space.ts';
+import { isOutOfSpace, LocalSpace, outOfSpaceText } from './local-space.ts';
 import { isBytecode, Placer, type PlacerInit, type Result } from './placer.ts';
 import { FILES, MIRROR, STDOUT } from '../invocation.ts';
 import { sweepResults, type ExecLeftovers } from './leftovers.ts';
@@ -84,6 +85,8 @@ export class Delivery {
   readonly #postponed = new Map<string, Listed>();
   /** The items of which an earlier attempt may have staged some files. */
   readonly #repeated = new Set<string>();
+  /** The results that are already in place, for each item whose other results wait for space. */
+  readonly #placedEarlier = new Map<string, Set<string>>();
   readonly #space: LocalSpace;
   readonly #offered = new Set<string>();
   readonly #lost: string[] = [];
@@ -134,6 +137,7 @@ export class Delivery {
     this.#run = indexOf(layout);
     this.#placer.aside = aside;
     this.#offered.clear();
+    this.#placedEarlier.clear();
     this.#allow(layout);
   }
 
@@ -229,7 +233,7 @@ export class Delivery {
     const { home, stagesIn = home } = this.#init;
     return new SkeinError(
       'OPTION_INVALID',
-      `Some results are not saved, because the disk of ${stagesIn} is full`,
+      `Some results are not saved, because the disk of ${stagesIn} ${outOfSpaceText(cause)}`,
       { hint: 'Free some space there before you continue.' },
       { cause },
     );
@@ -335,7 +339,8 @@ export class Delivery {
         isFirstAttempt ? this.staging.add(files, true) : this.staging.addMissing(files, isEarly),
         spoolStdout(client, batch, stdouts, signal),
       ]);
-      await this.#place(portion);
+      // The cluster can wait for space only while a streaming run is in progress.
+      await this.#place(portion, isEarly && this.#space.isStreaming);
     });
   }
 
@@ -400,17 +405,18 @@ export class Delivery {
           aside: asidePath(remote),
           ...(original && { mode }),
         };
-        changes.set(target, { target, file, link, original, mode, writer });
+        if (this.#placedEarlier.get(finished.name)?.has(changeKey({ target, writer })) !== true)
+          changes.set(target, { target, file, link, original, mode, writer });
       }
     }
     return { task, finished, changes: [...changes.values()], modes, problems };
   }
 
-  #place(listed: readonly Listed[]): Promise<void> {
+  #place(listed: readonly Listed[], waitsForSpace: boolean): Promise<void> {
     const placing = this.#placing.then(async () => {
       for (const each of listed) {
         this.staging.signal.throwIfAborted();
-        await this.#placeItem(each);
+        await this.#placeItem(each, waitsForSpace);
       }
       this.#init.onProgress?.();
     });
@@ -422,7 +428,10 @@ export class Delivery {
    * An item's own input is replaced last, and only after the item has been recorded as ended. Its
    * content then tells `--resume` whether a killed process got that far.
    */
-  async #placeItem({ task, finished, changes, modes, problems }: Listed): Promise<void> {
+  async #placeItem(
+    { task, finished, changes, modes, problems }: Listed,
+    waitsForSpace: boolean,
+  ): Promise<void> {
     const { batch } = this.#init;
     const { number } = task;
     const hasSucceeded = finished.phase === 'succeeded';
@@ -438,15 +447,34 @@ export class Delivery {
       if (problem !== undefined) problems.push(problem);
     }
     const isInput = ({ target }: Change): boolean => target === task.file?.path;
-    for (const change of changes.toSorted((a, b) => Number(isInput(a)) - Number(isInput(b)))) {
+    const ordered = changes.toSorted((a, b) => Number(isInput(a)) - Number(isInput(b)));
+    for (const [at, change] of ordered.entries()) {
       const staged = await this.#stagedFile(change);
       if (hasSucceeded)
-        await this.#placer.place({ ...change, staged }, isInput(change) ? end : undefined);
+        await this.#placer
+          .place({ ...change, staged, waitsForSpace }, isInput(change) ? end : undefined)
+          .catch((error: unknown) => {
+            this.#keepForRetry(finished.name, ordered.slice(0, at), change, staged);
+            throw error;
+          });
       // The files of a failed command may be partial.
       else if (!isBytecode(change.target)) await this.#placer.putAside(staged, change.writer);
     }
     end();
     for (const change of changes) this.#noteOriginal(change);
+  }
+
+  /** Lets the next attempt continue with the result that could not be placed. */
+  #keepForRetry(
+    name: string,
+    placed: readonly Change[],
+    { file, link }: Change,
+    staged: string,
+  ): void {
+    const keys = getOrCreate(this.#placedEarlier, name, () => new Set());
+    for (const change of placed) keys.add(changeKey(change));
+    if (file !== undefined && link === undefined && pathExists(staged))
+      this.staging.giveBack(file, staged);
   }
 
   /** The original of a file that other items were sent too always stays, since they may change it. */
@@ -488,6 +516,10 @@ function indexOf(layout: Layout) {
     shared: new Map(shared.map((file) => [file.path, file])),
     links: new Map([...shared, ...links].map((entry) => [entry.path, entry.link])),
   };
+}
+
+function changeKey({ target, writer }: Pick<Change, 'target' | 'writer'>): string {
+  return `${writer.content}\0${target}`;
 }
 
 function stdoutOf({

@@ -12,6 +12,7 @@ import {
 import { writeFile } from 'node:fs/promises';
 import * as path from 'node:path';
 import { Writable } from 'node:stream';
+import { diskSpaceFromStatfs } from '../../../../io/disk/disk-space.ts';
 import { errorMessage, isSkeinError, tryOr, usageError } from '../../../../errors.ts';
 import { PACKED_BYTES_MAX } from '../../../../io/blobs/pack.ts';
 import type { LogWriter } from '../../../../terminal/output.ts';
@@ -35,7 +36,7 @@ export class OrderedStdout {
   readonly #io: CliIo;
   readonly #client: Client;
   readonly #batch: Batch;
-  readonly #numbers: readonly number[];
+  #numbers: readonly number[];
   readonly #signal: AbortSignal;
   readonly #terminal: LogWriter | undefined;
   /** The position in `#numbers` of the first item whose output has not been written. */
@@ -60,6 +61,11 @@ export class OrderedStdout {
     this.#signal = signal;
     if (io.stdout.isTTY)
       this.#terminal = io.stdout.logWriter({ colours: hasColour(io, io.stdout), redraw: true });
+  }
+
+  /** Stops waiting for these items. Call this before the first `advance`. */
+  skip(numbers: ReadonlySet<number>): void {
+    this.#numbers = this.#numbers.filter((number) => !numbers.has(number));
   }
 
   /** Writes, in the background, the output of each item that only ended items precede. */
@@ -119,7 +125,7 @@ export class OrderedStdout {
     const file = journal!.outputPath(ref.cid);
     if (isSmall(ref) || this.#keeping.size > 0) return !isSmall(ref);
     const disk = tryOr(() => statfsSync(path.dirname(path.dirname(file))), undefined);
-    if (disk === undefined || disk.bavail * disk.bsize < KEPT_OUTPUT_FACTOR * ref.size)
+    if (disk === undefined || diskSpaceFromStatfs(disk).free < KEPT_OUTPUT_FACTOR * ref.size)
       return false;
     this.#keeping.add(ref.cid);
     void saveDurably(this.#contentOf(ref), file)

@@ -3,18 +3,30 @@
  * each saved item is confirmed. See src/core/cell/streams/DESIGN.md.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isOutOfSpace, outOfSpaceText } from '../delivery/local-space.ts';
+import type { Cid } from '../../../../core/lib/ids.ts';
+import { totalSize } from '../../../../core/lib/total-size.ts';
 import { BATCH_STREAMS } from '../../../../core/text/streaming.ts';
 import { errorMessage, isSkeinError, usageError } from '../../../../errors.ts';
 import type { RunJson } from '../../../../http/views/runs.ts';
-import { DeferredUploads } from '../../../../io/blobs/upload/deferred-uploads.ts';
+import type { NamedBlob } from '../../../../pipeline/files/params/param-files.ts';
+import type { DeferredUploads } from '../../../../io/blobs/upload/deferred-uploads.ts';
 import { WindowSender } from '../../../../io/blobs/upload/window-sender.ts';
 import type { AwaitingItem } from '../../../../http/routes/deliveries.ts';
 import { RunUpload } from '../../../client/submission/run-upload.ts';
 import { say } from '../batches/resume.ts';
 import type { Compiled, Plan } from '../compile.ts';
 import { OrderedStdout } from '../delivery/stdout.ts';
+import { filesOfItem, type Item } from '../inputs/local-files.ts';
 import { confirm, confirmRest, isSaved, syncSaved, type BatchReceiver } from './confirm.ts';
-import { askCapacity, bytesToSend, checkItemSizes, type Capacity } from './capacity.ts';
+import {
+  askCapacity,
+  checkItemSizes,
+  itemSizes,
+  largeItemsWarning,
+  type BatchFit,
+  type Capacity,
+} from './capacity.ts';
 import { streamedFiles, type BatchFiles } from './streamed-files.ts';
 
 /** The time between two checks whether the leader has made the run stream. */
@@ -37,6 +49,9 @@ export interface BatchStreamInit extends BatchReceiver {
 export class BatchStream {
   readonly #init: BatchStreamInit;
   readonly #place: DeferredUploads;
+  readonly #fit: BatchFit;
+  /** The items that fail instead of waiting if the node still has no space when their turn comes. */
+  readonly #oversized = new Set<Item>();
   readonly #numbers: ReadonlyMap<string, number>;
   readonly #stop = new AbortController();
   /** The reasons for waiting that have been shown. */
@@ -54,28 +69,20 @@ export class BatchStream {
   #following: Promise<void> = Promise.resolve();
   #news = Promise.withResolvers<void>();
 
-  private constructor(init: BatchStreamInit, place: DeferredUploads, capacity: Capacity) {
+  /** Call this before any file is uploaded. The batch must have a journal, and make up its key. */
+  constructor(init: BatchStreamInit, fit: BatchFit) {
+    const { bytes, capacity, large } = fit;
     this.#init = init;
-    this.#place = place;
+    this.#fit = fit;
+    this.#place = init.upload.place as DeferredUploads;
+    this.#place.defersAll = bytes > capacity.bytes || large.size > 0 ? 'always' : 'when-full';
+    this.#place.batchId = init.batch.journal!.id;
     this.#capacity = capacity;
     this.#numbers = new Map(init.plan.tasks.map(({ module, item }) => [module, item!.number]));
     init.upload.onFull = () => {
       this.#isNodeFull = true;
       this.#news.resolve();
     };
-  }
-
-  /** Call this before any file is uploaded. Returns undefined if the batch cannot stream. */
-  static async open(init: BatchStreamInit): Promise<BatchStream | undefined> {
-    const { client, batch, plan, upload } = init;
-    const { place } = upload;
-    if (!(place instanceof DeferredUploads) || batch.journal?.isOpen !== true) return undefined;
-    const bytes = bytesToSend(plan.local);
-    const capacity = await askCapacity(client, bytes);
-    if (capacity === undefined) return undefined;
-    if (bytes > capacity.bytes) checkItemSizes(plan.local, capacity);
-    place.defersAll = bytes > capacity.bytes ? 'always' : 'when-full';
-    return new BatchStream(init, place, capacity);
   }
 
   get requestKey(): string {
@@ -85,25 +92,56 @@ export class BatchStream {
   /** Takes the place of `RunUpload.begin`. */
   async begin(compiled: Compiled, requestKey: string): Promise<void> {
     this.#submission = { compiled, requestKey };
+    const { plan, upload } = this.#init;
+    const isDeferred = this.#place.defersAll === 'always';
+    const cidOf = (file: string): Cid => compiled.sent.get(file)!.cid;
+    // The node may have many of the files from an earlier command.
+    const missing = isDeferred ? await this.#place.missing() : undefined;
+    if (missing !== undefined && missing.size > 0)
+      checkItemSizes(plan.local, cidOf, this.#capacity);
+    const goesLast = missing !== undefined && this.#nameLargeItems(missing, cidOf);
     try {
-      if (await this.#fits()) return await this.#init.upload.begin(compiled.spec, requestKey);
+      if (missing === undefined || (!goesLast && (await this.#fits(missing)))) {
+        await this.#place.verifyAllBut(new Set());
+        return await upload.begin(compiled.spec, requestKey);
+      }
     } catch (error) {
       if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
     }
     await this.#startStreaming();
   }
 
-  /** The node may have many of the files from an earlier command. */
-  async #fits(): Promise<boolean> {
-    if (this.#place.defersAll !== 'always') return true;
-    const bytes = await this.#place.missingBytes();
+  /** Warns of the items that may not fit, and returns whether they have others to wait for. */
+  #nameLargeItems(missing: ReadonlyMap<Cid, NamedBlob>, cidOf: (file: string) => Cid): boolean {
+    const { io, plan } = this.#init;
+    const { large, capacity } = this.#fit;
+    const sizes = itemSizes({ ...plan.local, items: [...large.keys()] }, cidOf);
+    // If no item fits, the node is only full at present, and the batch waits for space.
+    const isNodeFull = plan.batches.every(({ excess }) => excess === 'oversized');
+    const bytesMax = isNodeFull ? capacity.quotaBytes : capacity.bytes;
+    for (const [item, size] of sizes) {
+      const isMissing = filesOfItem(item).some(({ file }) => missing.has(cidOf(file)));
+      if (!isMissing || 2 * size <= capacity.bytes) sizes.delete(item);
+      else if (size > bytesMax) this.#oversized.add(item);
+    }
+    if (sizes.size === 0) return false;
+    const hasOthers = large.size < plan.tasks.length;
+    say(io, largeItemsWarning(sizes, this.#fit, hasOthers));
+    return hasOthers;
+  }
+
+  async #fits(missing: ReadonlyMap<Cid, NamedBlob>): Promise<boolean> {
+    const bytes = totalSize(missing.values());
     return bytes <= ((await askCapacity(this.#init.client, bytes))?.bytes ?? Infinity);
   }
 
   async #startStreaming(): Promise<void> {
     const { io, batch, plan, upload } = this.#init;
     const { compiled, requestKey } = this.#submission;
-    const files = streamedFiles(plan, compiled, this.#place);
+    const files = streamedFiles(plan, compiled, this.#place, this.#oversized);
+    const common = new Set(plan.local.files.map(({ file }) => file));
+    const own = plan.tasks.flatMap(({ item }) => filesOfItem(item!).map(({ file }) => file));
+    await this.#place.verifyAllBut(new Set(own.filter((file) => !common.has(file))));
     const delivered = [...files.positions].filter(([name]) =>
       batch.ended.has(this.#numbers.get(name)!),
     );
@@ -242,9 +280,9 @@ export class BatchStream {
       if (obstacle instanceof Error)
         this.#sayOnce(
           'results',
-          /ENOSPC|EDQUOT/.test(obstacle.message)
-            ? 'waiting: this disk is full, so no more results can be saved; the batch continues when there is space'
-            : `waiting: a result cannot be saved: ${obstacle.message}`,
+          isOutOfSpace(obstacle)
+            ? `waiting: the disk for the results ${outOfSpaceText(obstacle)}, so no more can be saved; the batch continues when there is space`
+            : `waiting: a result cannot be saved: ${errorMessage(obstacle)}`,
         );
       return obstacle === 'postponed' ? 'stuck' : 'saving';
     }

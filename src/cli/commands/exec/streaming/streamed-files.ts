@@ -6,7 +6,7 @@ import type { Cid } from '../../../../core/lib/ids.ts';
 import { ITEM_TREES_PREFIX } from '../../../../io/blobs/item-trees.ts';
 import { DeferredUploads } from '../../../../io/blobs/upload/deferred-uploads.ts';
 import type { StreamedFiles, StreamedItem } from '../../../../io/blobs/upload/window-sender.ts';
-import type { Compiled, Plan } from '../compile.ts';
+import type { Compiled, Plan, Task } from '../compile.ts';
 import { filesOfItem, type Item } from '../inputs/local-files.ts';
 
 export interface BatchFiles extends StreamedFiles {
@@ -18,6 +18,7 @@ export function streamedFiles(
   plan: Plan,
   { spec, sent }: Compiled,
   place: DeferredUploads,
+  oversized: ReadonlySet<Item>,
 ): BatchFiles {
   const byItem = new Map<Item | undefined, StreamedItem>();
   const lists: Cid[] = [];
@@ -37,12 +38,31 @@ export function streamedFiles(
         file,
       }));
       const blobs = new Map([...made, ...own].map((blob) => [blob.cid, blob]));
-      byItem.set(item, { module, position, blobs: [...blobs.values()] });
+      byItem.set(item, {
+        module,
+        position,
+        blobs: [...blobs.values()],
+        isOversized: oversized.has(item),
+        verify: (uploaded) =>
+          place.verify(
+            own.map(({ file }) => file),
+            uploaded,
+          ),
+      });
     }
   }
   for (const name of Object.keys(spec.params))
     if (name.startsWith(ITEM_TREES_PREFIX)) lists.push(filesOfParam(spec.params, name)!.cid);
-  const tasks = plan.tasks.filter(({ item }) => byItem.has(item));
+  const excessOf = ({ item }: Task) => plan.batches[byItem.get(item)!.module]!.excess ?? 'fitting';
+  const {
+    fitting = [],
+    tight = [],
+    oversized: last = [],
+  } = Object.groupBy(
+    plan.tasks.filter(({ item }) => byItem.has(item)),
+    excessOf,
+  );
+  const tasks = [...fitting, ...tight, ...last];
   return {
     lists: [...new Set(lists)],
     items: tasks.map(({ item }) => byItem.get(item)!),

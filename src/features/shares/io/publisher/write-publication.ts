@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
+import { systemErrorName } from '../../../../core/lib/system-error.ts';
 import {
   destinationId,
   joinPath,
@@ -33,6 +34,7 @@ const reasons: Readonly<Record<string, string>> = {
   EROFS: 'the share is mounted read-only on this node',
   EACCES: 'the user that runs modules on this node may not write there',
   ENOSPC: 'the share is full',
+  EDQUOT: 'the disk quota on the share is exceeded',
   EISDIR: 'a directory has that name',
 };
 
@@ -59,7 +61,8 @@ export async function writePublication(
       if (problem !== '') throw new Error(problem);
       await work(relative(view.root, view.placeOf(path)) || '.');
     } catch (cause) {
-      const why = cause instanceof PathProblem ? `it ${cause.message}` : reasons[codeOf(cause)];
+      const why =
+        cause instanceof PathProblem ? `it ${cause.message}` : reasons[systemErrorName(cause)];
       const what = sharePathText({ ...destination, path });
       throw new Error(`cannot publish ${what}: ${why ?? errorMessage(cause)}`, { cause });
     }
@@ -210,7 +213,7 @@ function createDirectory(place: string): boolean {
   try {
     mkdirSync(place);
   } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error;
+    if (systemErrorName(error) !== 'EEXIST') throw error;
   }
   return true;
 }
@@ -250,15 +253,12 @@ async function syncDirectory(place: string): Promise<void> {
     await directory.sync().finally(() => directory.close());
   } catch (error) {
     // Windows and some network file systems cannot sync a directory.
-    if (!/^E(?:INVAL|NOTSUP|NOSYS|PERM|ACCES|ISDIR|BADF)$/.test(codeOf(error))) throw error;
+    if (!/^E(?:INVAL|NOTSUP|NOSYS|PERM|ACCES|ISDIR|BADF)$/.test(systemErrorName(error)))
+      throw error;
   }
 }
 
 /** Whether an error of `writePublication` means that the share has no space left. */
 export function isShareFullError(error: unknown): boolean {
-  return ['ENOSPC', 'EDQUOT'].includes(codeOf((error as Error).cause ?? error));
-}
-
-function codeOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code ?? '';
+  return ['ENOSPC', 'EDQUOT'].includes(systemErrorName((error as Error).cause ?? error));
 }

@@ -6,6 +6,7 @@
 import { hash } from 'node:crypto';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { systemErrorName } from '../../../../core/lib/system-error.ts';
 import { errorMessage, tryOr } from '../../../../errors.ts';
 import type {
   BegunResult,
@@ -77,7 +78,7 @@ function prepare(file: MarkedFile, writer: ResultWriter): ResultFinding {
   try {
     return { type: 'renamed', name: file.rename() };
   } catch (error) {
-    return { type: 'stuck', reason: (error as NodeJS.ErrnoException).code ?? errorMessage(error) };
+    return { type: 'stuck', reason: systemErrorName(error) || errorMessage(error) };
   }
 }
 

@@ -5,6 +5,7 @@
 import { constants, type BigIntStats } from 'node:fs';
 import { lstat, open, readdir, stat, statfs } from 'node:fs/promises';
 import { join, posix } from 'node:path';
+import { errorMessage } from '../../../../errors.ts';
 import { Hasher } from '../../../../core/lib/hash.ts';
 import { isServerFile, isSystemFile } from '../../../../core/lib/paths/system-files.ts';
 import type { PathMatcher } from '../../../../core/patterns/pattern.ts';
@@ -211,5 +212,5 @@ function codeOf(error: unknown): string {
 }
 
 function reasonOf(error: unknown): string {
-  return reasons[codeOf(error)] ?? (error as Error).message;
+  return reasons[codeOf(error)] ?? errorMessage(error);
 }

@@ -5,6 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
+import { withSystemErrorNames } from '../../../../errors.ts';
 
 const SHORTAGE = /\b(?:EAGAIN|EDQUOT|EIO|EMFILE|ENFILE|ENOMEM|ENOSPC|ETIMEDOUT)\b/;
 
@@ -19,7 +20,7 @@ process.dlopen = () => {
 import(pathToFileURL(file).href).then(
   () => process.exit(0),
   (error: unknown) => {
-    const shortage = SHORTAGE.exec(String(error))?.[0];
+    const shortage = SHORTAGE.exec(withSystemErrorNames(String(error)))?.[0];
     if (shortage !== undefined) {
       process.off('exit', markAnswered);
       writeFileSync(2, `\n${shortage}\n`);

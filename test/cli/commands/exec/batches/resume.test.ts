@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import test, { type TestContext } from 'node:test';
+import { fileVersion } from '../../../../../src/io/blobs/by-path/import-request.ts';
 import { clientFor } from '../../../../../src/cli/client/connect.ts';
 import { Batch } from '../../../../../src/cli/commands/exec/batches/batch.ts';
 import type { Plan } from '../../../../../src/cli/commands/exec/compile.ts';
@@ -18,6 +19,7 @@ import { findLocalFiles } from '../../../../../src/cli/commands/exec/inputs/loca
 import {
   checkItems,
   checkPartialEdits,
+  findDeleted,
   warnOfEditedInputs,
   warnOfOutdatedItems,
   withoutResults,
@@ -227,4 +229,37 @@ test('--resume keeps the versions of the listed packages, and warns of other bui
   assert.match(mixedBuildsWarning(batch)!, /may have had other builds/);
   assert.equal(pin('second', 'old'), undefined);
   assert.match(pin('second', 'new')!, /earlier had other builds/);
+});
+
+test('a deleted directory item is skipped with a warning', async (t) => {
+  const { io, stderr } = setUp(t);
+  const { batch } = await directoryBatch(io);
+  assert.deepEqual([...findDeleted(io, batch, [1])], []);
+  fs.rmSync(join(io.cwd, 'a'), { recursive: true });
+  assert.deepEqual([...findDeleted(io, batch, [1])], [1]);
+  assert.match(stderr(), /skipping 1 item whose input no longer exists, such as a\n/);
+});
+
+test('an edited input is read again only if it is not the version that was delivered', async (t) => {
+  const { io } = setUp(t);
+  const path = join(io.cwd, 'a');
+  fs.writeFileSync(path, 'result');
+  const batch = new Batch();
+  const file = { path, cid: 'sent', size: 4, executable: false };
+  batch.add({
+    type: 'run',
+    layout: { ...layout, tasks: [{ ...layout.tasks[0]!, file }] },
+    foundMs: 0,
+  });
+  const version = fileVersion(fs.statSync(path, { bigint: true }));
+  // Reading the file would show that it does not have this content.
+  const writer = { number: 1, content: 'other', isChange: true, aside: 'a' };
+  const placement = { size: 6, modifiedMs: 0, replaced: 'input', version } as const;
+  batch.add({ type: 'result', path, writer, placement });
+  batch.add({ type: 'ended', number: 1, runId: 'run', hasSucceeded: true });
+  await checkItems(io, batch, new Set([1]));
+  assert.equal(batch.isDone(1), true);
+  fs.appendFileSync(path, '!');
+  await checkItems(io, batch, new Set([1]));
+  assert.equal(batch.isDone(1), false);
 });
