@@ -190,8 +190,19 @@ export function* answerLazily(
   if (!row.argument(argument))
     return new SkeinError('REQUEST_INVALID', `the argument of the query ${name} is not valid`);
   if (row.since !== undefined && !supports(state.level, row.since)) return unavailable(row.since);
-  const result = row.answer(state, argument, { context, slice, packs });
+  const result = row.answer(state, argument, { context: notBefore(state, context), slice, packs });
   return (isGenerator(result) ? yield* result : result) as AnyAnswer;
+}
+
+/**
+ * Keeps the time of a query from preceding the state that answers it. A cut-off node answers from its
+ * whole log, while its replica, which supplies the time, may have applied nothing since a restart.
+ */
+function notBefore(state: CellState, context: QueryContext): QueryContext {
+  return () => {
+    const known = context();
+    return (known.now ?? Infinity) < state.now ? { ...known, now: state.now } : known;
+  };
 }
 
 export function answerQuery(

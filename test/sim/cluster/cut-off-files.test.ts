@@ -6,7 +6,8 @@ import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SweepReport } from '../../../src/runtime/blobs/housekeeper.ts';
 import { within } from '../../runtime/within.ts';
 
-test('a cut-off member lets no file expire, but evicts that of a finished run for space', async () => {
+/** Returns a follower that has the file of a finished run. */
+function followerWithFile() {
   const scene = new Scene(
     { seed: 'cut-off-files', mutants: new Set() },
     { nodes: 3, takeover: 'two', blobRetentionMs: 60_000, storage: { blobRecentMs: 1000 } },
@@ -18,16 +19,22 @@ test('a cut-off member lets no file expire, but evicts that of a finished run fo
   scene.run(2000);
   const [, ...followers] = scene.three();
   const node = followers.find(({ blobs }) => blobs.whole.has(cid))!;
-  const { cell, housekeeper } = node.runtime!;
   const sweep = (bytes: number): Promise<SweepReport> => {
     const { promise, resolve, reject } = Promise.withResolvers<SweepReport>();
-    node.incarnation!.process.run(() =>
-      housekeeper.sweep({ dryRun: false, bytes, isPartial: true }, (error, report) =>
+    const { process, runtime } = node.incarnation!;
+    process.run(() =>
+      runtime.housekeeper.sweep({ dryRun: false, bytes, isPartial: true }, (error, report) =>
         error ? reject(error) : resolve(report!),
       ),
     );
     return within(scene.cluster, promise);
   };
+  return { scene, node, cid, sweep };
+}
+
+test('a cut-off member lets no file expire, but evicts that of a finished run for space', async () => {
+  const { scene, node, cid, sweep } = followerWithFile();
+  const { cell } = node.runtime!;
   scene.split([node]);
   scene.until('the cut', () => node.runtime!.isCutOff, 30_000, 100);
   scene.run(70_000);
@@ -37,4 +44,15 @@ test('a cut-off member lets no file expire, but evicts that of a finished run fo
   await sweep(Infinity);
   assert.ok(!node.blobs.whole.has(cid));
   assert.deepEqual([node.runtime!.cell, scene.cluster.violation], [cell, undefined]);
+});
+
+test('a member that restarts while it is cut off lets no file expire', async () => {
+  const { scene, node, cid, sweep } = followerWithFile();
+  scene.blackout();
+  scene.run(120_000);
+  scene.boot(node);
+  scene.until('the cut', () => node.runtime!.isCutOff, 60_000, 100);
+
+  await sweep(0);
+  assert.ok(node.blobs.whole.has(cid));
 });
