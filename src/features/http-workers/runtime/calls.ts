@@ -27,17 +27,19 @@ function callSchema() {
   const poll = { worker: name, key: name, poll: name };
   const report = { claim: name, report: name, log: z.string().max(LOG_LENGTH_PER_CALL_MAX) };
   const audit = (schemaOf(change, z.json()) as z.ZodType<Change>).exactOptional();
+  // The calling node draws the write ID, so that a resent call counts once. Older leaders ignore it.
+  const write = name.exactOptional();
   return z.discriminatedUnion('op', [
     call('register', {
       worker: name,
       value: schemaOf(workerValue, z.json()) as z.ZodType<ValueOf<'workers'>>,
+      write,
       audit,
     }),
     call('heartbeat', { worker: name }),
     call('get', { worker: name }),
     call('list', {}),
-    /** `write` is the write ID for the client's request key. Older leaders ignore it. */
-    call('remove', { worker: name, write: name.exactOptional(), audit }),
+    call('remove', { worker: name, write, audit }),
     call('poll', {
       ...poll,
       via: name,

@@ -198,7 +198,8 @@ export class WorkerDesk implements Duty {
     return undefined;
   }
 
-  *#register({ worker: id, owner, value, audit }: CallOf<'register'>): Flow<Answer<'register'>> {
+  *#register(call: CallOf<'register'>): Flow<Answer<'register'>> {
+    const { worker: id, owner, value, write, audit } = call;
     if (!WORKER_NAME.test(id))
       return new SkeinError(
         'REQUEST_INVALID',
@@ -209,11 +210,12 @@ export class WorkerDesk implements Duty {
     const problem =
       before === undefined ? fullProblem(this.#state, owner) : ownerProblem(id, before, owner);
     if (problem !== undefined) return problem;
-    const text = encodeValue('workers', {
+    const registered = {
       ...value,
       owner: owner || (before?.owner ?? ''),
       registeredAt: before?.registeredAt ?? Math.floor(this.#replica.stamp()),
-    });
+    };
+    const text = encodeValue('workers', registered);
     const [first, ...others] = this.#state.tables.workers.rows.get(id) ?? [];
     for (const other of others)
       this.#replica.propose({ type: 'delete', ...this.#row(id), row: other.id });
@@ -222,14 +224,15 @@ export class WorkerDesk implements Duty {
       this.#foundCell !== undefined && !mutant(this.#context.init, 'uncommitted-worker-answered');
     if (isInDoubt || first?.versions[0].value !== text) {
       this.#registering.add(id);
-      const put = { type: 'put', ...this.#row(id), row: first?.id ?? '', value: text } as const;
+      const row = first?.id ?? '';
+      const put = { type: 'put', ...this.#row(id, write), row, value: text } as const;
       const written = yield* this.#write(put, audit);
       this.#registering.delete(id);
       if (written !== null) return written;
     }
     this.presence.heard(id);
-    const worker = workerOf(this.#state, id);
-    return worker && this.#view(id, worker);
+    // A resent call changes nothing, so a removal since its first copy stays in force.
+    return this.#view(id, workerOf(this.#state, id) ?? registered);
   }
 
   /** The write ID keeps a second copy of the command from undoing a later one. */

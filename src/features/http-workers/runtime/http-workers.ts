@@ -70,7 +70,8 @@ export class HttpWorkers implements HttpWorkersApi {
     if (mutant(this.#init.context.init, 'worker-slots-ignored')) settings.slots += 1;
     if (mutant(this.#init.context.init, 'unfenced-worker-reclaims')) settings.sendsNoFence = false;
     const value = { ...settings, metadata: JSON.stringify(metadata), owner: '', registeredAt: 0 };
-    const call = { op: 'register', owner: this.#owner, worker: id, value } as const;
+    const write = this.#init.context.newWriteId();
+    const call = { op: 'register', owner: this.#owner, worker: id, value, write } as const;
     this.#call(audited(call, withTarget(this.#options, id)), done);
   }
 
@@ -87,13 +88,14 @@ export class HttpWorkers implements HttpWorkersApi {
   }
 
   remove(worker: string, done: Done): void {
-    this.#call(audited({ op: 'remove', owner: this.#owner, worker }, this.#options), (error) =>
-      done(error),
-    );
+    this.#remove(worker, this.#init.context.newWriteId(), done);
   }
 
   removeOnce(worker: string, requestKey: string, done: Done): void {
-    const write = writeId(requestKey, ['removeWorker', this.#owner, worker]);
+    this.#remove(worker, writeId(requestKey, ['removeWorker', this.#owner, worker]), done);
+  }
+
+  #remove(worker: string, write: string, done: Done): void {
     const call = { op: 'remove', owner: this.#owner, worker, write } as const;
     this.#call(audited(call, this.#options), (error) => done(error));
   }
