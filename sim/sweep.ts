@@ -7,6 +7,8 @@ import { execFileSync, fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { stderr, stdout } from '../src/terminal/standard-streams.ts';
+import type { PartingMode } from './faults/split-brain.ts';
+import { readParting } from './runner/arguments.ts';
 import { exitCodeOf, EXIT_OK, EXIT_USAGE } from './runner/exit-codes.ts';
 import { formatTotals, Totals, type Outcome } from './runner/report.ts';
 import { simulate } from './runner/run.ts';
@@ -19,7 +21,9 @@ Options:
   --minutes M    Run for M minutes of wall time (default 60)
   --seconds S    Inject faults for S virtual seconds per seed (default 60)
   --nodes N      Simulate N nodes (default 5)
-  --parting      Let the sides of long partitions continue independently and merge later
+  --parting[=MODE]
+                 Let the sides of long partitions continue independently and merge later;
+                 restores puts back older disk images in every seed
   --http-workers Include HTTP workers in every seed, instead of one in four
   --batches      Include long lists of short items, so that modules are claimed ahead
   --triggers     Run only triggers, with drains, hanging jobs and long outages
@@ -38,7 +42,7 @@ interface SweepArguments {
   readonly minutes: number;
   readonly seconds: number;
   readonly nodes: number;
-  readonly parting: boolean;
+  readonly parting: PartingMode;
   readonly httpWorkers: boolean;
   readonly batches: boolean;
   readonly triggers: boolean;
@@ -54,7 +58,8 @@ const JOBS_MAX = 256;
 function readArguments(argv: readonly string[]): SweepArguments | undefined {
   const text = { type: 'string' } as const;
   const { values } = parseArgs({
-    args: [...argv],
+    // `parseArgs` has no options with an optional value.
+    args: argv.map((word) => (word === '--parting' ? '--parting=' : word)),
     strict: true,
     allowPositionals: false,
     options: {
@@ -64,7 +69,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       seed: text,
       seeds: text,
       jobs: text,
-      parting: { type: 'boolean' },
+      parting: text,
       'http-workers': { type: 'boolean' },
       batches: { type: 'boolean' },
       triggers: { type: 'boolean' },
@@ -91,7 +96,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     minutes: number('minutes', values.minutes, 60, 1e9, false),
     seconds: number('seconds', values.seconds, 60, 1e9, false),
     nodes: number('nodes', values.nodes, 5, 300, true),
-    parting: values.parting === true,
+    parting: readParting(values.parting),
     httpWorkers: values['http-workers'] === true,
     batches: values.batches === true,
     triggers: values.triggers === true,
@@ -111,6 +116,11 @@ function commit(): string {
   } catch {
     return '1';
   }
+}
+
+function partingOption(mode: PartingMode): string {
+  if (mode === false) return '';
+  return mode === true ? ' --parting' : ` --parting=${mode}`;
 }
 
 class Sweep {
@@ -150,7 +160,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${parting ? ' --parting' : ''}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${triggers ? ' --triggers' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${triggers ? ' --triggers' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;

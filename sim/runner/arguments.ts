@@ -348,7 +348,7 @@ function readTrace(text: string | undefined): TraceDetail {
   throw new Error(`--trace=${text}: expected --trace or --trace=all`);
 }
 
-function readParting(text: string | undefined): PartingMode {
+export function readParting(text: string | undefined): PartingMode {
   if (text === undefined || text === '') return text === '';
   if (text === 'basic' || text === 'restores') return text;
   throw new Error(`--parting=${text}: expected --parting, --parting=basic or --parting=restores`);
