@@ -16,7 +16,7 @@ import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { Command, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { originsOf } from '../../../src/core/cell/state/lineage/lineage.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
-import { isFired } from '../../../src/core/cell/state/trigger-runs.ts';
+import { isFired, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import type { Occurrence } from '../../../src/records/automation/notifications.ts';
 import { isAccepted, type Arrival } from '../../ports/notifier.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
@@ -82,7 +82,7 @@ export class NotificationChecker implements Checker {
       this.#know(state, run);
       // A merge can change the outcome of a run that has already ended.
       this.#outcomes.add(`${run.runId} ${run.phase}`);
-      this.#noteReplaced(run);
+      this.#noteReplaced(state, run);
     }
     // A takeover applies the end of the old log without being observed.
     if (inherited !== undefined && command?.type !== 'adopt')
@@ -129,13 +129,23 @@ export class NotificationChecker implements Checker {
     }
   }
 
-  #noteReplaced({ spec: { occasion, trigger }, phase, cancelCode }: RunRecord): void {
-    if (phase === 'cancelled' && cancelCode === 'replaced' && occasion !== undefined)
-      this.#outcomes.add(`${occasion.trigger} ${trigger!.kind} ${occasion.id} blocked`);
+  #noteReplaced(state: CellState, run: RunRecord): void {
+    const { occasion, trigger } = run.spec;
+    if (run.phase !== 'cancelled' || run.cancelCode !== 'replaced' || trigger === undefined) return;
+    const { kind, time } = trigger;
+    const row = triggerIdOf(run);
+    // A run that was created below level 6 does not name its occasion.
+    const id = (
+      occasion ??
+      progressOf(state, row).history.find(
+        (one) => one.outcome === 'fired' && one.kind === kind && one.time === time,
+      )
+    )?.id;
+    if (id !== undefined) this.#outcomes.add(`${row} ${kind} ${id} blocked`);
   }
 
   #ended(state: CellState, run: RunRecord): void {
-    this.#noteReplaced(run);
+    this.#noteReplaced(state, run);
     const { runId, phase, spec } = run;
     if (spec.notify === undefined && state.tables.receivers.rows.size === 0) return;
     this.#know(state, run);
