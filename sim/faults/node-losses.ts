@@ -113,13 +113,17 @@ function hasLostQuorum({ nodes }: Cluster, { runtime, replica }: SimNode): boole
 
 /**
  * Whether a log from before takeovers has no successor, and its node cannot tell that the quorum is
- * lost. A wiped voter shows up in another cell, but one that is gone might only be partitioned.
+ * lost. A wiped voter shows up in another cell, unless it has rejoined this one. A voter that is gone
+ * might only be partitioned.
  */
 function cannotTakeOver(cluster: Cluster, { replica }: SimNode): boolean {
   const { cell, config, levelInLog } = replica!;
   const isLossVisible = [config.voters, config.outgoing].some((voters) => {
     const wiped = voters.filter((voter) =>
-      cluster.nodes.some(({ isGone, lostMembers }) => !isGone && lostMembers.has(voter)),
+      cluster.nodes.some(
+        ({ isGone, lostMembers, runtime }) =>
+          !isGone && lostMembers.has(voter) && runtime?.cell !== cell,
+      ),
     );
     return wiped.length > 0 && 2 * wiped.length >= voters.length;
   });
