@@ -55,6 +55,7 @@ import { ReachabilityChecker } from './checkers/reachability.ts';
 import { SimAddressStore } from './ports/address-store.ts';
 import { supports } from '../src/core/cell/spec/level.ts';
 import { RestartChecker } from './checkers/effects/restarts.ts';
+import { RestoredEffectChecker } from './checkers/effects/restored-effects.ts';
 
 export interface ClusterInit {
   readonly seed: string;
@@ -111,6 +112,7 @@ export class Cluster {
   readonly receivers = new SimReceivers(this.kernel);
   readonly clocks = new ClockRecord();
   readonly checkers: Checkers;
+  readonly restoredEffects = new RestoredEffectChecker(this);
   readonly trace: Trace;
   readonly nodes: readonly SimNode[];
   readonly init: ClusterInit;
@@ -181,11 +183,13 @@ export class Cluster {
         marginMs: init.timing.sessionTtlMs - init.timing.selfFenceMs,
         clocks: this.clocks,
         excusesOverlap: (executions) => this.checkers.confirmations.excusesOverlap(executions),
+        wereUnaware: (first, second) => this.restoredEffects.wereUnaware(first, second),
       },
     );
     const restarts = new RestartChecker(this);
     this.checkers.watch(restarts);
-    this.ledger.watchers.push(restarts);
+    this.checkers.watch(this.restoredEffects);
+    this.ledger.watchers.push(restarts, this.restoredEffects);
     this.checkers.watch(new ReachabilityChecker(this));
     this.receivers.onArrival = (arrival) => this.checkers.notifications.arrived(arrival);
     this.network.onSend = (from, to, channel, bytes) => {
@@ -202,15 +206,15 @@ export class Cluster {
   /** Ends the simulation with a violation, or only counts it if an exemption excuses it. */
   report<Id extends Invariant>(invariant: Id, message: string, exemption?: ExemptionOf<Id>): void {
     if (this.violation !== undefined) return;
-    if (exemption !== undefined) return this.#countExemption(invariant, exemption);
+    if (exemption !== undefined) return this.countExemption(invariant, exemption);
     if (this.checkers.restores.excuses(invariant)) {
       this.checkers.forked();
-      return this.#countExemption('any', 'forked-log');
+      return this.countExemption('any', 'forked-log');
     }
     // A disk rollback may lose committed entries, which excuses both safety and liveness
     // violations. A crash is never excused.
     const excuse = /^[SL]\d/.test(invariant) ? this.excuse : undefined;
-    if (excuse !== undefined) this.#countExemption('any', 'disk-rollback');
+    if (excuse !== undefined) this.countExemption('any', 'disk-rollback');
     this.violation = {
       invariant,
       message,
@@ -221,7 +225,8 @@ export class Cluster {
     this.kernel.stop();
   }
 
-  #countExemption<Id extends Invariant>(invariant: Id, name: ExemptionOf<Id>): void {
+  /** Counts the use of an exemption. Prefer `report`, unless it replaces checks that cannot run. */
+  countExemption<Id extends Invariant>(invariant: Id, name: ExemptionOf<Id>): void {
     const id = exemptionId(invariant, name);
     this.exemptions[id] = (this.exemptions[id] ?? 0) + 1;
   }

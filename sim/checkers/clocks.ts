@@ -28,6 +28,8 @@ export interface Conditions {
   readonly clocks: ClockRecord;
   /** Whether these executions overlap because a node that was confirmed to be off has restarted. */
   excusesOverlap?(executions: readonly ExecutionRecord[]): boolean;
+  /** Whether one of these started under a restored leader that had not met that of the other. */
+  wereUnaware?(first: ExecutionRecord, second: ExecutionRecord): boolean;
 }
 
 interface Rate {

@@ -6,7 +6,9 @@
 export const exemptions = {
   any: {
     'forked-log':
-      'A restored node has given its cell a second log, or had the last copy of an entry. S221, S222 and the final checks take the place of the checkers that assume one.',
+      'A restored node has given its cell a second log, or had the last copy of an entry. This counts the reports of checkers that assume one log.',
+    'forked-seed':
+      'This counts the seeds with such a fork, in which S221, S222, S225 and S226 take the place of those checkers.',
     'disk-rollback':
       'A disk that was restored from a backup may have lost committed entries, so the seed ends at its first safety or liveness violation.',
   },
@@ -22,6 +24,8 @@ export const exemptions = {
   S11: { 'lost-disk': 'A fault destroyed synced data while the member was down.' },
   S19: { 'rebuilt-input': 'An effectful module keeps its result when a dependency is rebuilt.' },
   S20: {
+    'restored-alone':
+      'One execution started under a restored leader that had not met the leader of the other yet.',
     'confirmed-off':
       'Different cells granted the executions, and a node that was confirmed to be off has restarted.',
     suspend:
@@ -58,6 +62,8 @@ export const exemptions = {
       'Only a cell that shares no history with those of the node needs the blob, so the node cannot know of it.',
     'confirmed-off':
       'Only another cell needs the blob, and all its members were confirmed to be off.',
+    'finished-run':
+      'The run has finished in the cell of the node, and only a cell that has not learned of that needs the blob.',
   },
   S35: {
     forced: 'The simulator ended the retention of the run early.',
@@ -157,9 +163,16 @@ export const exemptions = {
   S221: {
     'unmarked-commit':
       'The other disks had the run, but had not recorded yet that it was committed, which takes 50 ms.',
+    'last-copy': 'Only the disk that was restored had the run, or its success.',
   },
   S222: {
     'unmarked-commit': 'The run was lost in that way, and its client has submitted it again.',
+    'last-copy': 'Only the disk that was restored had the run under this ID.',
+  },
+  S225: {
+    'unmarked-commit':
+      'The other disks had the write, but had not recorded yet that it was committed, which takes up to a second.',
+    'last-copy': 'Only the disk that was restored had the write.',
   },
   L1: {
     'membership-change': 'The leader may transfer its role when the membership changes.',
@@ -168,6 +181,10 @@ export const exemptions = {
   L5: {
     'founded-alone':
       'An isolated node had no cell, had lost its data, or timed out waiting for its cell.',
+  },
+  L12: {
+    'old-source':
+      'A merge that began below level 6 was interrupted. It does not record what the source may have, so all triggered runs wait.',
   },
   L13: {
     'damaged-copy': 'A fault deleted or corrupted the second copy, and its node has not noticed.',

@@ -44,9 +44,13 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   healNodes(cluster, nodes);
   // A leader that was paused first needs time to notice that it was deposed.
   cluster.run(cluster.init.timing.electionMs);
+  // A node that finds its import lost to a restore continues from its previous log, and merges again.
+  const mayMergeAgain = (): boolean =>
+    restores.hasRestored && nodes.some(({ runtime }) => runtime?.host.previous !== undefined);
   // Also wait for nodes that are about to take over or are in the middle of a takeover.
   const isOne = (): boolean =>
     isFormed(cluster, nodes) &&
+    !mayMergeAgain() &&
     cluster.leader()?.replica?.state.lineage.divergedCells.size === 0 &&
     nodes.every(({ runtime }) => runtime?.hasQuorum === true && !runtime.host.busy);
   if (!cluster.runUntil(isOne, ONE_CELL_MS, 100)) {
@@ -57,8 +61,12 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
     return kernel.now - start;
   }
   if (restores.hasForked) {
+    cluster.countExemption('any', 'forked-seed');
+    demandResealed(cluster);
     checkAfterFork(cluster, workload);
-    return kernel.now - start;
+    const tookMs = kernel.now - start;
+    demandRepair(cluster, { nodes, broken: new Map() });
+    return tookMs;
   }
   const { cell, state: merged } = cluster.leader()!.replica!;
   cluster.checkers.tables.finish(merged);

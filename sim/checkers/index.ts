@@ -107,6 +107,8 @@ export class Checkers {
    */
   #calls: Calls;
   readonly #all: Checker[];
+  /** The checkers that continue after a fork, and what their exemptions need. */
+  readonly #afterFork: readonly Checker[];
   readonly #watchers: Checker[] = [];
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   readonly #applied = new Map<CellId, number>();
@@ -222,6 +224,8 @@ export class Checkers {
     this.#all.push(new SecretLimitChecker(report, ledger));
     this.chains = new ChainChecker(report, knowledge);
     this.#all.push(this.chains, this.restores);
+    const overlaps: Checker = { crashed: (node) => this.claims.crashed(node) };
+    this.#afterFork = [knowledge, confirmations, overlaps, this.restores];
     const gpus = new GpuChecker(report);
     ledger.onStarted = (execution, record) => {
       gpus.started(execution, record);
@@ -240,7 +244,7 @@ export class Checkers {
 
   /** Stops calling the checkers that follow the log of each cell, because a cell now has two. */
   forked(): void {
-    this.#all.splice(0, Infinity, this.restores, ...this.#watchers);
+    this.#all.splice(0, Infinity, ...this.#afterFork, ...this.#watchers);
     this.#calls = callsOf(this.#all);
     this.states.forgetHashes();
   }
@@ -315,7 +319,9 @@ export class Checkers {
 
   #stepped(id: NodeId): void {
     const node = this.#nodeOf(id);
-    if (node === undefined || this.restores.hasForked) return;
+    if (node === undefined) return;
+    // Overlapping effects (S20) are found by the ledger, which follows no log.
+    if (this.restores.hasForked) return this.claims.stepped(node);
     this.elections.stepped(node);
     this.logs.stepped(node);
     for (const checker of this.#calls.stepped)

@@ -56,11 +56,13 @@ export function putBack(cluster: Cluster, { node, files, blobs }: DiskImage): vo
   cluster.crashNode(node, 'power');
   cluster.line(node.name, 'gets an older image of its disk');
   const hadLastCopy = hasLastCopy(cluster, node);
+  const replaced = logsOnDisk(node);
   cluster.diskLost(node, true);
   node.disk.platter.restore(files);
   cluster.checkers.logRetention.diskReplaced(node, undefined);
   for (const cid of node.blobs.whole.keys()) if (!blobs.has(cid)) node.blobs.lose(cid);
-  cluster.checkers.restores.restored(cluster.nodes.flatMap(logsOnDisk), hadLastCopy);
+  cluster.checkers.restores.restored(cluster.nodes.flatMap(logsOnDisk), hadLastCopy, replaced);
+  cluster.restoredEffects.restored(node);
   if (hadLastCopy) cluster.checkers.forked();
 }
 

@@ -32,7 +32,6 @@ function deleteRun({ cluster }: FaultContext, random: Prng): Injection {
   if (node === undefined) return 'nothing';
   const run = random.pick([...node.replica!.state.finished.values()].slice(-DELETE_AMONG));
   cluster.line(node.name, `a user deletes run ${run.shortId}`);
-  cluster.checkers.restores.removalRequested(run.requestKey);
   const { process, runtime } = node.incarnation!;
   process.run(() => runtime.write({ type: 'removeRun', run: run.number }, () => undefined));
   return true;
@@ -49,7 +48,6 @@ function expireRuns({ cluster }: FaultContext, random: Prng): Injection {
   const due = [...finished.values()].slice(0, random.int(1, finished.size));
   cluster.line(node.name, `the retention of ${due.map(({ shortId }) => shortId).join(' ')} ends`);
   for (const { runId } of due) cluster.checkers.ages.expired.add(runId);
-  for (const { requestKey } of due) cluster.checkers.restores.removalRequested(requestKey);
   const runs = due.map(({ number }) => number);
   node.incarnation!.process.run(() =>
     replica.propose({ type: 'retire', now: replica.stamp(), runs }),

@@ -9,6 +9,7 @@ import { drills } from '../../sim/mutants/drills.ts';
 import { hunt, playControl } from '../../sim/mutants/hunt.ts';
 import { hunts, redundantSafeguards, type Hunt } from '../../sim/mutants/hunts.ts';
 import { mutants } from '../../sim/mutants/list.ts';
+import { simulate } from '../../sim/runner/run.ts';
 import { scenarios } from '../../sim/scenarios/list.ts';
 
 const SEEDS = 25;
@@ -63,3 +64,13 @@ for (const row of hunts.filter((one) => !isScenarioProof(one))) {
     );
   });
 }
+
+test('the tables-not-sent mutant violates S225 after a fork in random restore seeds [full]', () => {
+  const settings = { nodes: 2, minutes: 1, parting: 'restores' } as const;
+  const seed = Array.from({ length: SEEDS }, (_, at) => String(at + 1)).find((one) => {
+    const broken = simulate({ ...settings, seed: one, mutants: new Set(['tables-not-sent']) });
+    return broken.violation?.invariant === 'S225' && 'any/forked-seed' in broken.figures.exemptions;
+  });
+  assert.ok(seed !== undefined, `not within ${SEEDS} seeds`);
+  assert.equal(simulate({ ...settings, seed }).violation, undefined);
+});

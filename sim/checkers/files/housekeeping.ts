@@ -10,6 +10,7 @@
  *   is short and all wall clocks agree.
  */
 import { KEEP_LAST_DEFAULT } from '../../../src/core/cell/spec/limits.ts';
+import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
 import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
@@ -84,10 +85,9 @@ export class HousekeepingChecker implements Checker {
       );
     const before = this.#needed.get(node)?.get(cid);
     if (before === undefined) return;
-    const runIn = (cells: readonly CellId[]): string | undefined =>
-      this.#neededOn(blobs, cells)
-        .get(cid)
-        ?.find((each) => before.includes(each));
+    const runsIn = (cells: readonly CellId[]): string[] =>
+      (this.#neededOn(blobs, cells).get(cid) ?? []).filter((each) => before.includes(each));
+    const runIn = (cells: readonly CellId[]): string | undefined => runsIn(cells)[0];
     const cells = this.#cells.list();
     const run = runIn(cells);
     if (run === undefined) return;
@@ -101,8 +101,17 @@ export class HousekeepingChecker implements Checker {
         'unrelated-cell':
           runIn(cells.filter((cell) => this.#sharesHistory(node, cell))) === undefined,
         'confirmed-off': runIn(this.#cellsNotGivenUp(node)) === undefined,
+        'finished-run':
+          !isNeededHere && runsIn(cells).every((each) => this.#hasFinishedFor(node, each)),
       }),
     );
+  }
+
+  /** Whether the run has finished in the node's own cell. */
+  #hasFinishedFor(node: NodeView, runId: string): boolean {
+    const state = this.#cells.states.get(cellOf(node) as CellId);
+    const run = state && findRun(state, runId);
+    return run !== undefined && isRunFinal(run.phase);
   }
 
   /** Whether the node has been in the cell, or in one that has a predecessor or an import in common. */

@@ -44,8 +44,19 @@ export function demandMajorityProgress(cluster: Cluster, nodes: readonly SimNode
     if (run.startedAt !== 0) return;
     idleMs = isIdle(leader, state, majority) ? idleMs + STEP_MS : 0;
     if (idleMs > IDLE_MS_MAX)
-      cluster.report('L12', `the majority does not start ${run.runId} without ${absent.join()}`);
+      return cluster.report(
+        'L12',
+        `the majority does not start ${run.runId} without ${absent.join()}`,
+        isLeftToOldSource(state, run) ? 'old-source' : undefined,
+      );
   }
+}
+
+/** Whether the cell waits for a merge source, and has no record of which runs that may have. */
+function isLeftToOldSource({ lineage }: CellState, { number }: RunRecord): boolean {
+  return [...lineage.divergedCells.values()].some(
+    ({ yields, after, imports }) => yields && number > after && imports === undefined,
+  );
 }
 
 /** Returns the triggered run, or sends the next request that is needed to create it. */

@@ -137,7 +137,7 @@ export class ClaimChecker implements Checker {
     this.#report = report;
     this.#ledger = ledger;
     // S20: executions of an effectful module never overlap.
-    ledger.onOverlap = (first, second) => this.#overlap(first, second);
+    ledger.onOverlap = (first, second) => this.#overlap(first, second, conditions);
     // S19: a module never resumes from a checkpoint that was computed from different inputs.
     ledger.onForeignCheckpoint = ({ name, runId, node, fence }) =>
       report(
@@ -146,12 +146,11 @@ export class ClaimChecker implements Checker {
       );
   }
 
-  #overlap(first: ExecutionRecord, second: ExecutionRecord): void {
-    this.#overlaps.report(
-      `effectful module ${second.name} of ${second.runId} started on ${second.node} under fence ${second.fence} while ${first.node} was still running it under fence ${first.fence}`,
-      [first, second],
-      1,
-    );
+  #overlap(first: ExecutionRecord, second: ExecutionRecord, conditions: Conditions): void {
+    const message = `effectful module ${second.name} of ${second.runId} started on ${second.node} under fence ${second.fence} while ${first.node} was still running it under fence ${first.fence}`;
+    if (conditions.wereUnaware?.(first, second) === true)
+      this.#report('S20', message, 'restored-alone');
+    else this.#overlaps.report(message, [first, second], 1);
   }
 
   stepped(node: NodeView): void {

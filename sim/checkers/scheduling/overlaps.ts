@@ -19,7 +19,7 @@ const RELEVANT_TTLS = 2;
 /** The time in which a node that wakes must kill its expired modules (docs/behaviour/failures.md). */
 const WAKING_MS = 1000;
 
-type Exemption = ExemptionOf<'S20' | 'S28'>;
+type Exemption = ExemptionOf<'S20'> & ExemptionOf<'S28'>;
 type ReportOverlap = (message: string, exemption?: Exemption) => void;
 
 interface Overlap {

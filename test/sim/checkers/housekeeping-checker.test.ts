@@ -1,6 +1,7 @@
 /** Tests S32 and L11: which blobs a sweep must keep, and which it must remove. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
@@ -117,6 +118,26 @@ test('S32: a node cannot know what a cell needs that shares no history with its 
   stranger.removed().none();
   assert.deepEqual(stranger.reports.excused, ['S32/unrelated-cell']);
   besideAnotherCell({ isRelated: false, isNeededHere: true }).removed().only('S32');
+});
+
+test("S32: only a run that has finished in the node's own cell gives up the last copy", () => {
+  const story = ({ isFinishedHere = true, hasSecondRun = false }): Reports => {
+    const one = besideAnotherCell({});
+    const runElsewhere = (number: number): void => {
+      const runId = runIdOf(CELL, number);
+      one.run(number, 'running', 0, one.other);
+      Object.assign(one.other.state.runs.get(number)!, { runId });
+    };
+    runElsewhere(1);
+    if (hasSecondRun) runElsewhere(2);
+    one.node.state.cellId = CELL;
+    if (isFinishedHere) one.run(1, 'succeeded');
+    one.checker.sweeping(one.node);
+    return one.removed();
+  };
+  assert.deepEqual(story({}).excused, ['S32/finished-run']);
+  story({ isFinishedHere: false }).only('S32');
+  story({ hasSecondRun: true }).only('S32');
 });
 
 test('S32: a cell that has closed or lost all its members needs nothing', () => {

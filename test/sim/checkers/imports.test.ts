@@ -11,8 +11,8 @@ const ALLOWED = {
   encodings: `Hasher beginsAs valuesIn keyIdOf openText parseKey specAtLevel stateHash valueOf
     decodeStoredRun decodeValue jsonText plainValues triggerValueOf isSkeinError`,
   ids: 'holderOf isFired isWorkerHolder nodeOfMember originsOf runIdOf triggerIdOf writeIdOf',
-  records: `ancestorsOf cancelledFor countOf findRun isBackfilled isFinal isRejected isRunFinal
-    moduleName producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf`,
+  records: `ancestorsOf cancelledFor countOf findRun findTombstone isBackfilled isFinal isRejected
+    isRunFinal moduleName producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf`,
   files: 'blobsOf blobsOfLog bundleBlobs filesOfParam packsOf submittedBlobs',
   configurations: 'isVoter membersOf votersOf',
   levels: 'supports',

@@ -1,46 +1,124 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RestoreChecker } from '../../../sim/checkers/merge/restores.ts';
+import { RestoreChecker, type StoredLog } from '../../../sim/checkers/merge/restores.ts';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
-import { createCell, withoutParts, type RunRecord } from '../../../src/core/cell/state/state.ts';
-import { CELL, Reports } from './fakes.ts';
+import { addTombstones } from '../../../src/core/cell/state/lineage/tombstones.ts';
+import {
+  createCell,
+  withoutParts,
+  type CellState,
+  type RunRecord,
+} from '../../../src/core/cell/state/state.ts';
+import { createRow, deleteRows } from '../../../src/core/cell/tables/table.ts';
+import { CELL, FakeNode, Reports } from './fakes.ts';
 
 /** Returns a state with the run of request `key` under this number, or without runs. */
-function stateWith(number?: number, phase = 'succeeded') {
+function stateWith(number?: number, phase = 'succeeded'): CellState {
   const state = Object.assign(createCell(withoutParts), { cellId: CELL });
   if (number !== undefined)
     state.runs.set(number, { number, requestKey: 'key', phase } as RunRecord);
   return state;
 }
 
-function afterRestore(
-  onSomeDisk: ReturnType<typeof stateWith>,
-  atTheEnd: ReturnType<typeof stateWith>,
-) {
-  const reports = new Reports();
-  const checker = new RestoreChecker(reports.report, new Map([['key', runIdOf(CELL, 5)]]));
-  checker.restored([{ whole: onSomeDisk, marked: onSomeDisk }], false);
-  checker.finish(atTheEnd);
-  return reports;
+function withRow(table: 'triggers' | 'secrets' | 'tokens', isRemoved = false): CellState {
+  const state = stateWith();
+  createRow(state.tables[table], 'name', 'write', '', 0);
+  if (isRemoved) deleteRows(state.tables[table], 'name');
+  return state;
+}
+
+const marked = (state: CellState): StoredLog => ({ whole: state, marked: state });
+const unmarked = (state: CellState): StoredLog => ({ whole: state, marked: stateWith() });
+
+class Story {
+  readonly #reports = new Reports();
+  readonly checker: RestoreChecker;
+
+  /** @param isPromised Whether a client was given run 5 for the request `key`. */
+  constructor(isPromised = false) {
+    const promised = new Map(isPromised ? [['key', runIdOf(CELL, 5)]] : []);
+    this.checker = new RestoreChecker(this.#reports.report, promised);
+  }
+
+  /** Restores a disk that had `replaced`, while another disk has `survivor`. */
+  restore(survivor: StoredLog, replaced = survivor.whole): this {
+    this.checker.restored([survivor], false, [marked(replaced)]);
+    return this;
+  }
+
+  /** Returns the invariants that the final state violates, and the exemptions that it uses. */
+  endsWith(state: CellState): string[] {
+    this.checker.finish(state);
+    const { all, excused } = this.#reports;
+    return [...new Set([...all.map((line) => line.split(':')[0]!), ...excused])];
+  }
 }
 
 test('S221: a run that some disk still had must be there at the end, with its success', () => {
-  afterRestore(stateWith(5), stateWith(5)).none();
-  afterRestore(stateWith(), stateWith()).none();
-  afterRestore(stateWith(5), stateWith()).only('S221');
-  afterRestore(stateWith(5), stateWith(5, 'failed')).only('S221');
+  // No client is promised the run of a trigger.
+  const story = (): Story => new Story().restore(marked(stateWith(5)));
+  assert.deepEqual(story().endsWith(stateWith(5)), []);
+  assert.deepEqual(story().endsWith(stateWith()), ['S221']);
+  assert.deepEqual(story().endsWith(stateWith(5, 'failed')), ['S221']);
+  const removed = stateWith();
+  const removal = { cause: 'deleted', isConclusive: true, endsDuplicates: false } as const;
+  const origins = [{ cell: CELL, number: 5 }];
+  addTombstones(removed, [{ ...removal, requestKey: 'key', origins, at: 0 }]);
+  assert.deepEqual(story().endsWith(removed), []);
+});
+
+test('S221: a restore excuses only what it took from its own disk', () => {
+  const [run, none] = [stateWith(5, 'running'), stateWith()];
+  const endOf = (survivor: StoredLog, replaced: CellState): string[] =>
+    new Story(true).restore(survivor, replaced).endsWith(none);
+  assert.deepEqual(endOf(marked(none), run), ['S221/last-copy', 'S222/last-copy']);
+  assert.deepEqual(endOf(unmarked(run), run), ['S221/unmarked-commit', 'S222/unmarked-commit']);
+  assert.deepEqual(endOf(marked(none), none), ['S221', 'S222']);
+});
+
+test('S221: one restore does not excuse a run at a later one', () => {
+  const [run, none] = [stateWith(5, 'running'), stateWith()];
+  for (const first of [marked(none), unmarked(run)]) {
+    const story = new Story(true).restore(first, run).restore(marked(run));
+    assert.deepEqual(story.endsWith(none), ['S221', 'S222']);
+  }
+  const lostInBetween = new Story().restore(marked(run)).restore(marked(none));
+  assert.deepEqual(lostInBetween.endsWith(none), ['S221']);
 });
 
 test('S222: a run from before the restore must keep its ID', () => {
-  afterRestore(stateWith(5), stateWith(6)).only('S222');
+  assert.deepEqual(new Story(true).restore(marked(stateWith(5))).endsWith(stateWith(6)), ['S222']);
+});
+
+test('S225: a row that some disk still had is not lost, and a removed one does not return', () => {
+  for (const table of ['triggers', 'secrets', 'tokens'] as const) {
+    const [present, removed] = [withRow(table), withRow(table, true)];
+    const endOf = (survivor: CellState, last: CellState): string[] =>
+      new Story().restore(marked(survivor)).endsWith(last);
+    assert.deepEqual(endOf(present, present), []);
+    assert.deepEqual(endOf(present, removed), []);
+    assert.deepEqual(endOf(present, stateWith()), ['S225']);
+    assert.deepEqual(endOf(removed, removed), []);
+    assert.deepEqual(endOf(removed, present), ['S225']);
+  }
+});
+
+test('S225: a row that was written after the restore outlasts the log that had it', () => {
+  const story = new Story().restore(marked(stateWith()));
+  const node = new FakeNode('a');
+  createRow(node.state.tables.tokens, 'name', 'write', '', 0);
+  story.checker.dropping(node);
+  assert.deepEqual(story.endsWith(stateWith()), ['S225']);
 });
 
 test('other invariants are excused only once a restore has broken one of Raft', () => {
   const checker = new RestoreChecker(new Reports().report, new Map());
   assert.equal(checker.excuses('S3'), false);
-  checker.restored([], false);
+  checker.restored([], false, []);
   assert.deepEqual(
-    ['S44', 'S3', 'S44', 'S221', 'crash'].map((invariant) => checker.excuses(invariant)),
-    [false, true, true, false, false],
+    ['S44', 'S3', 'S44', 'S221', 'crash', 'S20', 'L13', 'L22'].map((invariant) =>
+      checker.excuses(invariant),
+    ),
+    [false, true, true, false, false, false, false, false],
   );
 });
