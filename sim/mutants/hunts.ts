@@ -490,7 +490,7 @@ export const hunts: readonly Hunt[] = [
   },
   {
     mutant: 'import-unchecked',
-    invariants: ['S37', 'S221'],
+    invariants: ['S37', 'S221', 'S225'],
     drill: 'restoredMergeTarget',
     seed: '1',
   },

@@ -124,7 +124,9 @@ export class RestoreChecker implements Checker {
   /** @param state The state of the only cell that is left. */
   finish(state: CellState): void {
     this.#require([...this.#promised.keys()].map(runExists));
-    for (const { invariant, loss, holdsIn } of this.#required.values())
+    // Only the first violation is shown, and a lost run explains a lost ID.
+    const facts = [...this.#required.values()].sort((a, b) => a.invariant.localeCompare(b.invariant));
+    for (const { invariant, loss, holdsIn } of facts)
       if (!holdsIn(state)) this.#report(invariant, loss, this.#excuses.get(loss)?.exemption);
   }
 }

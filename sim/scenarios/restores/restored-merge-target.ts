@@ -7,7 +7,7 @@ import { demandReconciled, hasToken, putToken, runOn } from './script.ts';
 export const restoredMergeTarget: Scenario = {
   name: 'restored-merge-target',
   description: 'a node merges its previous log again if the merge target has forgotten it',
-  proof: { mutants: ['import-unchecked'], invariants: ['S37', 'S221'] },
+  proof: { mutants: ['import-unchecked'], invariants: ['S37', 'S221', 'S225'] },
   scenery: TWO_NODES,
   play(scene) {
     const [first, second] = pairOf(scene);
