@@ -125,7 +125,9 @@ export class RestoreChecker implements Checker {
   finish(state: CellState): void {
     this.#require([...this.#promised.keys()].map(runExists));
     // Only the first violation is shown, and a lost run explains a lost ID.
-    const facts = [...this.#required.values()].sort((a, b) => a.invariant.localeCompare(b.invariant));
+    const facts = [...this.#required.values()].sort((a, b) =>
+      a.invariant.localeCompare(b.invariant),
+    );
     for (const { invariant, loss, holdsIn } of facts)
       if (!holdsIn(state)) this.#report(invariant, loss, this.#excuses.get(loss)?.exemption);
   }
