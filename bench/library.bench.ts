@@ -13,12 +13,19 @@ const ROUTES = { exec: 'execCommand', publish: 'pipelineCommand' } as const;
 
 type Route = keyof typeof ROUTES;
 
+interface Conversion {
+  readonly seconds: number;
+  readonly repeatedShare: number;
+}
+
 export interface LibraryFigures {
   readonly route: string;
   readonly smallSeconds: Spread;
   readonly ampleSeconds: Spread;
   /** The time with small disks over that with ample ones, in each round. */
   readonly ratio: Spread;
+  /** The percentage of the executions on small disks that had to be repeated. */
+  readonly repeatedPercent: Spread;
 }
 
 /** @throws PeerMissing */
@@ -26,17 +33,22 @@ export async function measureLibrary(rounds: number): Promise<LibraryFigures[]> 
   if (homeProblem !== false) throw new PeerMissing(`library: ${homeProblem}`);
   const figures: LibraryFigures[] = [];
   for (const route of Object.keys(ROUTES) as Route[]) {
-    const [small, ample]: [number[], number[]] = [[], []];
+    const [small, ample]: [Conversion[], Conversion[]] = [[], []];
     for (let round = 0; round < rounds; round++)
       for (const side of round % 2 === 0 ? [small, ample] : [ample, small])
-        side.push(await secondsOf(route, side === small ? DISK_BYTES : 5 * LIBRARY_BYTES));
-    const ratio = spread(small.map((seconds, round) => seconds / ample[round]!));
-    figures.push({ route, smallSeconds: spread(small), ampleSeconds: spread(ample), ratio });
+        side.push(await convert(route, side === small ? DISK_BYTES : 5 * LIBRARY_BYTES));
+    figures.push({
+      route,
+      smallSeconds: spread(small.map(({ seconds }) => seconds)),
+      ampleSeconds: spread(ample.map(({ seconds }) => seconds)),
+      ratio: spread(small.map(({ seconds }, round) => seconds / ample[round]!.seconds)),
+      repeatedPercent: spread(small.map(({ repeatedShare }) => 100 * repeatedShare)),
+    });
   }
   return figures;
 }
 
-async function secondsOf(route: Route, diskBytes: number): Promise<number> {
+async function convert(route: Route, diskBytes: number): Promise<Conversion> {
   const cleanups: (() => void)[] = [];
   try {
     const setup = { diskBytes, libraryBytes: LIBRARY_BYTES, options: ENCODE };
@@ -46,7 +58,7 @@ async function secondsOf(route: Route, diskBytes: number): Promise<number> {
     await library.home.desk.run(library[ROUTES[route]]);
     const seconds = (performance.now() - startedAt) / 1000;
     library.assertConverted();
-    return seconds;
+    return { seconds, repeatedShare: library.repeatedShare };
   } finally {
     for (const cleanup of cleanups) cleanup();
   }
@@ -54,8 +66,8 @@ async function secondsOf(route: Route, diskBytes: number): Promise<number> {
 
 export function describeLibrary(figures: readonly LibraryFigures[]): string {
   const lines = figures.map(
-    ({ route, smallSeconds, ampleSeconds, ratio }) =>
-      `${route.padEnd(10)}${rangeText(smallSeconds)} s, ${rangeText(ratio)}× the time with ample disks (${rangeText(ampleSeconds)} s)`,
+    ({ route, smallSeconds, ampleSeconds, ratio, repeatedPercent }) =>
+      `${route.padEnd(10)}${rangeText(smallSeconds)} s, ${rangeText(ratio)}× the time with ample disks (${rangeText(ampleSeconds)} s), ${rangeText(repeatedPercent)} % of the executions repeated`,
   );
   return ['library: ffmpeg converts ten times as much as each disk holds', ...lines].join('\n    ');
 }

@@ -38,6 +38,8 @@ import { removedApart } from '../scenarios/merged-runs/retention/removed-apart.t
 import { keptApart } from '../scenarios/merged-runs/retention/kept-apart.ts';
 import { cacheAgeApart } from '../scenarios/merged-runs/cache/cache-age-apart.ts';
 import { streamKills } from '../scenarios/streams/stream-kills.ts';
+import { fullDiskStubs } from '../scenarios/streams/full-disk-stubs.ts';
+import { outOfSpace } from '../scenarios/streams/out-of-space.ts';
 import { streamStalled } from '../scenarios/streams/stream-stalled.ts';
 import { lastingFiles } from '../scenarios/storage/lasting-files.ts';
 import { shutMidMerge } from '../scenarios/merges/shut-mid-merge.ts';
@@ -140,6 +142,8 @@ export const cellDrills = {
   lastingFiles,
   streamKills,
   streamStalled,
+  fullDiskStubs,
+  outOfSpace,
   cacheAgeApart,
   historySurvives,
   expiredApart,

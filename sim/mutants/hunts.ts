@@ -342,6 +342,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'removal-forgotten', invariants: ['S103'], drill: 'removedApart', seed: '1' },
   { mutant: 'merge-removes-kept-run', invariants: ['S130'], drill: 'keptApart', seed: '1' },
   { mutant: 'kept-runs-not-sent', invariants: ['S130'], drill: 'keptApart', seed: '1' },
+  { mutant: 'full-disk-trusted', invariants: ['S201'], drill: 'fullDiskStubs', seed: '1' },
+  { mutant: 'stuck-run-waits', invariants: ['S201'], drill: 'outOfSpace', seed: '1' },
   { mutant: 'result-window-ignored', invariants: ['S201'], drill: 'streamStalled', seed: '1' },
   { mutant: 'undelivered-inputs-spent', invariants: ['S32'], drill: 'streamKills', seed: '1' },
   { mutant: 'unpublished-results-spent', invariants: ['S32'], drill: 'streamKills', seed: '1' },

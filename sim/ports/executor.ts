@@ -16,6 +16,7 @@ import { RECENT_TREE_CHECK_MS } from '../../src/runtime/worker/recent-trees.ts';
 import {
   behaviourText,
   behaviourOf,
+  CARELESS_VARIABLE,
   listOutput,
   FINAL_ATTEMPT_VARIABLE,
   MEMORY_VARIABLE,
@@ -71,6 +72,8 @@ export const WAITING_VARIABLE = 'SIM_WAITING';
  * 1 s.
  */
 const ORPHAN_MS = 100;
+/** The size of the scratch files of the oldest execution, unless that is an item. */
+const SCRATCH_BYTES = 1024 * 1024;
 
 export interface SimJob {
   readonly durationMs: number;
@@ -376,9 +379,12 @@ export class SimExecutor implements Executor {
     return Array.from({ length: lines }, (_, i) => `${fence} line ${i}\n`).join('');
   }
 
-  largest(done: (fence: Fence | undefined) => void): void {
+  /** A simulated module writes its outputs when it ends. */
+  diskUse(done: (bytes: ReadonlyMap<Fence, number>) => void): void {
     const [fence] = this.#running.keys();
-    this.#kernel.after(0, this.#process, () => done(fence));
+    const hasFiles = fence !== undefined && this.#running.get(fence)!.execution.item === undefined;
+    const used = new Map(hasFiles ? [[fence, SCRATCH_BYTES]] : []);
+    this.#kernel.after(0, this.#process, () => done(used));
   }
 
   stop(done: () => void): void {
@@ -484,7 +490,7 @@ export class SimExecutor implements Executor {
     const output =
       bytes === undefined
         ? this.job?.(execution).output
-        : sizedBlob(`${execution.item!.index} ${content}`, Number(bytes));
+        : sizedBlob(`${execution.item!.index} ${content}`, this.#written(execution, Number(bytes)));
     if (output === undefined)
       return storeOutputFiles(this.#shelf, execution.spec, content, at, this.#added);
     if (!storeSimBlob(this.#shelf, output, at, this.#added, false)) return undefined;
@@ -499,6 +505,14 @@ export class SimExecutor implements Executor {
         count: 1,
       },
     };
+  }
+
+  /** Returns how much of its result a module writes. A careless one stops where the disk is full. */
+  #written({ spec, onFullDisk }: Execution, bytes: number): number {
+    const usedBytes = this.#shelf.bytesMax - this.#shelf.bytes;
+    if (spec.env[CARELESS_VARIABLE] === undefined || bytes <= usedBytes) return bytes;
+    onFullDisk?.({ why: 'no space is left on the disk (ENOSPC)', usedBytes });
+    return usedBytes;
   }
 
   /** Stores what an execution printed as a blob, if it is long enough and the disk has space. */

@@ -33,6 +33,8 @@ import { keptApart } from './merged-runs/retention/kept-apart.ts';
 import { cacheAgeApart } from './merged-runs/cache/cache-age-apart.ts';
 import { streamApart } from './streams/stream-apart.ts';
 import { streamKills } from './streams/stream-kills.ts';
+import { fullDiskStubs } from './streams/full-disk-stubs.ts';
+import { outOfSpace } from './streams/out-of-space.ts';
 import { streamStalled } from './streams/stream-stalled.ts';
 import { lastingFiles } from './storage/lasting-files.ts';
 import { shutMidMerge } from './merges/shut-mid-merge.ts';
@@ -230,6 +232,8 @@ export const scenarios: readonly Scenario[] = [
   streamKills,
   streamApart,
   streamStalled,
+  fullDiskStubs,
+  outOfSpace,
   cacheAgeApart,
   expiredApart,
   withdrawnApart,

@@ -163,3 +163,6 @@ export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'bundle' && action.export === TASK_EXPORT) return action.sourceName;
   return action.type === 'registered' ? action.function : action.export;
 }
+
+/** A module that sets this environment variable ignores a failed write of its result, and exits with 0. */
+export const CARELESS_VARIABLE = 'SIM_CARELESS';

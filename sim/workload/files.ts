@@ -43,7 +43,7 @@ export function simBlobOf(bytes: Uint8Array): SimBlob {
 
 export function sizedBlob(label: string, size: number): SimBlob {
   const bytes = new Uint8Array(size);
-  bytes.set(new TextEncoder().encode(label));
+  bytes.set(new TextEncoder().encode(label).subarray(0, size));
   return simBlobOf(bytes);
 }
 

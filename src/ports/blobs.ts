@@ -134,3 +134,6 @@ export function isTransientError(error: Error): boolean {
     code === 'EBUSY'
   );
 }
+
+/** A `result` is the finished work of an item. It is stored even if that exceeds the quota. */
+export type BlobKind = 'ordinary' | 'result';

@@ -101,6 +101,24 @@ export function isDiskLow(room: DiskSpace, margin = 1): boolean {
   return room.free < margin * bytesMin || lacksInodes(room, margin);
 }
 
+/** File systems refuse writes somewhat before the last block is used, so less than this is full. */
+export const FULL_DISK_BYTES = 1024 * 1024;
+/** On small disks, that size is capped at this fraction of the total. */
+const FULL_DISK_FRACTION = 0.005;
+/** Deleting a file frees its size, and at most a few blocks more or less. */
+const FREED_ERROR_BYTES = 32 * 1024;
+
+/**
+ * Whether writes to a disk fail, which is far stricter than `isDiskLow`.
+ * @param freedBytes The size of a file that was just deleted. The disk was full before that if
+ * exactly as much is free now.
+ */
+export function wasDiskFull({ free, total, inodes }: DiskSpace, freedBytes = 0): boolean {
+  const margin = Math.min(FULL_DISK_BYTES, total * FULL_DISK_FRACTION);
+  const wasAllFreed = Math.abs(free - freedBytes) < Math.min(margin, FREED_ERROR_BYTES);
+  return free < margin || wasAllFreed || inodes?.free === 0;
+}
+
 /** Describes the space left on a full disk, such as "3 MiB free" or "out of inodes: 4 free". */
 export function shortageText(room: DiskSpace): string {
   return lacksInodes(room, 2)
@@ -117,6 +135,14 @@ function lacksInodes({ inodes }: DiskSpace, margin: number): boolean {
 export function fullWorkDiskText(directory: string, room: DiskSpace): string {
   return `the disk of ${directory} is full (${shortageText(room)})`;
 }
+
+/** Like `fullWorkDiskText`, for a disk that has free space but refuses writes. */
+export function exceededQuotaText(directory: string): string {
+  return `the disk quota for ${directory} is exceeded (EDQUOT)`;
+}
+
+/** Follows either text if the module has succeeded. */
+export const DOUBTFUL_FILES = 'the files that the module wrote may be incomplete';
 
 /** Says that the blob store has refused this much, such as "4 GiB". */
 export function refusedSpaceText(size: string): string {

@@ -67,6 +67,11 @@ export interface Execution {
   readonly keepFailed?: boolean;
   /** Whether the run streams, so that the node's disk is expected to be nearly full. */
   readonly streams?: boolean;
+  /**
+   * Called before the outcome is reported, if the working disk was full while the module ran. The
+   * new files of such a success cannot be trusted.
+   */
+  readonly onFullDisk?: (report: FullDiskReport) => void;
   /** Whether the run replaces cached results, so that no process of an earlier run may serve it. */
   readonly replacesResults?: boolean;
   /** For an item of `skein exec` on a share: whether it is certain that no node has run it yet. */
@@ -149,6 +154,12 @@ export interface Execution {
    * undefined if the run has no such bundle.
    */
   readonly bundle: (name: string) => string | FilesRef | undefined;
+}
+
+export interface FullDiskReport {
+  readonly why: string;
+  /** The space that the execution had taken, including the copies of its inputs. */
+  readonly usedBytes: number;
 }
 
 /** The input of a publisher. Its files are named by their position in `Publication.files`. */
@@ -364,11 +375,13 @@ export interface Executor {
       | 'NODE_STOPPING'
       | 'NODE_EXHAUSTED',
   ): void;
+  /** Measures the bytes that each execution has written. Never calls back synchronously. */
+  diskUse(done: (bytes: ReadonlyMap<Fence, number>) => void): void;
   /**
-   * Finds the execution that uses the most disk space, or undefined if none uses a significant
-   * amount. Never calls back synchronously.
+   * Inputs of at least this size get no working copy.
+   * @default all are copied
    */
-  largest(done: (fence: Fence | undefined) => void): void;
+  readonly linkedBytesMin?: number;
   /** Measures the working directories that `keepFailed` has preserved. */
   keptDirectories?(done: (directories: readonly KeptDirectory[]) => void): void;
   /**

@@ -1,6 +1,7 @@
 /** The port to this node's shares (`--share`). No call blocks, even if a mount hangs. */
 import type { ShareFiles } from '../core/cell/spec/run-types.ts';
 import type { SharePath } from '../core/cell/spec/shares/share-path.ts';
+import type { DiskSpace } from './disk.ts';
 import type { Cid } from '../core/lib/ids.ts';
 import type { BlobFile } from '../core/cell/spec/types.ts';
 
@@ -97,6 +98,8 @@ export interface Shares {
   readonly marks?: ResultMarks;
   /** Returns the share's directory with symlinks resolved, or undefined while it is unavailable. */
   root(name: string): string | undefined;
+  /** Measures a share. `done` receives undefined if it is unavailable. It is absent like `marks`. */
+  space?(name: string, done: (space: DiskSpace | undefined) => void): void;
   /**
    * Stamps files as they are now. Never calls back synchronously.
    * @param done Receives a result for each request, or an error if a share is gone or hangs.

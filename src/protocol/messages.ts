@@ -135,6 +135,8 @@ const linkReport = struct({ sendBytesPerSecond: count, roundTripMs: number(0, In
 const shortage = struct({
   /** The IDs of the unfinished runs whose files fill its disk. */
   crowdedBy: values(name, LIST_LENGTH_MAX),
+  /** Those of them whose own files leave no space for another item. */
+  filledBy: added(10, values(name, LIST_LENGTH_MAX)),
 });
 
 /** What the leader tells a node about the runs that stream. */

@@ -54,6 +54,8 @@ export type RuntimeMutant =
   | 'gpus-freed-at-stop'
   | 'gpus-freed-by-merge'
   | 'work-left-behind'
+  | 'full-disk-trusted'
+  | 'stuck-run-waits'
   | 'nobody-goes-on'
   | 'stale-beacons-confirmed'
   | 'held-up-goes-on'

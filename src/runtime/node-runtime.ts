@@ -22,6 +22,7 @@ import { Blobs } from './blobs/blobs.ts';
 import { copyOrder, type CopyOrder } from './blobs/copy-order.ts';
 import { copyTargets, peersInCell } from './blobs/copy-targets.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
+import { SpaceAdmission } from './worker/space-admission.ts';
 import { SpaceShortage } from './blobs/space-shortage.ts';
 import type { AnswerOf, Read, RowAnswerOf } from './client/queries.ts';
 import { InputGate } from './worker/input-gate.ts';
@@ -148,6 +149,7 @@ export class NodeRuntime {
   readonly #suspend: SuspendWatch;
   readonly #room: DiskSpaceWatch;
   readonly #shortage: SpaceShortage;
+  readonly #admission: SpaceAdmission;
   readonly #finder: CellFinder;
   readonly cutOff: CutOff;
   readonly forks: ForkWatch;
@@ -224,6 +226,16 @@ export class NodeRuntime {
       housekeeper: this.housekeeper,
       changed: () => this.worker.offer(),
       freed: () => this.worker.spaceFreed(),
+      stuckBytes: (runId) => this.#admission.stuckBytes(runId),
+      dropped: () => this.#admission.recheck(),
+    });
+    this.housekeeper.onExcess = () => this.#shortage.resultsLackSpace();
+    this.#admission = new SpaceAdmission({
+      context: this.context,
+      housekeeper: this.housekeeper,
+      hasBlob: (cid) => this.blobs.get(cid) !== undefined,
+      changed: () => this.worker.offer(),
+      isShort: () => this.#shortage.resultsLackSpace(),
     });
     this.diskReports = new DiskReports(this.context, this.housekeeper);
     this.#pins = new PinClient(this.context, () => this.#sessionTarget());
@@ -425,8 +437,10 @@ export class NodeRuntime {
       this.#pins,
       progressReporter.showPreparation,
     );
+    const gate = new InputGate(this.context, this.blobs, this.caches, images, this.#admission);
     return new Worker(this.context, {
-      inputs: progressReporter.around(new InputGate(this.context, this.blobs, this.caches, images)),
+      inputs: progressReporter.around(gate),
+      space: this.#admission,
       requests: this.blobs.requests,
       receiveBytesPerSecond: () => this.blobs.receiveBytesPerSecond,
       link: () => this.blobs.link,
@@ -457,6 +471,7 @@ export class NodeRuntime {
       quotaBytes: () => this.housekeeper.quotaBytes,
       capacityBytes: () => this.housekeeper.recentCapacity,
       fullDiskSince: (time) => this.housekeeper.fullDiskSince(time),
+      writeFailedAt: () => this.housekeeper.writeFailedAt,
       shortage: () => this.#shortage.report(),
       elastic: () => this.#elastic.report(),
       refused: (code, leader) => finder.refused(code, leader),

@@ -103,6 +103,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'stream-apart',
   'stream-kills',
   'stream-stalled',
+  'full-disk-stubs',
+  'out-of-space',
   'temporary-nodes',
   'three-apart',
   'tokens-apart',

@@ -28,9 +28,10 @@ async function convert(t: TestContext, library: FilmLibrary, command: string): P
   const { code, text } = await conversion;
   assert.equal(code, 0, text);
   library.assertConverted();
-  // Only `skein run` reports requeues.
-  const wasted = text.match(/convert \(.*\) requeued because its node lacks/g)?.length ?? 0;
-  assert.ok(wasted < library.films / 10, `${wasted} executions ran out of space`);
+  assert.ok(
+    library.repeatedShare <= 0.02,
+    `${library.repeatedShare} of the executions were repeated`,
+  );
 }
 
 export const libraryCases: readonly SoakCase[] = (

@@ -279,6 +279,16 @@ export const runtimeMutants = [
     breaks: 'A node frees the GPUs of the executions that it carries into another cell.',
   },
   {
+    name: 'full-disk-trusted',
+    rule: 'streams: full disks',
+    breaks: 'A success counts although its files were written on a full disk.',
+  },
+  {
+    name: 'stuck-run-waits',
+    rule: 'streams: full disks',
+    breaks: 'A run that has filled all nodes keeps starting items.',
+  },
+  {
     name: 'work-left-behind',
     rule: 'merges: carried executions',
     breaks: 'A node cancels its executions when it joins the cell that imported its runs.',

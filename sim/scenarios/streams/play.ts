@@ -3,7 +3,8 @@
  * cluster is split.
  *
  * @invariant S201 Every result of a streaming run reaches its receiver, and the results that wait
- *   for it stay within the window. Only a run that does not fit streams.
+ *   for it stay within the window. Only a run that does not fit streams. No result that was cut
+ *   off by a full disk is recorded, and a run that cannot continue fails.
  */
 import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { SimNode } from '../../sim-node.ts';

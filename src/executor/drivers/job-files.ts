@@ -15,6 +15,7 @@ import {
   summaryPath,
   type ExecutionDirectory,
 } from '../workdir/working-directory.ts';
+import { FullDiskCheck } from '../workdir/full-disk-check.ts';
 import { isResumable } from '../shared/node-condition.ts';
 import { handOverExecution } from '../workdir/isolation/hand-over.ts';
 import { isIsolated } from '../workdir/isolation/module-user.ts';
@@ -31,6 +32,7 @@ export class JobFiles {
   readonly #keepAs: string | undefined;
   readonly #isProgram: boolean;
   readonly #hooks: Hook[] = [];
+  readonly #fullDisk: FullDiskCheck;
   #folder: ExecutionDirectory | undefined;
   #preparing: AbortController | undefined;
   /** Whether a hook is running. The directory is not removed until it returns. */
@@ -46,6 +48,7 @@ export class JobFiles {
     this.#id = id;
     this.#tools = tools;
     this.#keepAs = head.keepAs;
+    this.#fullDisk = new FullDiskCheck(id, head, tools);
     this.#isProgram = head.program !== undefined;
     for (const create of factories) {
       const hook = create(head, id, tools);
@@ -102,6 +105,7 @@ export class JobFiles {
    * @param params The run's parameters as JSON text.
    */
   make(params: string): ExecutionDirectory {
+    this.#fullDisk.begin();
     const preferred = this.#hooks.find((hook) => 'preferredPaths' in hook)?.preferredPaths?.();
     this.#stablePath = preferred && this.#tools.stablePaths?.claim(preferred, this.#id);
     this.#folder = makeExecutionDirectory(
@@ -119,6 +123,7 @@ export class JobFiles {
    */
   makeForFunction(pool?: DirectoryPool): void {
     if (this.hasBeforeStart) return void this.make('{}');
+    this.#fullDisk.begin();
     this.#folder = makeBareDirectory(executionDirectoryPath(this.#tools.folder, this.#id), pool);
     this.#isBare = true;
     this.#barePool = pool;
@@ -170,7 +175,15 @@ export class JobFiles {
     });
   }
 
-  /** Returns the output files of a successful execution. Rejects if a hook throws. */
+  /** Tells the node how much space an execution had used when it ran out of it. */
+  async afterExhaustion(): Promise<void> {
+    if (this.#folder !== undefined) await this.#fullDisk.reportFailure(this.#folder);
+  }
+
+  /**
+   * Returns the output files of a successful execution. Rejects if a hook throws, or if they were
+   * written on a full disk.
+   */
   afterSuccess(): Promise<readonly StagedFile[]> {
     return this.#afterExit(true);
   }
@@ -184,6 +197,10 @@ export class JobFiles {
     return this.#during(async (folder) => {
       let taken: readonly StagedFile[] = [];
       this.#succeeded = false;
+      const measured = this.#fullDisk.measure(folder);
+      const full = measured && (await measured);
+      // A dependency cache may be incomplete too.
+      if (full !== undefined) this.hurry();
       for (const hook of this.#hooks) {
         try {
           taken = taken.concat((await hook.afterExit?.(folder, succeeded)) ?? []);
@@ -191,6 +208,7 @@ export class JobFiles {
           if (succeeded) throw error;
         }
       }
+      if (full !== undefined && succeeded) await this.#fullDisk.distrust(full, taken);
       this.#succeeded = succeeded;
       return taken;
     });
@@ -226,6 +244,7 @@ export class JobFiles {
    */
   end(isAbandoned = false): void {
     this.#ended = true;
+    this.#fullDisk.end();
     this.#preparing?.abort(ENDED);
     for (const hook of this.#hooks) hook.close?.();
     // A program's files are all in its working directory, which is never reused with the rest.
@@ -249,6 +268,9 @@ export class JobFiles {
     this.#busy = true;
     try {
       return await work(folder);
+    } catch (error) {
+      this.#fullDisk.hookFailed(error);
+      throw error;
     } finally {
       this.#busy = false;
       if (this.#ended) this.#remove(false);

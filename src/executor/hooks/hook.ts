@@ -3,6 +3,8 @@
  * before an execution starts or after it exits. The same hooks serve every driver that has files.
  */
 import type { ErrorCode } from '../../errors.ts';
+import type { FullDiskReport } from '../../ports/executor.ts';
+import type { DiskPressure } from '../workdir/disk-pressure.ts';
 import type { Cgroups } from '../process/cgroups/cgroups.ts';
 import type { KeptDirectories } from '../workdir/kept-directories.ts';
 import type {
@@ -76,6 +78,10 @@ export interface HookTools {
   readonly folder: string;
   /** Adds a remark to the module's result. */
   readonly onRemark?: (id: number, head: RemarkHead) => void;
+  /** Without it, the disk is never found to be full. */
+  readonly diskPressure?: DiskPressure;
+  /** See `Execution.onFullDisk`. */
+  readonly onFullDisk?: (id: number, report: FullDiskReport) => void;
   /** Without it, source files are always copied. */
   readonly sources?: SourcePool;
   /** Without it, every execution has a different path. */

@@ -4,6 +4,7 @@ import { SOURCE_VARIABLE } from '../../core/cell/spec/files/source.ts';
 import { ITEM_TREE_VARIABLE } from '../../core/cell/spec/lists/exec-rows.ts';
 import { ROUND_VARIABLE } from '../../ports/executor.ts';
 import { ITEM_PATH_VARIABLE, type PlacedInput } from '../shared/messages.ts';
+import { mayLinkInputs } from '../shared/linked-inputs.ts';
 import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
@@ -69,7 +70,7 @@ export async function placeInputs(
   folder: string,
   inputs: readonly PlacedInput[],
   over: AbortSignal,
-  { platform = process.platform, placer = new Placer(mayLink()) } = {},
+  { platform = process.platform, placer = new Placer(mayLinkInputs(isIsolated())) } = {},
 ): Promise<Placement> {
   const variables: Record<string, string> = {};
   if (platform === 'win32') inputs.forEach(checkForWindows);
@@ -110,12 +111,4 @@ function sharingWarning(files: readonly string[]): string {
   if (first === undefined) return '';
   const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
   return `warning: the large input ${first}${more} is shared with other modules, so it is read-only and dated 2000-01-01. Copy it first if a tool changes it or compares file times`;
-}
-
-/**
- * Whether large inputs may be hard links to their blobs. Root ignores file modes, so a command could
- * silently overwrite one. A module user could not pass one on as an output, since it is the node's.
- */
-function mayLink(): boolean {
-  return process.getuid?.() !== 0 && !isIsolated();
 }

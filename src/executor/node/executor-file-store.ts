@@ -1,7 +1,7 @@
 /** Adapts the blob store to the interface that the executor uses. */
 import { rename, rm, stat } from 'node:fs/promises';
 import type { BlobFileStore } from './files.ts';
-import type { SyncTime } from '../../ports/blobs.ts';
+import type { BlobKind, SyncTime } from '../../ports/blobs.ts';
 import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import type { DirectoryBlobStore } from '../../io/blobs/directory-store.ts';
@@ -19,9 +19,9 @@ export function executorFileStore(
       return isHere;
     },
     pathOf: (cid) => store.pathOf(cid),
-    takeFiles: (files, syncTime) =>
-      (crossesMounts ? moveFilesAcross : moveFilesIn)(store, files, syncTime),
-    takeBytes: (bytes, syncTime) => importBytes(store, bytes, syncTime),
+    takeFiles: (files, syncTime, kind) =>
+      (crossesMounts ? moveFilesAcross : moveFilesIn)(store, files, syncTime, kind),
+    takeBytes: (bytes, syncTime, kind) => importBytes(store, bytes, syncTime, kind),
   };
 }
 
@@ -30,6 +30,7 @@ async function moveFilesAcross(
   store: DirectoryBlobStore,
   files: readonly string[],
   syncTime?: SyncTime,
+  kind?: BlobKind,
 ): ReturnType<typeof moveFilesIn> {
   const near = new Map(files.map((file) => [file, store.temporary()]));
   try {
@@ -38,6 +39,7 @@ async function moveFilesAcross(
       store,
       files.map((file) => near.get(file)!),
       syncTime,
+      kind,
     );
   } catch (error) {
     await inParallel([...near.values()], (file) => rm(file, { force: true }));

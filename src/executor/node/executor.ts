@@ -31,6 +31,7 @@ import type { CancelMode } from '../shared/messages.ts';
 import { overriddenRemark, withGpus } from '../shared/gpus.ts';
 import { maskOf } from '../shared/secret-mask.ts';
 import { hideSecrets } from './hide-secrets.ts';
+import { LINKED_BYTES_MIN, mayLinkInputs } from '../shared/linked-inputs.ts';
 import { withRemark, withReportedWarning } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
 import { unexpandedRemark } from './unexpanded.ts';
@@ -241,8 +242,12 @@ class NodeExecutor implements ProcessExecutor {
     this.#active.get(fence)?.handle?.cancel(mode, code);
   }
 
-  largest(done: (fence: Fence | undefined) => void): void {
-    this.#supervised.largest(done);
+  diskUse(done: (bytes: ReadonlyMap<Fence, number>) => void): void {
+    void this.#supervised.diskUse().then(done);
+  }
+
+  get linkedBytesMin(): number {
+    return mayLinkInputs(this.#init.confinement?.user !== undefined) ? LINKED_BYTES_MIN : Infinity;
   }
 
   keptDirectories(done: (directories: readonly KeptDirectory[]) => void): void {

@@ -16,7 +16,7 @@ import type {
 } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
-import type { SyncTime } from '../../ports/blobs.ts';
+import type { BlobKind, SyncTime } from '../../ports/blobs.ts';
 import {
   OUTPUT_BYTES_OUTPUT,
   type ExecutionInput,
@@ -29,7 +29,7 @@ import { encodeDetailsInSlices } from '../../protocol/blobs/details-codec.ts';
 import { encodeTree, encodeTreeInSlices, isSafePath } from '../../protocol/blobs/tree-codec.ts';
 import { inSlices } from '../../io/in-slices.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
-import { tailAtEnd } from '../shared/node-condition.ts';
+import { codeOfError, messageOfError, tailAtEnd } from '../shared/node-condition.ts';
 import type { Line } from '../shared/lines.ts';
 import { ITEM_PATH_VARIABLE } from '../shared/messages.ts';
 import type { CachedHead, CheckpointTaken, PlacedFile, StagedFile } from '../shared/messages.ts';
@@ -57,8 +57,12 @@ export interface BlobFileStore {
    * Moves files into the store, and returns their blobs in the same order.
    * @throws SkeinError BLOB_…
    */
-  takeFiles(files: readonly string[], syncTime?: SyncTime): Promise<readonly Named[]>;
-  takeBytes(bytes: Uint8Array, syncTime?: SyncTime): Promise<Named>;
+  takeFiles(
+    files: readonly string[],
+    syncTime?: SyncTime,
+    kind?: BlobKind,
+  ): Promise<readonly Named[]>;
+  takeBytes(bytes: Uint8Array, syncTime?: SyncTime, kind?: BlobKind): Promise<Named>;
 }
 
 interface Named {
@@ -189,8 +193,9 @@ export async function recordAll(
   kept: KeptLog | undefined,
   shelf: BlobFileStore,
   observer: Observer,
+  isItem = false,
 ): Promise<Outcome> {
-  const outputStore = outcome.ok ? syncingLater(shelf) : shelf;
+  const outputStore = outcome.ok ? syncingLater(shelf, isItem ? 'result' : 'ordinary') : shelf;
   // `recordLog` and `moved` both move their files out of the supervisor's directory synchronously,
   // so the files survive if the supervisor dies.
   const [log, files] = await Promise.allSettled([
@@ -215,7 +220,7 @@ export async function recordAll(
   // files.
   if (!outcome.ok) return whole;
   const code = codeOfFailure(files.reason);
-  const message = clipText(errorMessage(files.reason), ERROR_MESSAGE_BYTES_MAX);
+  const message = clipText(messageOfError(files.reason), ERROR_MESSAGE_BYTES_MAX);
   const bytes = isSkeinError(files.reason) ? files.reason.data['totalBytes'] : undefined;
   return {
     ...whole,
@@ -240,12 +245,12 @@ export function emptyOutputs(
 }
 
 /** The worker syncs the artifacts of a success, while it copies them to another node. */
-function syncingLater(shelf: BlobFileStore): BlobFileStore {
+function syncingLater(shelf: BlobFileStore, kind: BlobKind): BlobFileStore {
   return {
     pathOf: (cid) => shelf.pathOf(cid),
     reuse: (blob) => shelf.reuse?.(blob) === true,
-    takeFiles: (files) => shelf.takeFiles(files, 'later'),
-    takeBytes: (bytes) => shelf.takeBytes(bytes, 'later'),
+    takeFiles: (files) => shelf.takeFiles(files, 'later', kind),
+    takeBytes: (bytes) => shelf.takeBytes(bytes, 'later', kind),
   };
 }
 
@@ -408,7 +413,6 @@ async function refOf(
  * fault.
  */
 function codeOfFailure(error: unknown): ErrorCode {
-  return isSkeinError(error, 'BLOB_DISK_FULL') || isSkeinError(error, 'BLOB_STORE_FAILED')
-    ? 'NODE_EXHAUSTED'
-    : 'MODULE_OUTPUT';
+  const nodeCodes = ['BLOB_DISK_FULL', 'BLOB_STORE_FAILED', 'NODE_EXHAUSTED'];
+  return nodeCodes.includes(codeOfError(error)) ? 'NODE_EXHAUSTED' : 'MODULE_OUTPUT';
 }

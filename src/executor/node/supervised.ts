@@ -9,7 +9,7 @@ import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
-import type { KeptDirectory, Progress } from '../../ports/executor.ts';
+import type { FullDiskReport, KeptDirectory, Progress } from '../../ports/executor.ts';
 import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
 import { programPath } from '../../programs.ts';
 import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
@@ -49,9 +49,6 @@ import { headOf, readsPaths } from './execution-message.ts';
 import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
 import { executionDirectoryPath } from '../workdir/working-directory.ts';
 import { stringify } from '../../core/lib/values/output-values.ts';
-
-/** An execution that uses less disk space than this is never blamed for a full disk. */
-const LARGEST_BYTES_MIN = 1024 * 1024;
 
 export interface SupervisedEvents {
   /** Called when an execution has ended, successfully or not. */
@@ -236,15 +233,12 @@ export class SupervisedExecutions {
     return new KeptDirectories(this.#init.workDir).measure();
   }
 
-  largest(done: (fence: Fence | undefined) => void): void {
-    const sizes = Array.from(this.#told.values(), async ({ id, execution }) => ({
-      fence: execution.fence,
-      bytes: await directorySize(executionDirectoryPath(this.#link.folder, id)),
-    }));
-    void Promise.all(sizes).then((found) => {
-      const [first] = found.toSorted((a, b) => b.bytes - a.bytes);
-      done(first === undefined || first.bytes < LARGEST_BYTES_MIN ? undefined : first.fence);
+  async diskUse(): Promise<Map<Fence, number>> {
+    const sizes = Array.from(this.#told.values(), async ({ id, execution }) => {
+      const bytes = await directorySize(executionDirectoryPath(this.#link.folder, id), 'own');
+      return [execution.fence, bytes] as const;
     });
+    return new Map(await Promise.all(sizes));
   }
 
   /**
@@ -358,6 +352,8 @@ export class SupervisedExecutions {
     else if (line.kind === 'service') this.#onService(active, JSON.parse(line.head) as ServiceHead);
     else if (line.kind === 'remark')
       addRemark(active, (JSON.parse(line.head) as RemarkHead).remark);
+    else if (line.kind === 'full-disk')
+      active.execution.onFullDisk?.(JSON.parse(line.head) as FullDiskReport);
     else if (line.kind === 'summary' && this.#init.files !== undefined)
       active.summary = (JSON.parse(line.head) as SummaryHead).text;
     else if (line.kind === 'absent') active.request?.onAbsent?.();
@@ -442,6 +438,7 @@ export class SupervisedExecutions {
       kept,
       this.blobStore,
       observer,
+      active.execution.item !== undefined,
     );
     const files =
       withRows === undefined

@@ -4,7 +4,8 @@
  * no work for a while.
  */
 import { existsSync } from 'node:fs';
-import { isSkeinError, type ErrorCode } from '../../errors.ts';
+import { systemErrorName } from '../../core/lib/system-error.ts';
+import { isSkeinError, withSystemErrorNames, type ErrorCode } from '../../errors.ts';
 
 /**
  * Messages for the system errors that are the node's fault. After such an error, the module may
@@ -25,10 +26,11 @@ const lacks: Readonly<Record<string, string>> = {
 
 /** Returns the message for an error that is the node's fault, or undefined for any other. */
 function lackOf(error: unknown): string | undefined {
-  const { code, path } = error as NodeJS.ErrnoException;
+  const code = systemErrorName(error);
+  const { path } = error as NodeJS.ErrnoException;
   if (code === 'ENOENT' && path === process.execPath && !existsSync(path))
     return `${path} was removed while this node was running, probably by an upgrade: restart the node`;
-  return code !== undefined && Object.hasOwn(lacks, code) ? lacks[code] : undefined;
+  return Object.hasOwn(lacks, code) ? lacks[code] : undefined;
 }
 
 /** Returns the error code for a failure to start an execution or to move its files. */
@@ -42,7 +44,7 @@ export function messageOfError(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'E2BIG')
     return 'the command and its environment variables exceed the system limit (E2BIG): pass large values as files';
-  return lackOf(error) ?? (error instanceof Error ? message : String(error));
+  return lackOf(error) ?? withSystemErrorNames(error instanceof Error ? message : String(error));
 }
 
 /**

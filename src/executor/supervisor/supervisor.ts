@@ -103,6 +103,7 @@ class Supervisor {
       init,
       folder,
       root,
+      diskPressure: root.diskPressure,
       // A module user could change a pooled directory at any time.
       ...(user === undefined && { sources }),
       stablePaths: new StablePaths(folder, markOf),
@@ -122,6 +123,7 @@ class Supervisor {
       onLive: sender('log'),
       onService: sender('service'),
       onRemark: sender('remark'),
+      onFullDisk: sender('full-disk'),
       onSummary: sender('summary'),
       onProgress: sender('progress'),
       onCheckpoint: sender('checkpoint'),

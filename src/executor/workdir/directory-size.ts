@@ -10,8 +10,11 @@ export const SIZED_FILES_MAX = 100_000;
 /** The unit of `blocks` in `stat`, regardless of the file system's block size. */
 const BLOCK_BYTES = 512;
 
-/** Returns the disk usage in bytes. Entries that disappear during the walk count as zero. */
-export async function directorySize(folder: string): Promise<number> {
+/**
+ * Returns the disk usage in bytes. Entries that disappear during the walk count as zero.
+ * @param files With `own`, so do files that have other hard links.
+ */
+export async function directorySize(folder: string, files: 'all' | 'own' = 'all'): Promise<number> {
   const waiting = [folder];
   let [bytes, looked] = [0, 0];
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
@@ -19,8 +22,12 @@ export async function directorySize(folder: string): Promise<number> {
       for await (const entry of await opendir(next)) {
         if (++looked > SIZED_FILES_MAX) return bytes;
         const path = join(next, entry.name);
-        if (entry.isDirectory()) waiting.push(path);
-        else bytes += (await lstat(path)).blocks * BLOCK_BYTES;
+        if (entry.isDirectory()) {
+          waiting.push(path);
+          continue;
+        }
+        const { blocks, nlink } = await lstat(path);
+        if (files === 'all' || nlink === 1) bytes += blocks * BLOCK_BYTES;
       }
     } catch {
       // The directory or one of its files has been removed.

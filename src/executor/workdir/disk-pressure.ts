@@ -1,53 +1,102 @@
 /**
- * Tracks when a disk that modules write to was last nearly full. It is sampled while any module
- * runs, because the files that filled it may be gone by the time an affected module exits.
+ * Tracks when a disk that modules write to was last nearly full, and when it was really full. It is
+ * sampled while any module runs, because the files that filled it may be gone by the time an
+ * affected module exits.
  */
-import { statfsSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { fullWorkDiskText, isDiskLow, type DiskSpace } from '../../ports/disk.ts';
+import { systemErrorName } from '../../core/lib/system-error.ts';
+import { tryOr } from '../../errors.ts';
+import {
+  exceededQuotaText,
+  FULL_DISK_BYTES,
+  fullWorkDiskText,
+  isDiskLow,
+  wasDiskFull,
+  type DiskSpace,
+} from '../../ports/disk.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 
 /** How many samples of the working disk show how far its free space moves. */
 const SAMPLES_MAX = 64;
 /** An idle node takes no samples, so its last ones may describe a disk that was cleaned long ago. */
 const SAMPLE_AGE_MS_MAX = 60_000;
+/** A disk with less free space can fill up and be freed again between two ordinary samples. */
+const TIGHT_BYTES = 4 * 1024 ** 3;
+/** The time between two samples of such a disk, while a module with outputs runs. */
+const TIGHT_SAMPLE_MS = 20;
+/** Test writes take at most one part in this many of the supervisor's time. */
+const TEST_WRITE_REST_FACTOR = 100;
 
-function spaceOf(folder: string): DiskSpace {
-  return diskSpaceFromStatfs(statfsSync(folder));
+/** The ways to measure a disk. Both throw system errors. */
+export interface DiskGauge {
+  space(folder: string): DiskSpace;
+  /** Writes and deletes a file. Only this finds a quota, which `statfs` may not show. */
+  testWrite(folder: string): void;
 }
 
+/** It is random, because a file system may store zeros without using any space. */
+let testContent: Uint8Array | undefined;
+
+const realGauge: DiskGauge = {
+  space: (folder) => diskSpaceFromStatfs(statfsSync(folder)),
+  testWrite(folder) {
+    const file = join(folder, 'test-write');
+    try {
+      writeFileSync(file, (testContent ??= randomBytes(FULL_DISK_BYTES)), { flag: 'wx' });
+    } finally {
+      rmSync(file, { force: true });
+    }
+  },
+};
+
 export class DiskPressure {
-  readonly #measure: typeof spaceOf;
+  readonly #gauge: DiskGauge;
   readonly #samples: (DiskSpace & { readonly at: number })[] = [];
-  readonly #folders: readonly string[];
-  #shortAt = -Infinity;
-  #said = '';
+  readonly #folder: string;
+  #short = { at: -Infinity, text: '' };
+  #full = { at: -Infinity, text: '' };
+  #nextTestWriteAt = -Infinity;
+  /** The number of running modules whose files depend on the result. */
+  #watchers = 0;
+  #tightTimer: NodeJS.Timeout | undefined;
 
   /**
    * @param folder The directory in which modules run. The system's temporary directory is checked
-   * too.
+   * too, but only for being nearly full.
    */
-  constructor(folder: string, measure = spaceOf) {
-    this.#measure = measure;
-    this.#folders = [folder, tmpdir()];
+  constructor(folder: string, gauge = realGauge) {
+    this.#gauge = gauge;
+    this.#folder = folder;
   }
 
   sample(): void {
-    for (const folder of this.#folders) {
-      try {
-        const room = this.#measure(folder);
-        const isWork = folder === this.#folders[0];
-        if (isWork) this.#samples.push({ ...room, at: performance.now() });
-        if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
-        if (!isDiskLow(room)) continue;
-        this.#shortAt = performance.now();
-        this.#said = fullWorkDiskText(isWork ? folder : `the temporary directory ${folder}`, room);
-        return;
-      } catch {
-        // The directory was deleted. `SupervisorDirectory` detects and reports that separately.
-      }
+    const room = this.#measure();
+    if (room !== undefined) {
+      this.#samples.push({ ...room, at: performance.now() });
+      if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
+      if (this.#watchers > 0) this.#lookCloser(room);
+      if (isDiskLow(room)) return this.#noteShort(fullWorkDiskText(this.#folder, room));
     }
+    const temporary = tryOr(() => this.#gauge.space(tmpdir()), undefined);
+    if (temporary !== undefined && isDiskLow(temporary))
+      this.#noteShort(fullWorkDiskText(`the temporary directory ${tmpdir()}`, temporary));
+  }
+
+  /** Measures more closely, until the returned function is called. */
+  watch(): () => void {
+    if (this.#watchers++ === 0) this.#setTight((this.#measure()?.free ?? Infinity) < TIGHT_BYTES);
+    return () => {
+      if (--this.#watchers === 0) this.#setTight(false);
+    };
+  }
+
+  /** Records that a write to the working disk has just failed for lack of space. */
+  noteFull(text: string): void {
+    this.#full = this.#short = { at: performance.now(), text };
   }
 
   /**
@@ -56,7 +105,18 @@ export class DiskPressure {
    */
   shortageSince(since: number): string {
     this.sample();
-    return this.#shortAt >= since ? this.#said : '';
+    if (this.#short.at < since) this.#testWrite();
+    return this.#short.at >= since ? this.#short.text : '';
+  }
+
+  /**
+   * Like `shortageSince`, but only if writes to the working disk must have failed.
+   * @param freedBytes The size of the files that the module has deleted, probably as its last act.
+   */
+  fullSince(since: number, freedBytes = 0): string {
+    const room = this.#measure(freedBytes);
+    if (room !== undefined) this.#lookCloser(room);
+    return this.#full.at >= since ? this.#full.text : '';
   }
 
   /**
@@ -68,6 +128,49 @@ export class DiskPressure {
     const sorted = recent.toSorted((a, b) => a.free - b.free);
     const [least] = sorted;
     if (least === undefined || sorted.at(-1)!.free - least.free <= least.free) return '';
-    return fullWorkDiskText(this.#folders[0]!, least);
+    return fullWorkDiskText(this.#folder, least);
+  }
+
+  /** Returns undefined if the directory was deleted, which `SupervisorDirectory` reports. */
+  #measure(freedBytes = 0): DiskSpace | undefined {
+    const room = tryOr(() => this.#gauge.space(this.#folder), undefined);
+    if (room === undefined) return undefined;
+    if (wasDiskFull(room)) this.noteFull(fullWorkDiskText(this.#folder, room));
+    else if (wasDiskFull(room, freedBytes))
+      this.noteFull(fullWorkDiskText(this.#folder, { ...room, free: 0 }));
+    return room;
+  }
+
+  #lookCloser(room: DiskSpace): void {
+    this.#setTight(this.#watchers > 0 && room.free < TIGHT_BYTES);
+    // On a nearly full disk, the test itself could take the space that a module needs.
+    if (room.free > 4 * FULL_DISK_BYTES) this.#testWrite();
+  }
+
+  #setTight(isTight: boolean): void {
+    if (isTight) {
+      this.#tightTimer ??= setInterval(() => this.#measure(), TIGHT_SAMPLE_MS).unref();
+      return;
+    }
+    clearInterval(this.#tightTimer);
+    this.#tightTimer = undefined;
+  }
+
+  #testWrite(): void {
+    const startedAt = performance.now();
+    if (startedAt < this.#nextTestWriteAt) return;
+    try {
+      this.#gauge.testWrite(this.#folder);
+      const restMs = TEST_WRITE_REST_FACTOR * (performance.now() - startedAt);
+      this.#nextTestWriteAt = startedAt + Math.min(restMs, 1000);
+    } catch (error) {
+      const name = systemErrorName(error);
+      if (name === 'EDQUOT') this.noteFull(exceededQuotaText(this.#folder));
+      if (name === 'ENOSPC') this.noteFull(fullWorkDiskText(this.#folder, { free: 0, total: 0 }));
+    }
+  }
+
+  #noteShort(text: string): void {
+    this.#short = { at: performance.now(), text };
   }
 }

@@ -11,17 +11,11 @@ import { isSealed, isUnsynced } from '../../io/blobs/layout.ts';
 import { copyWithHoles } from '../../io/disk/sparse-files.ts';
 import { applyFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
+import { LINKED_BYTES_MIN } from '../shared/linked-inputs.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 import { COPIED_BYTES_MAX, copyIfSmall, FILES_PER_TURN } from './copy-small.ts';
 import { placedMode, refuseSymlinks } from './isolation/hand-over.ts';
 import { isIsolated } from './isolation/module-user.ts';
-
-/**
- * Files of at least this size are hard-linked if the file system cannot clone them, so that a
- * hundred modules do not need a hundred copies. Smaller files are copied, and the module may write
- * to them.
- */
-const LINKED_BYTES_MIN = 256 * 1024 * 1024;
 
 /**
  * Blobs of at least this size take long enough to copy that they could change meanwhile. They are

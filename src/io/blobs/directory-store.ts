@@ -144,8 +144,12 @@ export class DirectoryBlobStore implements BlobStore {
   /**
    * Frees disk space for a file that is being stored. `written` bytes of it are already on disk,
    * and `bytes` more are about to be written. Rejects with BLOB_DISK_FULL.
+   * @param resultBytes Set for a part of an item's result, to its whole size (`BlobKind`).
    */
-  makeRoom: (bytes: number, written: number) => Promise<void> = () => Promise.resolve();
+  makeRoom: (bytes: number, written: number, resultBytes?: number) => Promise<void> = () =>
+    Promise.resolve();
+  /** Called when a write has failed, because the disk is full. */
+  onFull: () => void = () => undefined;
   removeInterruptedUploads: (dryRun: boolean) => RemovedUploads = () => ({ count: 0, bytes: 0 });
   /**
    * Called for each file in the blob directory that is not a valid blob. Such files are left

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import type { Cid } from '../../core/lib/ids.ts';
 import { totalSize } from '../../core/lib/total-size.ts';
 import { isSkeinError, SkeinError, tryOr } from '../../errors.ts';
-import type { SyncTime } from '../../ports/blobs.ts';
+import type { BlobKind, SyncTime } from '../../ports/blobs.ts';
 import { isDiskFull, fullStoreText } from '../../ports/disk.ts';
 import { encodeManifest, needsManifest } from '../../protocol/blobs/blob-manifest.ts';
 import { cidOf, DIGEST_BYTES } from '../../protocol/blobs/cid.ts';
@@ -78,8 +78,9 @@ export async function importBytes(
   store: DirectoryBlobStore,
   bytes: Uint8Array,
   syncTime: SyncTime = 'now',
+  kind: BlobKind = 'ordinary',
 ): Promise<NamedBlob> {
-  const small = await putSmall(store, bytes);
+  const small = await putSmall(store, bytes, kind);
   if (small !== undefined) {
     if (syncTime === 'now') await syncAll(store, [small]);
     return small;
@@ -101,6 +102,7 @@ export async function importBytes(
 async function putSmall(
   store: DirectoryBlobStore,
   bytes: Uint8Array,
+  kind: BlobKind,
 ): Promise<NamedBlob | undefined> {
   const size = bytes.byteLength;
   if (size > SMALL_BYTES_MAX) return undefined;
@@ -108,7 +110,7 @@ async function putSmall(
   if (store.isDoubted(cid)) return undefined;
   try {
     if (!(await hasEqualCopy(store, { cid, size }, [bytes]))) {
-      await store.makeRoom(size, 0);
+      await store.makeRoom(size, 0, kind === 'result' ? size : undefined);
       await promised((done) => store.write(cid, bytes, done));
     }
   } catch {
@@ -178,7 +180,10 @@ export class IncomingFile {
       if (this.received + chunk.byteLength > BLOB_BYTES_MAX) throw tooLarge();
       await this.#store.makeRoom(chunk.byteLength, this.received);
       // Waiting for the write applies backpressure to the source.
-      await stored(writeParts(handle, chunk, this.received));
+      await stored(writeParts(handle, chunk, this.received)).catch((error: unknown) => {
+        if (isSkeinError(error, 'BLOB_DISK_FULL')) this.#store.onFull();
+        throw error;
+      });
       this.#digests.push(digest);
       this.received += chunk.byteLength;
     }
@@ -197,6 +202,7 @@ export async function moveFilesIn(
   store: DirectoryBlobStore,
   files: readonly string[],
   syncTime: SyncTime = 'now',
+  kind: BlobKind = 'ordinary',
 ): Promise<NamedBlob[]> {
   const named = new Map<string, NamedBlob>();
   for (const [at, file] of files.entries()) {
@@ -207,7 +213,7 @@ export async function moveFilesIn(
   }
   const rest = files.filter((file) => !named.has(file));
   const [moved] = await Promise.all([
-    renameFilesIn(store, rest, [...named.values()]),
+    renameFilesIn(store, rest, [...named.values()], kind),
     syncTime === 'now' && syncAll(store, [...named.values()]),
   ]);
   for (const [at, file] of rest.entries()) named.set(file, moved[at]!);
@@ -269,6 +275,7 @@ async function renameFilesIn(
   store: DirectoryBlobStore,
   files: readonly string[],
   earlier: readonly NamedBlob[],
+  kind: BlobKind,
 ): Promise<NamedBlob[]> {
   // Without this, a module whose optional outputs are all missing would wait for a directory sync.
   if (files.length === 0) return [];
@@ -291,10 +298,11 @@ async function renameFilesIn(
     }
   });
   const added = read.filter((each) => taken.get(each.cid)?.file === each.file);
-  await store.makeRoom(0, totalSize(added)).catch((cause: unknown) => {
+  const distinct = new Map([...earlier, ...read].map((blob) => [blob.cid, blob]));
+  const totalBytes = totalSize(distinct.values());
+  const resultBytes = kind === 'result' ? totalBytes : undefined;
+  await store.makeRoom(0, totalSize(added), resultBytes).catch((cause: unknown) => {
     if (!isSkeinError(cause, 'BLOB_DISK_FULL')) throw cause;
-    const distinct = new Map([...earlier, ...read].map((blob) => [blob.cid, blob]));
-    const totalBytes = totalSize(distinct.values());
     throw new SkeinError('BLOB_DISK_FULL', cause.message, { totalBytes }, { cause });
   });
   await stored(store.takeAllIn([...taken.values()]));

@@ -116,11 +116,14 @@ export class NodeBlobs implements BlobPlace {
     store.onReused = (cid) => blobs.touch(cid);
     store.isVerified = (cid) => blobs.isVerified(cid);
     store.isDoubted = (cid) => blobs.isVerifying(cid);
-    store.makeRoom = (bytes, written) =>
+    store.onFull = () => housekeeper.writeFailed();
+    store.makeRoom = (bytes, written, resultBytes) =>
       new Promise((resolve, reject) =>
-        housekeeper.makeRoom(bytes, written, (error) =>
-          error === undefined ? resolve() : reject(error),
-        ),
+        housekeeper.makeRoom(bytes, written, (error) => {
+          const isKept = (): boolean =>
+            resultBytes !== undefined && housekeeper.keepResult(bytes + written, resultBytes);
+          return error === undefined || isKept() ? resolve() : reject(error);
+        }),
       );
   }
 

@@ -12,6 +12,7 @@ import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
 import { refusedSpaceText, type DiskSpace } from '../../ports/disk.ts';
 import { attempt, errorFirst, run, wait, type Flow } from '../flow.ts';
 import {
+  AMPLE_SHARE,
   CAPACITY_REMEMBERED_MS,
   DISK_FULL_BACKOFF_MS,
   DISK_RESERVE_BYTES_MAX,
@@ -22,6 +23,7 @@ import {
   SLACK_BYTES_MAX,
   SWEEP_EVERY_MS,
   TIGHT_DISK_SHARE,
+  UNRESERVED_BYTES_MAX,
 } from './limits.ts';
 import { recentMsOf, type BlobQuota } from './quota.ts';
 import { blobUsages, type BlobUsageInit } from './blob-usage.ts';
@@ -36,6 +38,8 @@ import {
 } from './eviction.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { RecentMaximum } from './recent-maximum.ts';
+import { ReservedSpace } from './reserved-space.ts';
+import type { Fence } from '../../core/lib/ids.ts';
 
 export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
@@ -86,16 +90,32 @@ interface Room {
   readonly freeBytes: number;
   readonly diskFreeBytes: number;
   readonly diskBytes: number;
+  /** The size of all blobs at that time. */
+  readonly blobBytes: number;
+  /** The value of `#grantedBytes` just before that time. */
+  readonly grantedBytes: number;
 }
 
 export class Housekeeper {
+  readonly reserved: ReservedSpace;
+  /** Called when a result was stored although it did not fit. */
+  onExcess: (() => void) | undefined;
   readonly #init: HousekeeperInit;
   #room: Room | undefined;
   /** Sweeps waiting for the current one to finish. */
   readonly #queue: (() => void)[] = [];
   #sweeping = false;
+  /** The total of all writes that `makeRoom` has allowed. */
+  #grantedBytes = 0;
   /** The last time at which a blob did not fit, in monotonic ms. */
   #fullAt = -Infinity;
+  /** The last time at which the disk really refused a write, in monotonic ms. */
+  #writeFailedAt = -Infinity;
+  /**
+   * While results exceed the quota or use the disk's reserve, the size to which the store may grow.
+   * It leaves space for the lists and logs that their delivery needs. It is 0 otherwise.
+   */
+  #excessLimit = 0;
   readonly #recentCapacity = new RecentMaximum(CAPACITY_REMEMBERED_MS);
   /** The earliest wall time at which a blob can expire, in milliseconds. */
   #expiryAt = 0;
@@ -109,6 +129,7 @@ export class Housekeeper {
 
   constructor(init: HousekeeperInit) {
     this.#init = init;
+    this.reserved = new ReservedSpace(init.context);
     init.blobs.room = {
       make: (bytes, written, done) => this.makeRoom(bytes, written, done),
       squeeze: (bytes, done) => this.#squeeze(bytes, done),
@@ -140,7 +161,7 @@ export class Housekeeper {
     const { context, blobs } = this.#init;
     yield* this.#lookAtRoom();
     const { retentionMs, recentMs } = this.times;
-    const bytes = Math.max(0, this.#missing(0, 0));
+    const bytes = Math.max(0, this.#excessBytes);
     const [oldest] = blobs.list();
     const now = context.ports.clock.wall();
     const old =
@@ -166,7 +187,8 @@ export class Housekeeper {
   makeRoom(bytes: number, written: number, done: (error?: SkeinError) => void): void {
     run(this.#makeRoom(bytes, written), {
       done: (error) => {
-        if (error !== undefined && this.#isDiskTight) this.#fullAt = this.#init.context.now();
+        if (error === undefined) this.#grantedBytes += bytes;
+        else if (this.#isDiskTight) this.#fullAt = this.#init.context.now();
         done(error);
       },
     });
@@ -186,8 +208,64 @@ export class Housekeeper {
     if (this.#refused !== undefined && now < this.#refused.until && size >= this.#refused.bytes)
       return this.#refused.error;
     yield* this.#lookAtRoom();
+    if (this.#missing(bytes, written) > 0 && this.reserved.bytes > 0) yield* this.#lookAtWork();
     if (this.#missing(bytes, written) <= 0) return undefined;
     return yield* this.#alone(() => this.#freeRoom(bytes, written));
+  }
+
+  /**
+   * Lets a result into the store that `makeRoom` has refused. It is already on the disk, and deleting
+   * it would throw finished work away. No further item starts until it fits (`freeForWork`).
+   * @param resultBytes The size of the whole result. One that could never fit stays refused.
+   */
+  keepResult(bytes: number, resultBytes: number): boolean {
+    if (resultBytes > this.quotaBytes) return false;
+    const storedBytes = this.#init.blobs.bytes + bytes;
+    this.#excessLimit = Math.max(this.#excessLimit, storedBytes + this.#slack);
+    this.#refused = undefined;
+    this.onExcess?.();
+    return true;
+  }
+
+  /** Gives back the space that was reserved for an execution. */
+  release(fence: Fence): void {
+    this.reserved.delete(fence);
+    this.#refused = undefined;
+  }
+
+  /** The disk space that a further execution could use, without evicting. It can be negative. */
+  get workBytes(): number {
+    return this.#freeBytes - this.#incoming().left - this.reserved.bytes;
+  }
+
+  /** Whether this much more is so little that it needs no measurement. */
+  isAmple(bytes: number): boolean {
+    if (this.#room === undefined || this.#excessLimit > 0) return false;
+    return bytes + this.reserved.bytes <= AMPLE_SHARE * Math.max(0, this.#freeBytes);
+  }
+
+  /**
+   * Measures `workBytes`, and evicts if that makes it reach what is wanted.
+   * @returns Why the node takes no item whatever its size, or ''.
+   */
+  *freeForWork(wanted: () => number, mayEvict = true): Flow<string> {
+    const missing = (): number =>
+      Math.max(wanted() - this.workBytes, this.#excessLimit > 0 ? this.#excessBytes : 0);
+    yield* this.#lookAtRoom();
+    if (missing() > 0) yield* this.#lookAtWork();
+    if (missing() > 0 && mayEvict) yield* this.#alone(() => this.#evict(missing()));
+    if (this.#excessBytes <= 0) this.#excessLimit = 0;
+    return this.#excessLimit === 0 ? '' : this.#noRoom('another result', undefined).message;
+  }
+
+  *#evict(bytes: number): Flow {
+    if (bytes <= 0) return;
+    yield* this.#sweep({ dryRun: false, bytes });
+    yield* this.#lookAtRoom();
+  }
+
+  *#lookAtWork(): Flow {
+    yield* this.reserved.measure(() => this.#lookAtRoom());
   }
 
   *#freeRoom(bytes: number, written: number): Flow<SkeinError | undefined> {
@@ -199,7 +277,7 @@ export class Housekeeper {
     let cause = report instanceof Error ? report : undefined;
     if (!(report instanceof Error) && report.enough)
       cause = new Error('the freed space was used again immediately');
-    const error = this.#noRoom(bytes + written, cause);
+    const error = this.#noRoom(sizeText(bytes + written), cause);
     const until = this.#init.context.now() + DISK_FULL_BACKOFF_MS;
     this.#refused = { bytes: bytes + written, until, error };
     return error;
@@ -209,12 +287,13 @@ export class Housekeeper {
   *capacity(wanted: number): Flow<BlobCapacity> {
     yield* this.#lookAtRoom();
     const { quotaBytes } = this.#room!;
-    if (this.#missing(wanted, 0) <= 0) return { bytes: -this.#missing(0, 0), quotaBytes };
+    if (this.#missing(wanted, 0) <= 0)
+      return { bytes: Math.max(0, -this.#excessBytes), quotaBytes };
     const report = yield* this.#alone(() =>
       this.#sweep({ dryRun: true, bytes: Infinity, isPartial: true }),
     );
     const evictable = report instanceof Error ? 0 : report.bytes;
-    return { bytes: Math.max(0, evictable - this.#missing(0, 0)), quotaBytes };
+    return { bytes: Math.max(0, evictable - this.#excessBytes), quotaBytes };
   }
 
   /**
@@ -234,6 +313,16 @@ export class Housekeeper {
     return this.#fullAt >= time;
   }
 
+  /** Records that the disk has refused a write. Those of running modules may have failed too. */
+  writeFailed(): void {
+    this.#fullAt = this.#writeFailedAt = this.#init.context.now();
+  }
+
+  /** When `writeFailed` was last called, in monotonic ms. */
+  get writeFailedAt(): number {
+    return this.#writeFailedAt;
+  }
+
   /** The quota in bytes, or Infinity until the disk has been measured. */
   get quotaBytes(): number {
     return this.#room?.quotaBytes ?? Infinity;
@@ -251,7 +340,7 @@ export class Housekeeper {
    */
   *#spare(): Flow<number> {
     yield* this.#lookAtRoom();
-    return Math.max(0, -this.#missing(0, 0) - this.#slack);
+    return Math.max(0, Math.min(-this.#excessBytes, this.workBytes) - this.#slack);
   }
 
   get #slack(): number {
@@ -263,13 +352,13 @@ export class Housekeeper {
    * @param done Receives whether anything was freed.
    */
   #squeeze(bytes: number, done: (freed: boolean) => void): void {
-    this.#fullAt = this.#init.context.now();
+    this.writeFailed();
     this.sweep({ dryRun: false, bytes }, (error, report) =>
       done(error === undefined && (report?.bytes ?? 0) > 0),
     );
   }
 
-  #noRoom(bytes: number, cause: Error | undefined): SkeinError {
+  #noRoom(what: string, cause: Error | undefined): SkeinError {
     const { blobs, quota } = this.#init;
     const { quotaBytes = 0, freeBytes = 0 } = this.#room ?? {};
     const limit =
@@ -284,7 +373,7 @@ export class Housekeeper {
     const advice = level === 0 || supports(level, 'streams') ? '' : `. ${UPGRADE_TO_STREAM}`;
     return new SkeinError(
       'BLOB_DISK_FULL',
-      `${refusedSpaceText(sizeText(bytes))}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}${advice}`,
+      `${refusedSpaceText(what)}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}${advice}`,
       {},
       { cause },
     );
@@ -292,17 +381,39 @@ export class Housekeeper {
 
   /** Returns how many bytes must be freed; 0 or less if there is enough space. */
   #missing(bytes: number, written: number): number {
-    const room = this.#room!;
+    const { size, left } = this.#incoming();
+    const quotaBytes = Math.max(this.#room!.quotaBytes, this.#excessLimit);
+    // A file that is already on the disk takes nothing from the running items, and a list little.
+    const isSmall = bytes + written <= Math.min(UNRESERVED_BYTES_MAX, this.#slack);
+    const reserved = bytes === 0 || isSmall ? 0 : this.reserved.bytes;
+    return Math.max(
+      this.#init.blobs.bytes + size + written + bytes - quotaBytes,
+      bytes + left + reserved - this.#freeBytes,
+    );
+  }
+
+  /** The bytes by which the blobs exceed the quota or use the disk's reserve; negative if less. */
+  get #excessBytes(): number {
+    const { size, left } = this.#incoming();
+    return Math.max(this.#init.blobs.bytes + size - this.#room!.quotaBytes, left - this.#freeBytes);
+  }
+
+  /** The last measurement of the free space, less what has been written since. */
+  get #freeBytes(): number {
+    const { freeBytes, blobBytes, grantedBytes } = this.#room!;
+    const storedBytes = this.#init.blobs.bytes - blobBytes;
+    return freeBytes - Math.max(0, storedBytes, this.#grantedBytes - grantedBytes);
+  }
+
+  /** Returns the size of the blobs that are being fetched, and how much of it has yet to arrive. */
+  #incoming(): { readonly size: number; readonly left: number } {
     let size = 0;
     let left = 0;
     for (const { room: given } of this.#init.blobs.fetches()) {
       size += given.size;
       left += given.left;
     }
-    return Math.max(
-      this.#init.blobs.bytes + size + written + bytes - room.quotaBytes,
-      bytes + left - room.freeBytes,
-    );
+    return { size, left };
   }
 
   *#lookAtRoom(): Flow {
@@ -313,6 +424,7 @@ export class Housekeeper {
   /** Measures the free disk space. The flow is never resumed if the node has stopped. */
   *#measure(): Flow<Room> {
     const { context, store, quota } = this.#init;
+    const grantedBytes = this.#grantedBytes;
     const disk = yield* wait<DiskSpace>((done) =>
       store.diskSpace((error, room) => {
         // If the query fails, assume unlimited space: the disk will reject writes that do not fit.
@@ -327,6 +439,8 @@ export class Housekeeper {
         disk.free - Math.min(DISK_RESERVE_BYTES_MAX, Math.ceil(disk.total * DISK_RESERVE_SHARE)),
       diskFreeBytes: disk.free,
       diskBytes: disk.total,
+      blobBytes: this.#init.blobs.bytes,
+      grantedBytes,
     };
     return this.#room;
   }
@@ -388,6 +502,8 @@ export class Housekeeper {
     this.#expiryAt = this.#nextExpiry(standings);
     const done = report(yield* this.#remove(chosen, pinned));
     if (done.bytes > 0) this.#refused = undefined;
+    // The freed space is for the results that did not fit.
+    this.#excessLimit = Math.min(this.#excessLimit, blobs.bytes + this.#slack);
     // A streaming run would otherwise fill the log with a line for every item.
     const spent = new Set(standings.filter(isSpentFile).map(({ blob }) => blob));
     if (done.removed.length > 0 || done.parts > 0)

@@ -23,6 +23,10 @@ export interface SpaceShortageInit {
   readonly changed: () => void;
   /** Called when space has been freed, so that the node can take work again. */
   readonly freed: () => void;
+  /** See `SpaceAdmission.stuckBytes`. */
+  readonly stuckBytes?: (runId: string) => number | undefined;
+  /** Called whenever delivered files have been dropped. */
+  readonly dropped?: () => void;
 }
 
 /** An execution that was requeued for lack of space. */
@@ -40,6 +44,8 @@ export class SpaceShortage {
   /** The monotonic time until which the node counts as short of space. */
   #until = -Infinity;
   #crowdedBy: readonly string[] = [];
+  /** The size of each of those runs' files on this node. */
+  #bytesByRun: ReadonlyMap<string, number> = new Map();
   #checkedAt = -Infinity;
   /** The last `revision` that the leader has sent, and the last that a sweep has followed. */
   #revision = 0;
@@ -58,7 +64,28 @@ export class SpaceShortage {
 
   /** Returns the field for a keepalive, or undefined if the node has enough space. */
   report(): Shortage | undefined {
-    return this.#init.context.now() < this.#until ? { crowdedBy: this.#crowdedBy } : undefined;
+    if (this.#init.context.now() >= this.#until) return undefined;
+    const filledBy = this.#crowdedBy.filter((runId) => this.#isFilledBy(runId));
+    return { crowdedBy: this.#crowdedBy, ...(filledBy.length > 0 && { filledBy }) };
+  }
+
+  /** Whether a run's items find no space here, and would find none if all other blobs were gone. */
+  #isFilledBy(runId: string): boolean {
+    const { stuckBytes, housekeeper } = this.#init;
+    const itemBytes = stuckBytes?.(runId);
+    const ownBytes = this.#bytesByRun.get(runId) ?? 0;
+    return itemBytes !== undefined && ownBytes + itemBytes > housekeeper.recentCapacity;
+  }
+
+  /** Call this if a result did not fit, or the next one is not expected to. */
+  resultsLackSpace(): void {
+    const { context } = this.#init;
+    if (context.now() < this.#until) return;
+    this.executionFailed({
+      hasFilledDisk: false,
+      unfetched: undefined,
+      forMs: SHORTAGE_RECHECK_MS,
+    });
   }
 
   executionFailed(failure: SpaceFailure): void {
@@ -103,6 +130,7 @@ export class SpaceShortage {
     const { housekeeper, changed } = this.#init;
     const usages = yield* housekeeper.usagesWithOwners();
     const runs = usages instanceof Error ? [] : crowdingRuns(usages, housekeeper.recentCapacity);
+    this.#bytesByRun = usages instanceof Error ? new Map() : liveBytesByRun(usages);
     this.#crowdedBy = [...new Set([also ?? [], runs].flat())].slice(0, CROWDING_RUNS_MAX);
     changed();
   }
@@ -135,6 +163,7 @@ export class SpaceShortage {
     );
     if (!(report instanceof Error)) {
       this.#sweptRevision = revision;
+      if (report!.bytes > 0) this.#init.dropped?.();
       const isShort = context.now() < this.#until;
       if (isShort && report!.bytes > 0) this.#relieved();
       else if (isShort && this.#crowdedBy.length > 0) yield* this.#checkAbandoned();
@@ -166,4 +195,13 @@ export function crowdingRuns(usages: readonly BlobUsage[], capacity: number): st
   if (total < CROWDING_SHARE * capacity) return [];
   const runs = [...bytesByRun].sort(([, a], [, b]) => b - a);
   return runs.filter(([, bytes]) => 2 * bytes >= runs[0]![1]).map(([runId]) => runId);
+}
+
+/** Credits each blob to one unfinished run, so a run's size is a lower bound. */
+function liveBytesByRun(usages: readonly BlobUsage[]): Map<string, number> {
+  const bytes = new Map<string, number>();
+  for (const { blob, need } of usages)
+    if (need?.owner?.reason === 'unfinished-run' && need.live)
+      bytes.set(need.owner.runId, (bytes.get(need.owner.runId) ?? 0) + blob.size);
+  return bytes;
 }

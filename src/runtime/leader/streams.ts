@@ -1,17 +1,19 @@
 /**
- * Makes a run stream once its own files fill the nodes, limits its open items, begins the rounds of
- * its publishers, and tells the nodes when files are spent.
+ * Makes a run stream once its own files fill the nodes, or fails it if it cannot. It also begins the
+ * rounds of publishers, and tells the nodes when files are spent.
  * See src/core/cell/streams/DESIGN.md.
  */
+import { supports } from '../../core/cell/spec/level.ts';
+import { stuckList } from './results/out-of-space.ts';
 import type { CellEvent } from '../../core/cell/spec/events.ts';
 import type { Requirement } from '../../core/cell/spec/matching.ts';
 import { findRun, sessionOf, specOf } from '../../core/cell/state/accessors.ts';
 import { sessionFits } from '../../core/cell/state/scheduling/node-capacity.ts';
 import { isRunFinal, type RunRecord } from '../../core/cell/state/state.ts';
-import { ItemLimit } from '../../core/cell/streams/item-limit.ts';
-import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
+import { itemLimit } from '../../core/cell/streams/item-limit.ts';
 import { canStream, hasReceiver, streamedOutputs } from '../../core/cell/streams/receivers.ts';
 import { hasDueWork } from '../../core/cell/rules/streams/commands.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import type { Duty, Holds, KeepaliveFields, KeepaliveReceiver } from './duties/duty.ts';
 import type { Leadership } from './duties/leadership.ts';
@@ -29,7 +31,6 @@ export class Streams implements Duty {
   readonly #proposed = new Set<RunNumber>();
   /** The log index at which each run was last found to have no due work. */
   readonly #checkedAt = new WeakMap<RunRecord, LogIndex>();
-  readonly #limits = new WeakMap<RunRecord, ItemLimit>();
   #revision = 0;
   #newsUntil = -Infinity;
 
@@ -70,19 +71,30 @@ export class Streams implements Duty {
       const run = state.runs.get(number);
       if (run === undefined || isRunFinal(run.phase)) this.#runs.delete(number);
       else if (this.#checkedAt.get(run) === state.appliedIndex) continue;
-      else if (this.#itemLimit(run) !== run.itemsMax || hasDueWork(state, run)) this.#propose(run);
+      else if (itemLimit(state, run) !== run.itemsMax || hasDueWork(state, run)) this.#propose(run);
       else this.#checkedAt.set(run, state.appliedIndex);
     }
     for (const run of this.#crowdingRuns()) if (this.#doesNotFit(run)) this.#begin(run);
+    if (supports(state.level, 'outOfSpace'))
+      for (const run of this.#fillingRuns()) this.#failIfStuck(run);
   }
 
-  #itemLimit(run: RunRecord): number {
+  #fillingRuns(): Set<RunRecord> {
     const { sessions, state } = this.#leadership;
-    let totalBytes = 0;
-    for (const { capacityBytes, quotaBytes } of sessions.all())
-      totalBytes += capacityBytes ?? quotaBytes ?? Infinity;
-    const limit = getOrCreate(this.#limits, run, () => new ItemLimit());
-    return limit.choose(state(), run, totalBytes / Math.max(1, this.#runs.size));
+    const runIds = [...sessions.all()].flatMap(({ shortage }) => shortage?.filledBy ?? []);
+    return new Set(runIds.flatMap((runId) => findRun(state(), runId) ?? []));
+  }
+
+  #failIfStuck(run: RunRecord): void {
+    const { number } = run;
+    if (this.#proposed.has(number) || mutant(this.#leadership.context.init, 'stuck-run-waits'))
+      return;
+    const stuck = stuckList(this.#leadership.state(), run, [...this.#leadership.sessions.all()]);
+    if (stuck === undefined) return;
+    this.#proposed.add(number);
+    this.#leadership.propose({ type: 'outOfSpace', run: number, ...stuck }, () =>
+      this.#proposed.delete(number),
+    );
   }
 
   #crowdingRuns(): Set<RunRecord> {
@@ -134,7 +146,7 @@ export class Streams implements Duty {
     const { number } = run;
     if (this.#proposed.has(number)) return;
     this.#proposed.add(number);
-    const itemsMax = this.#itemLimit(run);
+    const itemsMax = itemLimit(this.#leadership.state(), run);
     this.#leadership.propose({ type: 'stream', run: number, itemsMax }, () =>
       this.#proposed.delete(number),
     );

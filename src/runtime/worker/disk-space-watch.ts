@@ -3,7 +3,7 @@
  * unneeded blobs and reports the condition. If even the Raft log cannot be written, the execution
  * that uses the most disk space is requeued.
  */
-import { isDiskLow, shortageText, type DiskSpace } from '../../ports/disk.ts';
+import { isDiskLow, QUOTA_ADVICE, shortageText, type DiskSpace } from '../../ports/disk.ts';
 import type { NodeContext } from '../context.ts';
 
 /** The interval between checks. */
@@ -77,11 +77,16 @@ export class DiskSpaceWatch {
   }
 
   #say(room: DiskSpace, logWaits: boolean): void {
-    const left = `its disk is full (${shortageText(room)})`;
+    // Only a quota refuses writes on a disk that has free space.
+    const isQuota = logWaits && !isDiskLow(room, 2);
+    const left = isQuota
+      ? 'its disk quota is exceeded'
+      : `its disk is full (${shortageText(room)})`;
+    const advice = isQuota ? `; ${QUOTA_ADVICE}` : '';
     this.#context.troubles.report(
       'disk-full',
       logWaits
-        ? `${left}: it accepts no modules, and writes to its Raft log are blocked until space is freed`
+        ? `${left}: it accepts no modules, and writes to its Raft log are blocked until space is freed${advice}`
         : `${left}: it accepts no modules until space is freed`,
     );
   }

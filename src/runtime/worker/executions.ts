@@ -20,7 +20,6 @@ import { spaceShortageOf } from '../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT } from '../../ports/executor.ts';
 import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
 import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
-import { blamingFullDisk } from '../blobs/full-disk.ts';
 import type { SpaceFailure } from '../blobs/space-shortage.ts';
 import type { NodeContext } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
@@ -41,9 +40,13 @@ import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import { SHARE_LOST } from './share-guard.ts';
+import { SPACE_TAKEN, type SpaceAdmission } from './space-admission.ts';
+import { FullDiskWitness, type FullDiskHooks } from './full-disk-witness.ts';
 import { PROGRAM_MISSING } from './preparation/programs.ts';
 
 const ROUND_SLOT_REST_MS = 2000;
+/** An execution that uses less disk space than this is never blamed for a full disk. */
+const LARGEST_BYTES_MIN = 1024 * 1024;
 
 /**
  * The minimum time for which a node condition, such as exhausted resources, is shown. It applies
@@ -96,7 +99,7 @@ export type Assigned = AssignItem & {
   readonly isStillFirst?: () => boolean;
 };
 
-export interface ExecutionsHooks {
+export interface ExecutionsHooks extends FullDiskHooks {
   readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel'>;
   /** Returns a run's specification from the local replica, if there is one. */
   specOf(run: RunNumber): { readonly runId: RunId; readonly spec: RunSpec } | undefined;
@@ -104,8 +107,7 @@ export interface ExecutionsHooks {
   hasRoom(): boolean;
   /** Whether the node offers a slot to the round of a publisher, even if it lacks disk space. */
   takesRounds?(): boolean;
-  /** Whether the blob store has run out of space since this monotonic time. */
-  fullDiskSince?(time: number): boolean;
+  readonly space?: Pick<SpaceAdmission, 'itemSlots' | 'exited' | 'ended'>;
   lackedSpace?(failure: SpaceFailure): void;
 }
 
@@ -237,7 +239,8 @@ export class Executions {
     const { slots } = this.#init.context.capabilities;
     // A keepalive has whole slots, whereas a module may hold part of one.
     const free = Math.floor(slots - this.#slotsOfStopping(now) + CPU_ROUNDING);
-    return this.#rest.slotsOf(Math.max(0, free), now);
+    const fitting = Math.ceil(this.#cpuUsed + (this.#init.hooks.space?.itemSlots ?? Infinity));
+    return this.#rest.slotsOf(Math.max(0, Math.min(free, fitting)), now);
   }
 
   /**
@@ -391,8 +394,9 @@ export class Executions {
 
   /** Requeues the execution that uses the most disk space, to make space for the Raft log. */
   endLargest(): void {
-    this.#init.context.ports.executor.largest((fence) => {
-      if (fence !== undefined && this.#running.has(fence))
+    this.#init.context.ports.executor.diskUse((used) => {
+      const [fence, bytes = 0] = [...used].toSorted(([, a], [, b]) => b - a)[0] ?? [];
+      if (fence !== undefined && bytes >= LARGEST_BYTES_MIN && this.#running.has(fence))
         this.#init.hooks.inputs.cancel(fence, 'now', 'NODE_EXHAUSTED');
     });
   }
@@ -571,20 +575,26 @@ export class Executions {
       logEnd(opened.outcome);
       return this.#finished(running, opened.outcome);
     }
-    const given = opened === undefined ? execution : { ...execution, secrets: opened.secrets };
-    const startedAt = this.#init.context.now();
+    const { hooks, context } = this.#init;
+    const witness = new FullDiskWitness(context, hooks);
+    const given = {
+      ...execution,
+      ...(opened && { secrets: opened.secrets }),
+      onFullDisk: witness.onFullDisk,
+    };
     this.#init.hooks.inputs.start(given, filesOfClaim(item, spec), {
       mayBegin,
       done: (reported) => {
-        const wasDiskFull = this.#init.hooks.fullDiskSince?.(startedAt) === true;
-        // An effectful module is never requeued for a lack of resources.
-        const outcome = module.effectful ? reported : blamingFullDisk(reported, wasDiskFull);
+        const outcome = witness.judge(reported, module.effectful);
         ended?.();
         logEnd(outcome);
+        if (item.item !== null) hooks.space?.ended(given, outcome, witness.usedBytes);
         this.#finished(running, namingGpus(outcome, gpus));
         this.queue.advance();
       },
       exited: (waiting) => {
+        witness.exited();
+        hooks.space?.exited(item.fence);
         // The slot could otherwise start a module that this failure is about to cancel.
         if (waiting === 'failure' && failsFast(module)) return;
         this.#exited(running, waiting !== undefined);
@@ -648,6 +658,13 @@ export class Executions {
     const lacksProgram = outcome.error?.code === PROGRAM_MISSING;
     if (lacksProgram)
       outcome = { ...outcome, error: { ...outcome.error!, code: 'NODE_EXHAUSTED' } };
+    const isSpaceTaken = outcome.error?.code === SPACE_TAKEN;
+    if (isSpaceTaken) {
+      const message = sentence('noSpace', { why: outcome.error!.message });
+      outcome = { ...outcome, error: { code: 'NODE_EXHAUSTED', message } };
+    }
+    // These are results only so that the module's note gives the reason.
+    const isExplained = isShareLost || isSpaceTaken;
     if (this.#foreign.get(fence) === running) return this.#finishedOnTheWay(running, outcome);
     if (this.#running.get(fence) !== running || this.#init.context.stopped) return;
     this.#running.delete(fence);
@@ -663,13 +680,13 @@ export class Executions {
       outcome = { ...outcome, error: { ...outcome.error, code: 'NODE_STOPPING' } };
     }
     const code = outcome.error?.code;
-    if (code === 'NODE_EXHAUSTED' && !isShareLost && !lacksProgram) {
+    if (code === 'NODE_EXHAUSTED' && !isExplained && !lacksProgram) {
       const restMs = this.#takeRest('exhausted', outcome.error!.message, running.needsEngine);
       outcome = this.#withSpaceNoted(running, outcome, restMs);
     }
     if (
       (code === 'NODE_STOPPING' || code === 'MODULE_FENCED' || code === 'NODE_EXHAUSTED') &&
-      !isShareLost &&
+      !isExplained &&
       outcome.tail === '' &&
       outcome.log === undefined &&
       !(INPUT_BYTES_OUTPUT in outcome.values)
@@ -687,6 +704,8 @@ export class Executions {
     const groupMax = item.isAhead === true ? this.queue.size : 1;
     const { copies, origin, readerNode } = running;
     this.#init.results.add(resultOf(item, outcome), copies, origin, groupMax, readerNode);
+    // The node may lack the disk space to offer the free slot.
+    if ((this.#init.hooks.space?.itemSlots ?? Infinity) < Infinity) this.#init.changed();
   }
 
   #finishedOnTheWay(running: Running, outcome: Outcome): void {

@@ -35,6 +35,7 @@ import type {
 } from './preparation/step.ts';
 import { RecentTrees } from './recent-trees.ts';
 import { ShareGuard } from './share-guard.ts';
+import type { SpaceAdmission } from './space-admission.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -78,12 +79,13 @@ export class InputGate {
     blobs: Blobs,
     caches: Caches,
     images: ClaimImages,
+    space?: SpaceAdmission,
     steps: readonly PreparationStep[] = preparationSteps,
   ) {
     const shares = new ShareGuard(context);
     const recent = new RecentTrees(context, blobs);
     this.#context = context;
-    this.#tools = { context, blobs, caches, images, recent, shares };
+    this.#tools = { context, blobs, caches, images, recent, shares, space };
     this.#steps = steps;
   }
 

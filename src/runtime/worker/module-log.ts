@@ -10,6 +10,7 @@ import type { Execution } from '../../ports/executor.ts';
 import type { NodeContext } from '../context.ts';
 import { MODULES_LOGGED_PER_SECOND_MAX } from '../limits.ts';
 import { PROGRAM_MISSING } from './preparation/programs.ts';
+import { SPACE_TAKEN } from './space-admission.ts';
 
 const SUMMARY_MS = 10_000;
 /** The end of a module that ran for this long is logged even if its start was only counted. */
@@ -23,6 +24,7 @@ const STOPS: ReadonlySet<string> = new Set([
   'NODE_STOPPING',
   'SUPERVISOR_LOST',
   PROGRAM_MISSING,
+  SPACE_TAKEN,
 ]);
 
 /** Logs often leave the cluster, so they do not show items such as URLs, which may hold credentials. */

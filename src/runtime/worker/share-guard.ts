@@ -6,8 +6,9 @@ import { sentence } from '../../core/cell/spec/sentences.ts';
 import { replacedOriginalProblem } from '../../core/cell/spec/shares/replaced-originals.ts';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import { skippedLinksProblem } from '../../core/cell/spec/shares/skipped-links.ts';
-import type { FilesRef, ModuleError, Outcome } from '../../core/cell/spec/types.ts';
+import type { FilesRef, ModuleError, ModuleSpec, Outcome } from '../../core/cell/spec/types.ts';
 import { Hasher } from '../../core/lib/hash.ts';
+import { totalSize } from '../../core/lib/total-size.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { StampedFile, Stamps } from '../../ports/shares.ts';
@@ -15,6 +16,9 @@ import { scriptOf } from '../../records/actions.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import { sharedPathsOf, type ShareUse } from './share-files.ts';
+import { ShareSpace, type ShareWrites } from './share-space.ts';
+import { ITEM_STAMP } from '../../core/lib/paths/exec-item.ts';
+import { withDoubtfulFiles } from '../blobs/full-disk.ts';
 import { changedItemError, containsItem, editableItemOf, withItemStamp } from './editable-item.ts';
 
 /** The worker requeues a module with this code, and keeps offering its slots for other work. */
@@ -48,9 +52,11 @@ export class ShareGuard {
   readonly #ending = new Map<Fence, (code: string) => void>();
   /** Counts the executions that may have read a changing file. Their processes may remember it. */
   #disturbed = 0;
+  readonly #space: ShareSpace;
 
   constructor(context: NodeContext) {
     this.#context = context;
+    this.#space = new ShareSpace(context);
   }
 
   /** Returns the directories of the shares that have these files, by name. */
@@ -116,14 +122,19 @@ export class ShareGuard {
       executor.cancel(fence, 'now', 'NODE_EXHAUSTED');
     };
     let timer = this.#context.after(LOOK_EVERY_MS, look);
+    // A publisher checks its own writes.
+    const names = spec.publishes === undefined ? check.uses.map(({ share }) => share.name) : [];
+    const fullShares = this.#space.watch(names);
     return (outcome) => {
       timer.cancel();
       const end = (error: ModuleError | undefined, own = outcome): void => {
         this.#ending.delete(fence);
         if (error !== undefined) this.#disturbed++;
-        done(judged(own, check, error, spec.effectful));
+        const full = fullShares(writesOf(spec, check, own));
+        done(warningOfFullShares(judged(own, check, error, spec.effectful), full, check));
       };
       if (outcome.error !== null && !isOwnFailure(outcome.error.code)) return end(stop);
+      if (outcome.ok) this.#space.measure(names);
       const abandon = this.#stamp(check.uses, (result) => {
         const { item, uses } = check;
         const error = changeSince(check, result);
@@ -147,6 +158,26 @@ export class ShareGuard {
     );
     return this.#context.ports.shares!.stamp(requests, done);
   }
+}
+
+function writesOf(spec: ModuleSpec, check: ShareCheck, outcome: Outcome): ShareWrites {
+  const { item, uses, stamps } = check;
+  const hasEdited = ITEM_STAMP in outcome.values;
+  const writes = hasEdited || spec.invocation?.shareResults !== undefined;
+  return {
+    share: writes ? item?.share.name : undefined,
+    replacedBytes: hasEdited && item ? totalSize(stamps[uses.indexOf(item)]!) : 0,
+  };
+}
+
+function warningOfFullShares(
+  outcome: Outcome,
+  names: readonly string[],
+  { item }: ShareCheck,
+): Outcome {
+  if (!outcome.ok || names.length === 0) return outcome;
+  const when = item === undefined ? '' : ` during the work on ${sharePathText(item.share)}`;
+  return withDoubtfulFiles(outcome, `share ${names[0]!} was full${when}`);
 }
 
 export function shareLost(name: string): ModuleError {

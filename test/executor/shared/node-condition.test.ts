@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { codeOfError, messageOfError } from '../../../src/executor/shared/node-condition.ts';
+import { systemError } from '../../support/system-errors.ts';
 import { bench, command } from '../harness.ts';
 
 test('classifies disk errors and resource exhaustion as node conditions, and the rest as module errors', () => {
-  const code = (name: string): string =>
-    codeOfError(Object.assign(new Error(name), { code: name }));
+  const code = (name: Parameters<typeof systemError>[0]): string => codeOfError(systemError(name));
   for (const name of [
     'ENOSPC',
     'EDQUOT',
@@ -17,9 +17,10 @@ test('classifies disk errors and resource exhaustion as node conditions, and the
     'ENFILE',
     'EAGAIN',
     'ENOMEM',
-  ])
+  ] as const)
     assert.equal(code(name), 'NODE_EXHAUSTED', name);
-  for (const name of ['E2BIG', 'ENOENT', 'EACCES']) assert.equal(code(name), 'MODULE_SPAWN', name);
+  for (const name of ['E2BIG', 'ENOENT', 'EACCES'] as const)
+    assert.equal(code(name), 'MODULE_SPAWN', name);
   assert.equal(codeOfError(new Error('no such thing')), 'MODULE_SPAWN');
   assert.match(messageOfError(Object.assign(new Error(), { code: 'ENOSPC' })), /no space is left/);
 });

@@ -13,12 +13,17 @@ export const MIB = 1024 * 1024;
 /** Noise that is encoded without loss keeps its size, so the results are as large as the films. */
 export const ENCODE = '-c:v libx264 -preset ultrafast -qp 0 -threads 1';
 export const REMUX = '-c copy';
-export const START_NODE = 'skein --slots 2 --share nas=/opt/nas';
+export const START_NODE = 'env PATH=/opt/nas/bin:$PATH skein --slots 2 --share nas=/opt/nas';
 
 const EXAMPLE = resolve(import.meta.dirname, '../../../examples/nas-library/pipeline.yaml');
 const SMALL_DISK_BYTES = 48 * MIB;
+/** The nodes run ffmpeg through this script, which adds a line to a file for each film. */
+const COUNTING_FFMPEG = `#!/bin/sh
+case "$*" in *.mkv*) umask 0; echo >> /opt/nas/calls ;; esac
+exec /usr/bin/ffmpeg "$@"
+`;
 const PLACEHOLDER = 'film-00000';
-const NOISE = 'nullsrc=size=320x240,geq=lum=random(1)*255:cb=128:cr=128,format=yuv420p';
+export const NOISE = 'nullsrc=size=320x240,geq=lum=random(1)*255:cb=128:cr=128,format=yuv420p';
 
 export interface LibrarySetup {
   readonly diskBytes: number;
@@ -81,10 +86,11 @@ export class FilmLibrary {
     const { libraryBytes, options, frames = 24 } = setup;
     this.home = home;
     this.#nas = nas;
-    for (const name of ['.', 'films', 'converted']) {
+    for (const name of ['.', 'bin', 'films', 'converted']) {
       fs.mkdirSync(join(nas, name), { recursive: true });
       fs.chmodSync(join(nas, name), 0o777);
     }
+    fs.writeFileSync(join(nas, 'bin/ffmpeg'), COUNTING_FFMPEG, { mode: 0o755 });
     const ffmpeg = (args: string, file: string): Buffer => {
       execFileSync('ffmpeg', ['-v', 'error', ...args.split(' '), file], { cwd: nas });
       return fs.readFileSync(join(nas, file));
@@ -110,6 +116,11 @@ export class FilmLibrary {
 
   get converted(): string[] {
     return fs.readdirSync(join(this.#nas, 'converted')).filter((name) => name.endsWith('.mp4'));
+  }
+
+  /** The share of the executions that were in vain, once all films are converted. */
+  get repeatedShare(): number {
+    return 1 - this.films / fs.statSync(join(this.#nas, 'calls')).size;
   }
 
   assertConverted(films = this.films): void {

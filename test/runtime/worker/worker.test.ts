@@ -65,8 +65,8 @@ class FakeExecutor implements Executor {
     this.cancelled.push(`${fence} ${mode} ${code}`);
   }
 
-  largest(done: (fence: Fence | undefined) => void): void {
-    done([...this.started.keys()].at(-1));
+  diskUse(done: (bytes: ReadonlyMap<Fence, number>) => void): void {
+    done(new Map([...this.started.keys()].map((fence, at) => [fence, (at + 1) * 2 ** 20])));
   }
 
   setFenceDeadline(monotonicMs: number): void {

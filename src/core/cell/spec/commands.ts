@@ -975,6 +975,13 @@ export const commands = {
     },
     request: { position: 28 },
   },
+  /** Fails a `foreach` module, because the files of its run leave no node the space for an item. */
+  outOfSpace: {
+    since: 10,
+    ...newWork,
+    recognisedBy: 'target',
+    fields: { now, run, module: count, reason },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

@@ -161,6 +161,8 @@
  *    - A held run does not restart an effectful module after its duplicate has failed.
  * 10: Version 0.7.0.
  *    - The `shareResults` of an `invocation` have `markers`.
+ *    - The command `outOfSpace`, and `filledBy` in the `shortage` of a keepalive.
+ *    - The warning `filesDoubtful` in a result's remark.
  */
 export const LEVEL = 10;
 
@@ -420,6 +422,8 @@ export const featureLevels = {
 
   /** A marker of `skein exec` tells which results on a share are finished. */
   shareMarkers: 10,
+  /** The leader fails a list whose run has filled all nodes, and cannot stream. */
+  outOfSpace: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -187,6 +187,7 @@ export const notes = {
     stored:
       'the command found {file}, which an unfinished command may have left, so check that it is complete',
   },
+  filesDoubtful: { stored: 'the files that it wrote may be incomplete, because {why}' },
 } as const;
 
 /** The reasons why a run failed or was cancelled. */

@@ -187,6 +187,7 @@ const warnings: readonly SentenceCode[] = [
   'keepsRestarting',
   'resultRenamed',
   'resultDoubtful',
+  'filesDoubtful',
   'leftUnpublished',
 ];
 

@@ -11,7 +11,7 @@ import type { CommandExit } from './launcher.ts';
 import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
 import type { JobHead, StagedFile } from '../../shared/messages.ts';
-import { reportsNoSpace } from '../../../ports/disk.ts';
+import { reportsNoSpace, spaceShortageOf } from '../../../ports/disk.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import { hasBomBeforeShebang, isExecFailure, whyMisread, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
@@ -72,6 +72,7 @@ export function verdictOnService(command: Circumstances, message: string): Promi
 }
 
 async function withFiles(command: Circumstances, verdict: Verdict): Promise<Verdict> {
+  if (verdict.code === 'NODE_EXHAUSTED') await command.files.afterExhaustion();
   // A NODE_* error is not the module's fault. The module is requeued, so its output files are not
   // collected.
   const hasFailed = verdict.code !== '' && !verdict.code.startsWith('NODE_');
@@ -134,6 +135,9 @@ async function success(command: EndedCommand): Promise<Verdict> {
 function failure(command: Circumstances, code: ErrorCode, cause: string): Verdict {
   const message = command.tools.cgroup?.withProcessLimit(cause) ?? cause;
   const lack = lackOf(command);
+  // The writes of other modules have failed too, even if no sample shows it.
+  if (spaceShortageOf(lack) === 'work' && reportsNoSpace(command.printed?.() ?? ''))
+    command.tools.root.diskPressure.noteFull(lack);
   if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
   if (lack !== '') return { code: 'NODE_EXHAUSTED', message: `${lack}: ${message}` };
   return { code, message };

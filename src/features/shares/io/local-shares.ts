@@ -3,6 +3,7 @@ import { relative, isAbsolute, sep } from 'node:path';
 import type { SharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
 import type { ModuleUser } from '../../../executor/shared/confinement.ts';
+import type { DiskSpace } from '../../../ports/disk.ts';
 import type { ResultMarks, Shares, StampRequest, Stamps } from '../../../ports/shares.ts';
 import { byShare } from './by-share.ts';
 import { SHARE_CHECK_MS } from './limits.ts';
@@ -67,6 +68,10 @@ export class LocalShares implements Shares {
    */
   check(name: string): Promise<string> {
     return this.request(name, { type: 'check' });
+  }
+
+  space(name: string, done: (space: DiskSpace | undefined) => void): void {
+    this.request(name, { type: 'space' }).then(done, () => done(undefined));
   }
 
   stamp(

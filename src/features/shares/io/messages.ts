@@ -5,6 +5,7 @@ import type {
   ShareProblem,
   ShareQuery,
 } from '../../../pipeline/files/params/param-files.ts';
+import type { DiskSpace } from '../../../ports/disk.ts';
 import type {
   BegunResult,
   EndedResult,
@@ -16,6 +17,7 @@ import type {
 
 export type ReaderRequest =
   | { readonly type: 'check' }
+  | { readonly type: 'space' }
   | { readonly type: 'list'; readonly queries: readonly ShareQuery[] }
   | { readonly type: 'stamp'; readonly requests: readonly StampRequest[] }
   | { readonly type: 'begin'; readonly paths: readonly ResultPath[]; readonly writer: ResultWriter }
@@ -36,6 +38,7 @@ export type Listed =
 export interface ReaderResults {
   /** The share's root. */
   readonly check: string;
+  readonly space: DiskSpace | undefined;
   readonly list: readonly Listed[];
   readonly stamp: readonly Stamps[];
   readonly begin: readonly BegunResult[];

@@ -8,13 +8,11 @@
  */
 import { matchOf } from '../../../core/cell/rules/every-node/matching-nodes.ts';
 import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
-import { filesOf } from '../../../core/cell/spec/files/files.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
-import { EXHAUSTED_MAX } from '../../../core/cell/spec/limits.ts';
+import { EARLIER_EXECUTIONS_MAX, EXHAUSTED_MAX } from '../../../core/cell/spec/limits.ts';
 import type { ModuleError } from '../../../core/cell/spec/run-types.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
-import { childrenOf, moduleName, specOf } from '../../../core/cell/state/accessors.ts';
-import { intermediateFiles } from '../../../core/cell/state/files/copies.ts';
+import { specOf } from '../../../core/cell/state/accessors.ts';
 import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { EarlierExecution, Outcome, ResultItem } from '../../../core/cell/spec/types.ts';
@@ -30,9 +28,10 @@ import { UPGRADE_TO_STREAM } from '../../../core/text/streaming.ts';
 import { spaceShortageOf } from '../../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
 import { blamingFullDisk } from '../../blobs/full-disk.ts';
+import { capacityOf, holderText, type NodeSpace } from './out-of-space.ts';
 
-/** Returns the quota of a node's blobs, or undefined if the node has not reported it. */
-type QuotaOf = (node: NodeId) => number | undefined;
+/** Returns what a node has last reported about its disk space. */
+type SpaceOf = (node: NodeId) => Partial<NodeSpace> | undefined;
 
 /**
  * Returns the result to record, converting repeated node exhaustion into a failure of the module.
@@ -40,14 +39,14 @@ type QuotaOf = (node: NodeId) => number | undefined;
 export function attributeExhaustion(
   state: CellState,
   item: ResultItem,
-  quotaOf: QuotaOf = () => undefined,
+  spaceOf: SpaceOf = () => undefined,
 ): ResultItem {
   const { outcome } = item;
   const requeue = requeueForPrintedShortage(state, item);
   if (requeue !== undefined) return { ...item, outcome: requeue };
   if (outcome.error === null) return item;
   const { [INPUT_BYTES_OUTPUT]: _in, [OUTPUT_BYTES_OUTPUT]: _out, ...values } = outcome.values;
-  const oversized = oversizedFilesError(state, item, quotaOf);
+  const oversized = oversizedFilesError(state, item, spaceOf);
   if (oversized !== undefined)
     return { ...item, outcome: { ...outcome, values, error: oversized } };
   const isPin = ['IMAGE_UNAVAILABLE', 'PACKAGES_UNAVAILABLE'].includes(outcome.error.code);
@@ -55,7 +54,11 @@ export function attributeExhaustion(
   const module = moduleAt(state, item.run, item.module);
   const before = module && exhaustionsBefore(module, item);
   const isSpace = outcome.error.message.startsWith(sentence('noSpace', { why: '' }));
-  if (before === undefined || !isAtFault(state, module!, before.length + 1, isSpace)) {
+  if (
+    before === undefined ||
+    !isAtFault(state, module!, before.length + 1, isSpace) ||
+    (isSpace && mayFitElsewhere(state, module!, before, spaceOf))
+  ) {
     if (!isPin) return item;
     // The state records, and so counts, only the executions that have a log.
     const error = { ...outcome.error, code: 'NODE_EXHAUSTED' };
@@ -92,7 +95,7 @@ function requeueForPrintedShortage(state: CellState, item: ResultItem): Outcome 
   const blamed = blamingFullDisk(item.outcome, true);
   if (blamed === item.outcome) return undefined;
   if (isAtFault(state, module, exhaustionsBefore(module, item).length + 1, true)) return undefined;
-  const message = sentence('noSpace', { why: 'its command printed "No space left on device"' });
+  const message = sentence('noSpace', { why: 'its command reported that the disk was full' });
   return { ...blamed, error: { code: 'NODE_EXHAUSTED', message } };
 }
 
@@ -110,24 +113,33 @@ function isAtFault(
   return failures > EXHAUSTED_MAX && runsAlone(state, module);
 }
 
+/**
+ * Whether an item has yet to try a node that is merely busy. Only a few executions are remembered,
+ * so in the end only a node with more space counts.
+ */
+function mayFitElsewhere(
+  state: CellState,
+  { item, nodeId, requirement }: ModuleRecord,
+  before: readonly EarlierExecution[],
+  spaceOf: SpaceOf,
+): boolean {
+  if (item === -1 || nodeId === '') return false;
+  const tried = new Set([nodeId, ...before.map((execution) => execution.nodeId)]);
+  const bytesMin = before.length < EARLIER_EXECUTIONS_MAX ? 0 : capacityOf(spaceOf(nodeId));
+  return [...state.sessions.values()].some((session) => {
+    const space = spaceOf(session.nodeId);
+    const takesWork = (space?.slots ?? 0) > 0 && !state.drained.has(session.nodeId);
+    const hasSpace = space?.shortage === undefined && capacityOf(space) > bytesMin;
+    return takesWork && hasSpace && !tried.has(session.nodeId) && sessionFits(session, requirement);
+  });
+}
+
 /** Returns a sentence to append if only the cluster's level keeps a module's run from streaming. */
 function upgradeAdvice({ level }: CellState, module: ModuleRecord): string {
   if (supports(level, 'streams')) return '';
   const isBatchItem = module.item !== -1 && specOf(module).invocation !== undefined;
   const couldStream = isBatchItem || hasReceiver(module) || outputsOfPublisher(module).length > 0;
   return couldStream ? `. ${UPGRADE_TO_STREAM}` : '';
-}
-
-/** Names what keeps the results of a `foreach` module's items on the nodes, if anything does. */
-function holderText(item: ModuleRecord): string {
-  const { run, template } = item;
-  if (item.item === -1 || filesOf(specOf(item)).outputs.length === 0) return '';
-  const consumer = childrenOf(run, template).find((child) =>
-    intermediateFiles(specOf(child)).some(({ module }) => module === template),
-  );
-  if (consumer === undefined && hasReceiver(item)) return '';
-  const until = consumer === undefined ? 'the run ends' : `${moduleName(consumer)} has read them`;
-  return `the results of all items of ${specOf(item).name} must fit on the nodes until ${until}: `;
 }
 
 /**
@@ -137,7 +149,7 @@ function holderText(item: ModuleRecord): string {
 function oversizedFilesError(
   state: CellState,
   { run, module: index, outcome }: ResultItem,
-  quotaOf: QuotaOf,
+  spaceOf: SpaceOf,
 ): ModuleError | undefined {
   const isInput = INPUT_BYTES_OUTPUT in outcome.values;
   const bytes = outcome.values[isInput ? INPUT_BYTES_OUTPUT : OUTPUT_BYTES_OUTPUT];
@@ -151,7 +163,7 @@ function oversizedFilesError(
   if (offlineNodes(state).some(({ nodeId }) => matchOf(state, nodeId, requirement) !== 'no'))
     return undefined;
   const able = [...state.sessions.values()].filter((session) => sessionFits(session, requirement));
-  const largest = Math.max(0, ...able.map(({ nodeId }) => quotaOf(nodeId) ?? Infinity));
+  const largest = Math.max(0, ...able.map(({ nodeId }) => spaceOf(nodeId)?.quotaBytes ?? Infinity));
   if (able.length === 0 || bytes <= largest) return undefined;
   const advice = outputsOfPublisher(module).length > 0 ? upgradeAdvice(state, module) : '';
   return {

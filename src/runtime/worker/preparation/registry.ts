@@ -10,6 +10,7 @@ import { publishStep } from './publish.ts';
 import { shareCheckStep } from './share-check.ts';
 import { sharePathsStep } from './share-paths.ts';
 import { shareResultsStep } from './share-results.ts';
+import { spaceStep } from './space.ts';
 import type { PreparationStep } from './step.ts';
 import { typedNeedsStep } from './typed-needs.ts';
 import { programsStep } from './programs.ts';
@@ -24,6 +25,7 @@ import { programsStep } from './programs.ts';
  *   because the name of an image may depend on the item's file.
  * - `pinsStep` precedes the large transfers, because the leader may answer with a reusable result,
  *   which needs none of them.
+ * - `spaceStep` precedes them too, so that a node fetches nothing large for an item that it declines.
  * - `cachesStep` follows `pinsStep`, because the pinned packages are part of a cache's scope.
  * - `shareCheckStep` follows all that takes long, so that it sees the shares as they are when the
  *   module starts. It may also discard the checkpoint that `checkpointStep` has fetched.
@@ -40,6 +42,7 @@ export const preparationSteps: readonly PreparationStep[] = [
   sharePathsStep,
   inputsStep,
   pinsStep,
+  spaceStep,
   fileContentsStep,
   checkpointStep,
   installStep,

@@ -20,6 +20,7 @@ import type { ClaimImages, PinnedImages } from '../../pins/claim-images.ts';
 import type { ClaimFiles } from '../claim-files.ts';
 import type { Fetcher } from '../fetcher.ts';
 import type { RecentTrees } from '../recent-trees.ts';
+import type { SpaceAdmission } from '../space-admission.ts';
 import type { ShareUse } from '../share-files.ts';
 import type { ShareGuard } from '../share-guard.ts';
 
@@ -90,6 +91,8 @@ export interface StepTools {
   readonly images: ClaimImages;
   readonly recent: RecentTrees;
   readonly shares: ShareGuard;
+  /** Without it, items start whatever space they need. */
+  readonly space?: SpaceAdmission | undefined;
 }
 
 /** What the steps of one execution share. */

@@ -169,6 +169,7 @@ function compare(
     case 'uploadFailed':
     case 'stream':
     case 'delivered':
+    case 'outOfSpace':
     case 'expire':
     case 'backfill':
     case 'backfillCancel':

@@ -50,9 +50,16 @@ for (const [title, given, expected] of cases)
     const output = join(directory, 'output');
     writeFileSync(output, '');
     let free = 0;
-    const diskPressure = new DiskPressure(directory, () => ({ free, total: 1000 }));
+    const diskPressure = new DiskPressure(directory, {
+      space: () => ({ free, total: 1000 }),
+      testWrite: () => undefined,
+    });
     for (free of samples) diskPressure.sample();
-    const collect = { afterSuccess: () => [], afterFailure: () => [] };
+    const collect = {
+      afterSuccess: () => [],
+      afterFailure: () => [],
+      afterExhaustion: () => undefined,
+    };
     const command = {
       exit: { code, signal: null },
       memory: { oomKilled: false },

@@ -77,9 +77,9 @@ function withLargeInputs(): { cell: TestCell; result: ResultItem } {
 
 test("fails a module whose inputs exceed every member's quota, and states both sizes", () => {
   const { cell, result } = withLargeInputs();
-  const { outcome } = attributeExhaustion(cell.state, result, (node) =>
-    node === 'a' ? GIB : 2 * GIB,
-  );
+  const { outcome } = attributeExhaustion(cell.state, result, (node) => ({
+    quotaBytes: node === 'a' ? GIB : 2 * GIB,
+  }));
   assert.equal(outcome.error?.code, 'MODULE_INPUT');
   assert.match(
     outcome.error.message,
@@ -90,9 +90,11 @@ test("fails a module whose inputs exceed every member's quota, and states both s
 
 test("requeues a module with large inputs if one member's quota is sufficient or unknown", () => {
   const { cell, result } = withLargeInputs();
-  for (const quota of [5 * GIB, undefined])
+  for (const quota of [{ quotaBytes: 5 * GIB }, undefined])
     assert.equal(
-      attributeExhaustion(cell.state, result, (node) => (node === 'a' ? GIB : quota)),
+      attributeExhaustion(cell.state, result, (node) =>
+        node === 'a' ? { quotaBytes: GIB } : quota,
+      ),
       result,
     );
 });
@@ -101,7 +103,7 @@ test('requeues a module with large inputs while a member that could run it is of
   const { cell, result } = withLargeInputs();
   cell.apply({ type: 'sessionExpire', session: cell.open('c'), reason: 'silent' });
   assert.equal(
-    attributeExhaustion(cell.state, result, () => GIB),
+    attributeExhaustion(cell.state, result, () => ({ quotaBytes: GIB })),
     result,
   );
 });
@@ -122,6 +124,20 @@ test('fails an item of a streaming run for lack of space only if no other item t
   assert.equal(codeAfterNoSpace(stream, stream.first), 'NODE_EXHAUSTED');
   stream.confirm(1);
   assert.equal(codeAfterNoSpace(stream, stream.first), 'MODULE_EXIT');
+});
+
+test('does not fail an item that a small node refuses while a node with space is busy', () => {
+  const stream = new StreamingRun({ receiver: 'client', items: 1, slots: 2 });
+  stream.exhaust(stream.first, EXHAUSTED_MAX + 2);
+  stream.start(0);
+  stream.cell.open('b');
+  const result = { ...item('', 1, ''), run: stream.run, module: stream.first, outcome: NO_SPACE };
+  const codeWith = (space: object) =>
+    attributeExhaustion(stream.cell.state, result, () => ({ slots: 2, quotaBytes: GIB, ...space }))
+      .outcome.error?.code;
+  assert.equal(codeWith({}), 'NODE_EXHAUSTED');
+  assert.equal(codeWith({ shortage: { crowdedBy: [] } }), 'MODULE_EXIT');
+  assert.equal(codeWith({ slots: 0 }), 'MODULE_EXIT');
 });
 
 test("counts a publisher's requeues anew after each round", () => {

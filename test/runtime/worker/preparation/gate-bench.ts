@@ -35,7 +35,14 @@ export function gateBench(t: TestContext, setup: GateSetup = {}) {
   const node = lab.cluster.nodes[0]!;
   const { process, runtime } = node.incarnation!;
   const { context, blobs } = runtime;
-  const gate = new InputGate(context, blobs, caches as Caches, images as ClaimImages, steps);
+  const gate = new InputGate(
+    context,
+    blobs,
+    caches as Caches,
+    images as ClaimImages,
+    undefined,
+    steps,
+  );
   const started: Parameters<Executor['start']>[] = [];
   const outcomes: Outcome[] = [];
   const checkpoints: FilesRef[] = [];

@@ -1,4 +1,4 @@
-/** The commands `stream` and `delivered`. See ../../streams/DESIGN.md. */
+/** The commands `stream`, `delivered` and `outOfSpace`. See ../../streams/DESIGN.md. */
 import { isDelivered } from '../../state/files/delivery.ts';
 import { failList, maybeEndRun, moduleEvent } from '../finish.ts';
 import { isEnding } from '../run-deadline.ts';
@@ -20,7 +20,7 @@ import {
 } from '../../streams/receivers.ts';
 import { backlogOf, fillsWindow, hasUncheckedOutputs } from '../../streams/window.ts';
 
-export const streamRules = { stream, delivered };
+export const streamRules = { stream, delivered, outOfSpace };
 
 export function streamEvent(state: CellState, run: RunRecord): CellEvent {
   return { type: 'streamed', run: run.number, runId: run.runId, at: state.now };
@@ -104,6 +104,21 @@ function delivered(state: CellState, { run: number, items }: CommandOf<'delivere
     markDelivered(state, item, Object.keys(item.outcome.files ?? {}));
   }
   const events = [streamEvent(state, run)];
+  maybeEndRun(state, run, events);
+  return { reply: ok, events };
+}
+
+/** Fails a list whose items find no space. If one has started since, the command is out of date. */
+function outOfSpace(
+  state: CellState,
+  { run: number, module, reason }: CommandOf<'outOfSpace'>,
+): Applied {
+  const run = state.runs.get(number);
+  const template = run?.modules[module];
+  const events: CellEvent[] = [];
+  if (run === undefined || template?.phase !== 'expanded' || countOf(run, 'claimed') > 0)
+    return { reply: ok, events };
+  failList(state, template, reason, events);
   maybeEndRun(state, run, events);
   return { reply: ok, events };
 }

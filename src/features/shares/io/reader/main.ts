@@ -2,8 +2,10 @@
  * The reader process of one share, which keeps a hanging mount away from the node. Its arguments
  * are the directory, its last known mount point, and optionally the module user as JSON.
  */
+import { statfsSync } from 'node:fs';
+import { diskSpaceFromStatfs } from '../../../../io/disk/disk-space.ts';
 import { sizeText } from '../../../../core/text/size.ts';
-import { errorMessage } from '../../../../errors.ts';
+import { errorMessage, tryOr } from '../../../../errors.ts';
 import type { ModuleUser } from '../../../../executor/shared/confinement.ts';
 import type { Stamps } from '../../../../ports/shares.ts';
 import { becomeUser } from '../../../../executor/isolation/become-user.ts';
@@ -30,6 +32,8 @@ async function perform(
   switch (request.type) {
     case 'check':
       return view.root;
+    case 'space':
+      return tryOr(() => diskSpaceFromStatfs(statfsSync(view.root)), undefined);
     case 'list':
       return stamper.list(request.queries);
     case 'stamp': {

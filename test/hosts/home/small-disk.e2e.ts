@@ -1,0 +1,168 @@
+/** One node whose disk holds only a few films, and commands that keep quiet when it is full. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { run } from '../../../sim/hosts/shell.ts';
+import { TEST_MS_MAX } from '../../support/time-limits.ts';
+import { ENCODE, libraryProblem, MIB, NOISE } from '../support/film-library.ts';
+import { homeProblem, makeHome } from '../support/home-cluster.ts';
+
+const options = { skip: homeProblem, timeout: TEST_MS_MAX };
+/** Writes until the disk is full, and says nothing. */
+const FILL = 'cat /dev/zero > ballast 2> /dev/null';
+
+/** Starts a node with a disk of this size. Its share `nas` has 8 MiB. */
+async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2') {
+  const mounts: string[] = [];
+  t.after(() => {
+    for (const point of mounts) run('umount', ['--lazy', point]);
+  });
+  const { desk } = await makeHome(
+    (cleanup) => t.after(cleanup),
+    {},
+    ({ root, user, uid }) => {
+      if (user !== 'ada') return;
+      const disks = { [`home/${user}/.local/share/skein`]: diskMib, 'opt/nas': 8 };
+      for (const [path, mib] of Object.entries(disks)) {
+        const point = join(root, path);
+        fs.mkdirSync(point, { recursive: true });
+        run('chown', ['-R', `${uid}:${uid}`, join(root, 'home', user)]);
+        run('mount', ['-t', 'tmpfs', '-o', `size=${mib}m,mode=700,uid=${uid}`, 'none', point]);
+        mounts.push(point);
+      }
+    },
+  );
+  await desk.start(`skein ${flags} --share nas=/opt/nas`);
+  const calls = (): string[] => fs.readFileSync(desk.path('calls'), 'utf8').trim().split('\n');
+  return { desk, calls, record: 'echo $SKEIN_MODULE >> /home/ada/calls' };
+}
+
+const lacksHandBrake = spawnSync('HandBrakeCLI', ['--version']).error !== undefined;
+
+test(
+  'HandBrakeCLI replaces a library in place, with six slots on a disk that holds five films',
+  { ...options, skip: libraryProblem() || (lacksHandBrake && 'HandBrakeCLI is not installed') },
+  async (t) => {
+    const [films, frames] = [10, 72];
+    const { desk, calls } = await smallNode(t, 48, '--slots 6');
+    const master = desk.path('master.mkv');
+    execFileSync(
+      'ffmpeg',
+      `-v error -f lavfi -i ${NOISE} -frames:v ${frames} ${ENCODE} ${master}`.split(' '),
+    );
+    const names = Array.from({ length: films }, (_, at) => `film-${at}.mkv`);
+    for (const name of names)
+      await desk.run(`ffmpeg -v error -i master.mkv -c copy -metadata title=${name} ${name}`);
+    const encode =
+      'HandBrakeCLI -i {} -o {.}.tmp -f av_mkv -e x264 --encoder-preset ultrafast -q 12';
+    await desk.run(
+      `skein exec --shell 'echo {} >> /home/ada/calls; ${encode} > /dev/null 2>&1 && mv {.}.tmp {}' ::: film-*.mkv`,
+    );
+    for (const name of names) {
+      const entries = 'stream=nb_read_frames';
+      const args = ['-v', 'error', '-count_frames', '-show_entries', entries, '-of', 'csv=p=0'];
+      const { stdout, stderr } = spawnSync('ffprobe', [...args, desk.path(name)], {
+        encoding: 'utf8',
+      });
+      assert.equal(stderr, '', name);
+      assert.equal(Number(stdout), frames, name);
+      const share = fs.statSync(desk.path(name)).size / fs.statSync(master).size;
+      assert.ok(share < 0.8, `${name} was not replaced`);
+    }
+    assert.ok(calls().length <= films + 1, calls().join(' '));
+  },
+);
+
+test('runs a silent command again if its file was written on a full disk', options, async (t) => {
+  const { desk, calls, record } = await smallNode(t, 48);
+  const film = randomBytes(2 * MIB);
+  desk.write('a.mkv', film);
+  const once = `[ -e /home/ada/calls ] || ${FILL}; ${record}`;
+  const copy = 'cat {} > {.}.tmp 2> /dev/null; sleep 0.2; rm -f ballast; mv {.}.tmp {}';
+  await desk.run(`skein exec --shell '${once}; ${copy}' ::: a.mkv`);
+  assert.ok(fs.readFileSync(desk.path('a.mkv')).equals(film));
+  assert.equal(calls().length, 2);
+});
+
+test('repeats neither an effectful module nor one without files', options, async (t) => {
+  const { desk, calls, record } = await smallNode(t, 48);
+  const fill = `${record}; ${FILL} || true; sleep 0.2; rm ballast`;
+  const modules = {
+    deploy: { run: `${fill}; echo done > report`, outputs: { report: 'report' }, effectful: true },
+    check: { needs: ['deploy'], run: fill, outputs: { report: { path: '*.xml', optional: true } } },
+  };
+  desk.write('pipeline.json', JSON.stringify({ modules }));
+  const text = await desk.run('skein run pipeline.json 2>&1');
+  assert.match(
+    text,
+    /warning: module deploy: .* may be incomplete, because the disk of .* is full/,
+  );
+  assert.doesNotMatch(text, /warning: module check/);
+  assert.equal(calls().length, 2);
+});
+
+test('warns if a share is full while a command edits its item there', options, async (t) => {
+  const { desk, calls, record } = await smallNode(t, 48);
+  await desk.run('cd /opt/nas; head -c 5M /dev/urandom > a.mkv; touch -d yesterday a.mkv');
+  const command = `${record}; cat {} > {.}.tmp 2> /dev/null; mv {.}.tmp {}`;
+  const text = await desk.run(`skein exec --shell '${command}' ::: share:nas/a.mkv 2>&1`);
+  assert.match(text, /may be incomplete, because share nas was full .* share:nas\/a.mkv/);
+  assert.equal(calls().length, 1);
+});
+
+test(
+  'starts an item that has used up all space only once, and names the sizes',
+  options,
+  async (t) => {
+    const { desk, calls, record } = await smallNode(t, 48);
+    const huge = { foreach: [1], run: `${record}; cat /dev/zero > out`, outputs: { out: 'out' } };
+    desk.write('pipeline.json', JSON.stringify({ modules: { huge } }));
+    const { code, text } = await desk.attempt('skein run pipeline.json');
+    assert.equal(code, 1, text);
+    assert.match(
+      text,
+      /needs more than [\d.]+ MiB for its working directory, and the node has [\d.]+ MiB/,
+    );
+    assert.equal(calls().length, 1);
+  },
+);
+
+test(
+  'fails a run that cannot stream once its results fill the node, and discards none',
+  options,
+  async (t) => {
+    const { desk, calls, record } = await smallNode(t, 96, '--slots 2 --blob-quota 20MiB');
+    const modules = {
+      encode: {
+        foreach: Array.from({ length: 40 }, (_, at) => at),
+        'fail-fast': false,
+        run: `${record}; head -c 3M /dev/urandom > film`,
+        outputs: { film: 'film' },
+      },
+      check: {
+        needs: ['encode'],
+        inputs: { FILMS: '${{ needs.encode.outputs.film }}' },
+        run: 'ls "$FILMS"',
+      },
+    };
+    desk.write('pipeline.json', JSON.stringify({ modules }));
+    const { code, text } = await desk.attempt('skein run pipeline.json');
+    assert.equal(code, 1, text);
+    assert.match(
+      text,
+      /must fit on the nodes until check has read them: this run has filled the 20 MiB/,
+    );
+    assert.equal(text.match(/encode \(\d+\) succeeded/g)?.length, calls().length);
+  },
+);
+
+test('starts as many items as there are slots if space is ample', options, async (t) => {
+  const { desk } = await smallNode(t, 200, '--slots 6');
+  for (const name of 'abcdef') desk.write(`${name}.mkv`, randomBytes(4 * MIB));
+  const meet =
+    'echo {} >> /home/ada/calls; until [ $(wc -l < /home/ada/calls) = 6 ]; do sleep 0.1; done';
+  await desk.run(`skein exec --timeout 1m --shell '${meet}; cp {} {.}.mp4' ::: *.mkv`);
+});
