@@ -69,10 +69,12 @@ function jsonWriter({ output, bindings = () => ({}), now = Date.now }: LogInit):
     { write: (text: string) => output.writeEncoded(text) },
   );
   return ({ level, event, message, data }) => {
-    const own = Object.entries(data).map(
-      ([key, value]) => [reserved.has(key) ? `${key}_` : key, value] as const,
-    );
-    logger[level]({ ...bindings(), event, ...Object.fromEntries(own) }, '%s', message);
+    const bound = bindings();
+    const own = Object.entries(data).map(([key, value]) => {
+      const isTaken = reserved.has(key) || (key in bound && bound[key] !== value);
+      return [isTaken ? `${key}_` : key, value] as const;
+    });
+    logger[level]({ ...bound, event, ...Object.fromEntries(own) }, '%s', message);
   };
 }
 
