@@ -213,9 +213,11 @@ export const ZONES_TRIED_MAX = 8;
 export const CLONE_CHECK_MS = 2000;
 /**
  * The minimum interval between two checks of the same address for a clone (another process with
- * this node's key).
+ * this node's key), unless the first reached no verdict.
  */
 export const CLONE_PROBE_INTERVAL_MS = 60_000;
+/** The first pause before a check that has reached no verdict is repeated. */
+export const CLONE_PROBE_RETRY_MS = 2000;
 /** The maximum number of addresses that are checked for a clone per `CLONE_PROBE_INTERVAL_MS`. */
 export const CLONE_PROBES_MAX = 64;
 

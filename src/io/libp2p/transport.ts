@@ -302,7 +302,11 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#clones = new CloneProbe({
       clock: init.clock,
       isOwn: (address) => this.#isOwn(address),
-      dial: (address) => void quiet.dialAny(inZones([address], zonesToTry()), ''),
+      dial: async (address) => {
+        const result = await quiet.dialAny(inZones([address], zonesToTry()), '');
+        // A check that has timed out also ends as `self`, and a slow handshake can look like `key`.
+        return 'connection' in result || ['clone', 'refused', 'stopped'].includes(result.failure);
+      },
     });
     this.#betterPath = new BetterPath({
       networks: localNetworks,
@@ -381,6 +385,7 @@ class TransportOnLibp2p implements Libp2pTransport {
     running?.dialer.stop();
     running?.table.stop();
     this.#gossip.stop();
+    this.#clones.stop();
     this.#stopped = Promise.all([
       running?.mdns?.stop() ?? Promise.resolve(),
       this.#node.stop(),
