@@ -24,6 +24,7 @@ const skip =
 
 /** Contains every character that has a meaning in a unit's command line. */
 const DATA_DIR = String.raw`/mnt/home/my 100%h "$HOME" \n`;
+const ORIGINAL_DIR = '/mnt/home/original';
 const PIPELINE = `name: held
 modules:
   wait:
@@ -121,6 +122,19 @@ test('the node runs as a systemd service', { skip, timeout: TEST_MS_MAX }, async
   await restarted;
   await until('the run succeeds', () => box.skein('runs', 'wait', 'latest'));
   assert.equal(starts().length, 4);
+
+  // A copy of an older node stays stopped.
+  const show = (): Promise<string> => box.run('user', 'systemctl', '--user', 'show', 'skein');
+  await box.run('user', 'systemctl', '--user', 'stop', 'skein');
+  await box.run('user', 'cp', '-a', DATA_DIR, ORIGINAL_DIR);
+  const original = box.skein('up', '--data-dir', ORIGINAL_DIR, '--p2p-port', '9077');
+  await until('the original', () => box.skein('runs', 'list', '--data-dir', ORIGINAL_DIR));
+  await box.skein('config', 'set', 'bootstrap', '127.0.0.1:9077');
+  await box.run('user', 'systemctl', '--user', 'start', 'skein').catch(() => '');
+  await until('the copy stays stopped', async () => /^ActiveState=failed$/m.test(await show()));
+  assert.match(await show(), /^NRestarts=0$[^]*^ExecMainStatus=78$/m);
+  await box.skein('stop', '--now', '--data-dir', ORIGINAL_DIR);
+  await original;
 
   // Without the flag, the service would become another node in the default directory.
   await assert.rejects(box.skein('service', 'install'), /uses another data directory/);

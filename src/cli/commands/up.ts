@@ -1,6 +1,6 @@
 /** `skein up`, the default command: starts a node and waits until it stops. */
 import type { RunningNode, StopMode } from '../../start/running-node.ts';
-import { usageError } from '../../errors.ts';
+import { isSkeinError, usageError } from '../../errors.ts';
 import { eventCounts, tee } from '../../io/metrics/observers.ts';
 import { logObserver } from '../../io/metrics/log-observer.ts';
 import { notifyReady } from '../service/notify.ts';
@@ -15,6 +15,7 @@ import { definitions, type OptionDefinition } from '../../options/definitions.ts
 import { SIGNAL_SPREAD_MS } from '../../core/cell/spec/limits.ts';
 import type { Note, Observer } from '../../ports/observer.ts';
 import { VERSION } from '../../version.ts';
+import { printError } from '../errors.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
 import { hasColour, line, type CliIo, type StopSignal } from '../io.ts';
@@ -22,7 +23,7 @@ import { Joiner } from '../join/joiner.ts';
 import { configFlag } from '../join/node-switch.ts';
 import { startBlock, startData } from '../output/banner.ts';
 import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
-import { collect } from '../options.ts';
+import { collect, wholeNumber } from '../options.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { OptionRow } from '../flags.ts';
 import { unusedWarningSignals, type WarningSignal } from '../../process/warning-signals.ts';
@@ -56,8 +57,22 @@ export const upCommand = defineCommand({
       help: "Exit if this host's first default data directory is in use, instead of taking the next",
       group: 'Storage options',
     },
+    '--clone-exit-code <code>': {
+      help: 'Exit with this code after NODE_CLONED, so that a service manager can leave the node stopped',
+      parse: wholeNumber(0, 255),
+      group: 'Storage options',
+    },
   },
-  run: (session) => up(session, flagValues(session.flags), session.flags.firstNode === true),
+  async run(session) {
+    const { firstNode, cloneExitCode } = session.flags;
+    try {
+      return await up(session, flagValues(session.flags), firstNode === true);
+    } catch (error) {
+      if (cloneExitCode === undefined || !isSkeinError(error, 'NODE_CLONED')) throw error;
+      printError(session.io, error, 'up');
+      return cloneExitCode as ExitCode;
+    }
+  },
 });
 
 function optionOf(definition: OptionDefinition): [string, OptionRow] {

@@ -2,6 +2,7 @@
 import { basename } from 'node:path/posix';
 import { MODULES_CGROUP, NODE_CGROUP } from '../../io/process-limits.ts';
 import {
+  CLONE_EXIT_CODES,
   GENERATED_MARK,
   RESTART_DELAY_S,
   SCRATCH_DIR,
@@ -72,6 +73,8 @@ export function systemdUnit(
     ...(secrets === undefined ? [] : [`EnvironmentFile=-${secretsFile.replaceAll('%', '%%')}`]),
     'SyslogIdentifier=skein',
     'Restart=on-failure',
+    '# A node that is a copy of a running one stays stopped.',
+    `RestartPreventExitStatus=${CLONE_EXIT_CODES.systemd}`,
     `RestartSec=${RESTART_DELAY_S}`,
     '# Only the node receives SIGTERM, so that it can drain its modules.',
     'KillMode=mixed',

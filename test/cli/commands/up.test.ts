@@ -376,3 +376,19 @@ test('a node whose own settings name another cluster refuses to join, and keeps 
     await running.done;
   }
 });
+
+test('`--clone-exit-code` changes the exit code of a clone, and of no other failure', async (t) => {
+  const cases = [
+    ['NODE_CLONED', [], 6],
+    ['NODE_CLONED', ['--clone-exit-code=78'], 78],
+    ['NODE_CLONED', ['--clone-exit-code=0'], 0],
+    ['LOG_DAMAGED', ['--clone-exit-code=78'], 6],
+  ] as const;
+  for (const [code, flags, expected] of cases) {
+    const { startNode, exit } = fakeStart(false);
+    exit.resolve({ code: 1, error: new SkeinError(code, 'it has stopped') });
+    const result = await new TestBed(t).run(['up', ...flags], { startNode });
+    assert.equal(result.code, expected, `${code} with ${flags.join()}`);
+    assert.match(result.stderr, new RegExp(`${code}: it has stopped`));
+  }
+});

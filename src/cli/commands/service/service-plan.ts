@@ -5,7 +5,7 @@ import { isSea } from 'node:sea';
 import { SkeinError, usageError } from '../../../errors.ts';
 import { firstDataDir, isDataRootShared } from '../../../io/data-dir/host-dirs.ts';
 import { isOnSharedFileSystem } from '../../../io/data-dir/lock-host.ts';
-import { SCRATCH_DIR, type ServiceDefinition } from '../../service/definition.ts';
+import { CLONE_EXIT_CODES, SCRATCH_DIR, type ServiceDefinition } from '../../service/definition.ts';
 import { control, type Environment } from '../../service/manager.ts';
 import { resolveOptions, type NodeOptions } from '../../../options.ts';
 import { isPathOption, loadConfig } from '../../../options/config-file.ts';
@@ -70,8 +70,10 @@ export async function planService(
   // With either flag, the service never becomes a second node beside a running one.
   const place = isHomeShared && named === undefined ? ['--first-node'] : ['--data-dir', dataDir];
   const program = isSea() ? [process.execPath] : [process.execPath, resolve(process.argv[1] ?? '')];
+  const cloneExitCode = CLONE_EXIT_CODES[process.platform === 'darwin' ? 'launchd' : 'systemd'];
+  const upFlags = [...(isolation?.flags ?? []), `--clone-exit-code=${cloneExitCode}`, ...place];
   return {
-    command: [...program.map(stablePath), 'up', ...(isolation?.flags ?? []), ...place],
+    command: [...program.map(stablePath), 'up', ...upFlags],
     environment: {
       ...environment,
       ...(isolation && isSea() && { SKEIN_PROGRAM_DIR: SCRATCH_DIR }),
