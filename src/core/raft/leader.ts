@@ -17,6 +17,7 @@ export function becomeLeader(core: Core): void {
     role: 'leader',
     since: core.now,
     noopIndex: mutant(core, 'noop-skipped') ? core.commitIndex : lastIndex + 1,
+    termSequence: 0,
     progress: new Map(),
     round: 0,
     heartbeatAt: core.now + core.timing.heartbeatMs,
@@ -37,6 +38,18 @@ export function becomeLeader(core: Core): void {
   followMembers(core, leading);
   if (!mutant(core, 'noop-skipped')) appendEntries(core, leading, 'noop', [NO_DATA]);
   else leading.askVoters = true;
+}
+
+/**
+ * Begins a new term without an election (rule 14 in src/core/raft/README.md). No other member can
+ * lead or commit, so pending entries and reads stay valid.
+ */
+export function onRenewTerm(core: Core): void {
+  const leading = core.state;
+  if (leading.role !== 'leader' || !core.soleVoter) return;
+  core.setHard(core.term + 1 + Math.floor(core.random() * core.skippedTermsMax), core.self);
+  leading.termSequence = core.outbox.nextSequence;
+  appendEntries(core, leading, 'noop', [NO_DATA]);
 }
 
 /**

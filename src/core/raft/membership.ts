@@ -54,7 +54,10 @@ export function onProposeConfig(core: Core, proposal: ConfigProposal): void {
 
 function notNow(core: Core, leading: LeaderState): string | undefined {
   if (leading.transfer !== undefined) return 'leadership is being transferred';
-  if (core.commitIndex < leading.noopIndex && !mutant(core, 'config-before-noop'))
+  // The only voter commits the no-op of a renewed term as soon as it is synced.
+  const awaitsNoop =
+    core.commitIndex < leading.noopIndex || !core.outbox.isSynced(leading.termSequence);
+  if (awaitsNoop && !mutant(core, 'config-before-noop'))
     return 'the noop of this term is not committed';
   if (isJoint(core.config) || core.log.configIndex > core.commitIndex)
     return 'another change is pending';

@@ -26,6 +26,7 @@ import {
   dropRemovedMembers,
   maybeCommit,
   maybeFinishJoint,
+  onRenewTerm,
 } from './leader.ts';
 import { checkQuorum, idleHeartbeatMs, mayPlan } from './leader-lease.ts';
 import { ENTRY_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from './limits.ts';
@@ -295,6 +296,9 @@ export class Raft {
         return false;
       case 'resume':
         onResume(core);
+        return false;
+      case 'renewTerm':
+        onRenewTerm(core);
         return false;
       case 'committedEarlier':
         assert(input.index <= core.log.lastIndex, `entry ${input.index} is not in this log`);

@@ -30,6 +30,8 @@ interface Batch {
  * @param force Send at least an empty Append as a heartbeat.
  */
 export function replicate(core: Core, leading: LeaderState, force: boolean): void {
+  // After a crash, a term that was not synced could be used again for other entries.
+  if (!core.outbox.isSynced(leading.termSequence)) return;
   let shared: Batch | undefined;
   for (const progress of leading.progress.values()) {
     const ask = force || (leading.askVoters && isVoter(core.config, progress.member));

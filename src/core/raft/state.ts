@@ -35,6 +35,8 @@ export interface LeaderState {
   readonly role: 'leader';
   readonly since: number;
   readonly noopIndex: LogIndex;
+  /** The sequence number of the `persist` effect that stores a renewed term, or 0. */
+  termSequence: number;
   readonly progress: Map<MemberId, Progress>;
   /** A counter that increases with every Append of this term. */
   round: number;

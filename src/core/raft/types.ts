@@ -171,6 +171,8 @@ export type RaftInput = { readonly now: number } & (
   | { readonly type: 'stepDown'; readonly reason: string }
   /** Allows campaigning again after `stepDown`. */
   | { readonly type: 'resume' }
+  /** Makes the only voter continue to lead in a new term. Any other member ignores it. */
+  | { readonly type: 'renewTerm' }
   /** Reports that an earlier process knew the log to be committed up to `index`. */
   | { readonly type: 'committedEarlier'; readonly index: LogIndex }
 );

@@ -332,6 +332,11 @@ export class Replica {
     this.#step({ type: 'resume', now: this.#context.now() });
   }
 
+  /** Continues to lead in a new term, if this node has the only vote. */
+  renewTerm(): void {
+    this.#step({ type: 'renewTerm', now: this.#context.now() });
+  }
+
   transfer(target: MemberId): void {
     this.#step({ type: 'transfer', now: this.#context.now(), target });
   }

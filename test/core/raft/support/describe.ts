@@ -73,6 +73,7 @@ export function describeInput(input: Inputs): string {
       return `committed earlier up to ${input.index}`;
     case 'tick':
     case 'resume':
+    case 'renewTerm':
       return input.type;
     default:
       return unreachable(input);
