@@ -1,9 +1,10 @@
 /** Reads the terms of a member's committed entries, and compares them with a leader's snapshot. */
 import { findFork } from '../../core/cell/merge/fork.ts';
-import { recordEntry, type TermHistory } from '../../core/cell/state/lineage/term-history.ts';
+import { replaceTerms, type TermHistory } from '../../core/cell/state/lineage/term-history.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import { soleVoterOf } from '../../core/raft/config.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
@@ -17,14 +18,17 @@ export function committedTerms({ cell, state, raft }: Replica): TermHistory {
   const own = history.find((terms) => terms.cell === cell);
   const firstInLog = raft.snapshot.index + 1;
   const from = own !== undefined && own.starts[0]!.index <= firstInLog ? own.upTo + 1 : firstInLog;
+  const first = Math.max(from, raft.firstIndex);
+  if (first > raft.keptIndex) return history;
+  const starts = own?.upTo === first - 1 ? [...own.starts] : [];
   // This runs during a failover, so it visits only the first entry of each term.
-  for (let index = Math.max(from, raft.firstIndex); index <= raft.keptIndex;) {
+  for (let index = first; index <= raft.keptIndex;) {
     const term = raft.termAt(index)!;
-    const last = raft.lastWithTermAtMost(raft.keptIndex, term);
-    recordEntry(history, cell, { index, term }, raft.configAt(index));
-    history.findLast((terms) => terms.cell === cell)!.upTo = last;
-    index = last + 1;
+    if (starts.at(-1)?.term !== term)
+      starts.push({ index, term, soleVoter: soleVoterOf(raft.configAt(index)) });
+    index = raft.lastWithTermAtMost(raft.keptIndex, term) + 1;
   }
+  replaceTerms(history, { cell, starts, upTo: raft.keptIndex });
   return history;
 }
 

@@ -48,14 +48,18 @@ export function recordEntry(
   }
   const soleVoter = soleVoterOf(config);
   const starts: TermStart[] = [...(isNext ? known.starts : []), { index, term, soleVoter }];
-  replace(history, { cell, starts, upTo: index });
+  replaceTerms(history, { cell, starts, upTo: index });
 }
 
 /** Forgets the entries of a cell's log that follow `index`. */
 export function forgetAfter(history: TermHistory, cell: CellId, index: LogIndex): void {
   const known = history.find((one) => one.cell === cell);
   if (known === undefined || known.upTo <= index) return;
-  replace(history, { cell, starts: known.starts.filter((one) => one.index <= index), upTo: index });
+  replaceTerms(history, {
+    cell,
+    starts: known.starts.filter((one) => one.index <= index),
+    upTo: index,
+  });
 }
 
 /** Takes over what a merge source knows of other cells than `own`, where it knows more. */
@@ -68,18 +72,27 @@ export function mergeTermHistory(
   for (const terms of source) {
     const known = history.find(({ cell }) => cell === terms.cell);
     if (terms.cell === own || terms.upTo <= (known?.upTo ?? 0)) continue;
-    replace(history, terms);
+    replaceTerms(history, terms);
     // The cell's own terms stay last, so that they are dropped last.
-    if (ownTerms !== undefined) replace(history, ownTerms);
+    if (ownTerms !== undefined) replaceTerms(history, ownTerms);
   }
 }
 
 /** Returns the term of the entry at `index`, or undefined if that is outside the stretch. */
 export function termAt({ starts, upTo }: CellTerms, index: LogIndex): Term | undefined {
-  return index > upTo ? undefined : starts.findLast((start) => start.index <= index)?.term;
+  if (index > upTo) return undefined;
+  // A comparison looks up every start of both histories, so this is a binary search.
+  let [low, high] = [0, starts.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (starts[middle]!.index <= index) low = middle + 1;
+    else high = middle;
+  }
+  return starts[low - 1]?.term;
 }
 
-function replace(history: TermHistory, terms: CellTerms): void {
+/** Makes a stretch the cell's only one, and drops the oldest terms if there are too many. */
+export function replaceTerms(history: TermHistory, terms: CellTerms): void {
   const at = history.findIndex(({ cell }) => cell === terms.cell);
   if (at !== -1) history.splice(at, 1);
   if (terms.starts.length > 0) history.push(terms);
