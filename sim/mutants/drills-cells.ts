@@ -78,6 +78,7 @@ import { resumeAfterFailure } from '../scenarios/scheduling/resume-after-failure
 import { duplicateHeld } from '../scenarios/merged-runs/requests/duplicate-held.ts';
 import { duplicateApart } from '../scenarios/merged-runs/requests/duplicate-apart.ts';
 import { restoredTermReused } from '../scenarios/restores/restored-term-reused.ts';
+import { revertedLeader } from '../scenarios/restores/reverted-leader.ts';
 import { restoredFounder } from '../scenarios/restores/restored-founder.ts';
 import { restoredSendsSnapshot } from '../scenarios/restores/restored-sends-snapshot.ts';
 import { restoredRemovesStandby } from '../scenarios/restores/restored-removes-standby.ts';
@@ -211,6 +212,7 @@ export const cellDrills = {
   duplicateEnds,
   takeoverKeepsId,
   restoredTermReused,
+  revertedLeader,
   restoredFounder,
   restoredSendsSnapshot,
   restoredRemovesStandby,

@@ -129,6 +129,7 @@ export interface ConnectionEnd {
   /** Whether the Raft and work messages that were sent so far arrive by this virtual time. */
   drainsBy(time: number): boolean;
   retransmit(): void;
+  reset(): void;
   close(): void;
   notifyPeerOfClose(): void;
 }

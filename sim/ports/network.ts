@@ -161,6 +161,11 @@ export class Network implements Medium {
     }
   }
 
+  /** Resets the connections between two hosts, which can still reach each other. */
+  reset(a: NodeId, b: NodeId): void {
+    for (const end of this.#endsOf(this.host(a), this.host(b))) end.reset();
+  }
+
   healAll(): void {
     for (const a of this.hosts) for (const b of this.hosts) this.heal(a.id, b.id);
   }

@@ -111,6 +111,15 @@ import { restoredLeader } from './restores/restored-leader.ts';
 import { restoredTermReused } from './restores/restored-term-reused.ts';
 import { restoredAfterStop } from './restores/restored-after-stop.ts';
 import { restoredAfterTakeover } from './restores/restored-after-takeover.ts';
+import { restoredSplitsOnce } from './restores/restored-splits-once.ts';
+import { restoredRepeatsEffects } from './restores/restored-repeats-effects.ts';
+import { restoredAfterLostContacts } from './restores/restored-after-lost-contacts.ts';
+import { replacedAfterLostContacts } from './restores/replaced-after-lost-contacts.ts';
+import { revertedLeader } from './restores/reverted-leader.ts';
+import { revertedUnawares } from './restores/reverted-unawares.ts';
+import { revertedWhileAlone } from './restores/reverted-while-alone.ts';
+import { lostContacts } from './restores/lost-contacts.ts';
+import { mergeBesideDroppingLink } from './restores/merge-beside-dropping-link.ts';
 import { restoredStandby } from './restores/restored-standby.ts';
 import { restoredVoter } from './restores/restored-voter.ts';
 import { restoredFounder } from './restores/restored-founder.ts';
@@ -327,6 +336,15 @@ export const scenarios: readonly Scenario[] = [
   restoredTermReused,
   restoredAfterTakeover,
   restoredAfterStop,
+  restoredSplitsOnce,
+  restoredRepeatsEffects,
+  restoredAfterLostContacts,
+  replacedAfterLostContacts,
+  revertedLeader,
+  revertedUnawares,
+  revertedWhileAlone,
+  lostContacts,
+  mergeBesideDroppingLink,
   restoredStandby,
   restoredVoter,
   restoredFounder,

@@ -26,6 +26,7 @@ export type RuntimeMutant =
   | 'only-leader-reseals'
   | 'terms-not-compared'
   | 'forgotten-vote-awaited'
+  | 'term-not-renewed'
   | 'snapshot-unchecked'
   | 'removal-unchecked'
   | 'tables-not-sent'

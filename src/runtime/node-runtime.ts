@@ -377,6 +377,7 @@ export class NodeRuntime {
         if (known !== undefined) this.#finder.beaconReceived(known.beacon);
       },
       wouldYield: () => this.#finder.wouldYield,
+      seesOtherCell: () => this.beacons.bestCell(this.host.cell) !== undefined,
     });
   }
 

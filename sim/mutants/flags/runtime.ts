@@ -50,6 +50,12 @@ export const runtimeMutants = [
       'A member gives up its log when a leader with another history says that it was removed.',
   },
   {
+    name: 'term-not-renewed',
+    rule: 'restored disks',
+    breaks:
+      'The only voter keeps its term when it loses a member, as after a snapshot with memory.',
+  },
+  {
     name: 'forgotten-vote-awaited',
     rule: 'restored disks',
     breaks: 'A node that has forgotten that it has the only vote waits for a leader forever.',

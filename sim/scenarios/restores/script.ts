@@ -141,3 +141,8 @@ export function runAlone(scene: Scene, node: SimNode, count: number): string[] {
   scene.boot(node);
   return Array.from({ length: count }, () => runOn(scene, node));
 }
+
+/** Resets the connection between two nodes, which then dial each other again. */
+export function dropConnection(scene: Scene, one: SimNode, other: SimNode): void {
+  scene.cluster.network.reset(one.id, other.id);
+}

@@ -5,8 +5,15 @@
  */
 import { findFork, type Fork } from '../../core/cell/merge/fork.ts';
 import { supports } from '../../core/cell/spec/level.ts';
+import type { TermHistory } from '../../core/cell/state/lineage/term-history.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
-import { nodeOfMember, type CellId, type NodeId, type RunId } from '../../core/lib/ids.ts';
+import {
+  nodeOfMember,
+  type CellId,
+  type MemberId,
+  type NodeId,
+  type RunId,
+} from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { membersOf, soleVoterOf, votersOf } from '../../core/raft/config.ts';
 import type { Beacon, WorkMessage } from '../../protocol/messages.ts';
@@ -15,6 +22,7 @@ import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { committedTerms } from './committed-terms.ts';
 import { RestoreReport } from './restore-report.ts';
+import { TermRenewal } from './term-renewal.ts';
 
 type TermsMessage = Extract<WorkMessage, { type: 'termHistory' }>;
 
@@ -29,6 +37,8 @@ export interface ForkWatchHooks {
   agreed(leader: NodeId): void;
   /** See `CellFinder.wouldYield`. */
   wouldYield(): boolean;
+  /** Whether a cell with a leader is visible besides this node's own. */
+  seesOtherCell(): boolean;
 }
 
 /** What is known about a connected peer. A restored node has restarted, so it connects again. */
@@ -39,13 +49,23 @@ interface Peer {
   awaitsLeader: boolean;
 }
 
+/** A node that has the later branch of a fork, and so leaves this cell. */
+interface LaterNode {
+  readonly foundAt: number;
+  /** The terms that have shown it. They may be compared again after the node has returned. */
+  readonly evidence: TermsMessage;
+  readonly cell: CellId | undefined;
+  /** The votes that it takes along. It returns as a new member, whose vote is not lost. */
+  readonly voters: readonly MemberId[];
+}
+
 export class ForkWatch {
   readonly #context: NodeContext;
   readonly #hooks: ForkWatchHooks;
   readonly #report: RestoreReport;
   readonly #peers = new Map<NodeId, Peer>();
-  /** When each node was last found to have the later branch of a fork. */
-  readonly #laterAt = new Map<NodeId, number>();
+  readonly #laterNodes = new Map<NodeId, LaterNode>();
+  #renewal: TermRenewal | undefined;
   /** The leader that this node has refused to follow since it last had another. */
   #contradiction:
     | { readonly replica: Replica; readonly leader: NodeId; readonly since: number }
@@ -62,8 +82,11 @@ export class ForkWatch {
   /** Whether a voter has just been found to have the later branch, and so leaves this cell. */
   get hasLostVoter(): boolean {
     const { replica } = this.#hooks.host();
-    if (replica === undefined || this.#laterAt.size === 0) return false;
-    return votersOf(replica.config).some((voter) => this.#laterAt.has(nodeOfMember(voter)));
+    if (replica === undefined || this.#laterNodes.size === 0) return false;
+    return votersOf(replica.config).some((voter) => {
+      const later = this.#laterNodes.get(nodeOfMember(voter));
+      return later?.cell === replica.cell && later.voters.includes(voter);
+    });
   }
 
   /**
@@ -91,6 +114,7 @@ export class ForkWatch {
 
   peerDown(peer: NodeId): void {
     this.#peers.delete(peer);
+    this.#currentRenewal()?.peerDown(peer);
   }
 
   /** Checks each leader that this node does not follow. Raft checks the one that it follows. */
@@ -104,7 +128,7 @@ export class ForkWatch {
     peer.received = message;
     if (message.isRequest) this.#answer(from, peer);
     if (this.#compare(from) !== undefined) return;
-    if (message.isLeaving) this.#foundLater(from, from);
+    if (message.isLeaving) this.#foundLater(from, from, message);
     else if (message.isLeader) this.#hooks.agreed(from);
   }
 
@@ -137,12 +161,22 @@ export class ForkWatch {
 
   tick(): void {
     const now = this.#context.now();
-    for (const [node, at] of this.#laterAt)
-      if (now - at > this.#context.timing.stalledMs) this.#laterAt.delete(node);
+    for (const [node, { foundAt }] of this.#laterNodes)
+      if (now - foundAt > this.#context.timing.stalledMs) this.#laterNodes.delete(node);
+    this.#currentRenewal()?.tick();
     if (this.#isComparisonDue) this.#compareAll();
     this.#checkContradiction(now);
     this.#askSilentVoter();
     this.#report.tick(this.#hooks.host());
+  }
+
+  #currentRenewal(): TermRenewal | undefined {
+    const { replica, leader } = this.#hooks.host();
+    if (this.#renewal?.replica !== replica || replica?.hasOnlyVote !== true)
+      this.#renewal = undefined;
+    if (leader !== undefined && replica?.hasOnlyVote === true)
+      this.#renewal ??= new TermRenewal(this.#context, replica, () => this.#hooks.seesOtherCell());
+    return this.#renewal;
   }
 
   /** An only voter that is connected but does not lead may have forgotten that it has the vote. */
@@ -167,7 +201,7 @@ export class ForkWatch {
     if (now - since < CONTRADICTION_TIMEOUTS_MAX * this.#context.timing.electionMs || host.busy)
       return;
     this.#contradiction = undefined;
-    if (host.replica !== replica || this.#laterAt.has(leader)) return;
+    if (host.replica !== replica || this.#laterNodes.has(leader)) return;
     const followed = this.#liveLeader();
     // A leader whose snapshot was refused is still followed, because its heartbeats show no conflict.
     const hasOtherLeader = followed !== '' && followed !== leader && !replica.hasOnlyVote;
@@ -197,12 +231,13 @@ export class ForkWatch {
     if (replica === undefined || received === undefined || !this.#compares(node)) return undefined;
     const { self } = this.#context;
     const own = { node: self, history: committedTerms(replica) };
-    const fork =
+    const found =
       findFork(own, { node, history: received.history }) ?? this.#forgottenVote(replica, received);
-    if (fork === undefined) return undefined;
+    if (found === undefined) return undefined;
+    const fork = this.#revertedInMemory(found, node, own.history) ?? found;
     if (fork.later === self) this.#leave(fork, node);
     else {
-      this.#foundLater(node, fork.restored);
+      this.#foundLater(node, fork.restored, received);
       this.#request(node);
     }
     return fork;
@@ -212,20 +247,46 @@ export class ForkWatch {
    * The only voter has every committed entry, so if it lacks one, it was restored. Its log need not
    * have forked: in an image from before it got the vote, it waits for another node to lead.
    */
-  #forgottenVote({ cell, raft }: Replica, received: TermsMessage): Fork | undefined {
+  #forgottenVote({ cell, raft, hasOnlyVote }: Replica, received: TermsMessage): Fork | undefined {
     const { self, init } = this.#context;
+    const terms = received.history.find((one) => one.cell === cell);
+    if (terms === undefined || terms.upTo <= raft.lastIndex || raft.lastIndex === 0)
+      return undefined;
+    // The peer no longer remembers the terms of this log, so `findFork` could not compare them.
+    const isUncompared = (terms.starts[0]?.index ?? 0) > raft.keptIndex;
+    const isNamed = received.cell === cell && received.soleVoter === self;
+    if (!isNamed && !(isUncompared && hasOnlyVote)) return undefined;
     const followed = this.#liveLeader();
-    if (received.cell !== cell || received.soleVoter !== self) return undefined;
     if ((followed !== '' && followed !== self) || mutant(init, 'forgotten-vote-awaited'))
       return undefined;
-    const { upTo = 0 } = received.history.find((terms) => terms.cell === cell) ?? {};
-    if (upTo <= raft.lastIndex || raft.lastIndex === 0) return undefined;
-    return { cell, common: raft.keptIndex, later: self, restored: self };
+    return { cell, common: isUncompared ? 0 : raft.keptIndex, later: self, restored: self };
   }
 
-  #foundLater(node: NodeId, restored: NodeId | ''): void {
-    if (!this.#laterAt.has(node)) this.#report.foundOnPeer({ later: node, restored });
-    this.#laterAt.set(node, this.#context.now());
+  /**
+   * If the logs part after this process got the only vote, it has written both, and has returned to
+   * a snapshot with its memory. Its last common term may then have other entries on each branch.
+   */
+  #revertedInMemory({ cell, common }: Fork, peer: NodeId, history: TermHistory): Fork | undefined {
+    const { self } = this.#context;
+    const renewal = this.#currentRenewal();
+    if (renewal?.replica.cell !== cell || common < renewal.firstIndex) return undefined;
+    const { starts = [] } = history.find((terms) => terms.cell === cell) ?? {};
+    const termStart = starts.findLast(({ index }) => index <= common)?.index ?? 0;
+    const shared = renewal.sharedWith(peer);
+    // The peer's last acknowledgement is from before the snapshot, unless they have met since.
+    const certain = shared > 0 && shared <= common ? shared : termStart;
+    return { cell, common: certain, later: self, restored: self };
+  }
+
+  #foundLater(node: NodeId, restored: NodeId | '', evidence: TermsMessage): void {
+    const known = this.#laterNodes.get(node);
+    const foundAt = this.#context.now();
+    if (known === undefined) this.#report.foundOnPeer({ later: node, restored });
+    if (known?.evidence === evidence) return void this.#laterNodes.set(node, { ...known, foundAt });
+    const { replica } = this.#hooks.host();
+    const all = replica === undefined ? [] : votersOf(replica.config);
+    const voters = all.filter((voter) => nodeOfMember(voter) === node);
+    this.#laterNodes.set(node, { foundAt, evidence, cell: replica?.cell, voters });
   }
 
   #leave(fork: Fork, witness: NodeId): void {
@@ -234,7 +295,7 @@ export class ForkWatch {
     if (host.busy) return;
     if (host.previous !== undefined) return this.#dropPartialLog();
     this.#send(witness, 'leaving');
-    this.#report.foundHere(fork, witness);
+    this.#report.foundHere(fork, witness, host.replica!.state);
     host.leaveFork(true, { witness, succession: { fork } });
   }
 

@@ -3,29 +3,33 @@ import type { Fork } from '../../core/cell/merge/fork.ts';
 import { isAwaited } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import { parseRunId, runIdOf } from '../../core/cell/spec/run-id.ts';
 import { findRun } from '../../core/cell/state/accessors.ts';
-import { originsOf, TRIGGER_ORIGIN_MIN } from '../../core/cell/state/lineage/lineage.ts';
+import { fenceAt, originsOf, TRIGGER_ORIGIN_MIN } from '../../core/cell/state/lineage/lineage.ts';
 import { answeredRun } from '../../core/cell/state/requests/requests.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
-import type { NodeId, RunId } from '../../core/lib/ids.ts';
+import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { formatList } from '../../core/text/list.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
-import { OLDER_STATE_SHOWN_MS } from '../limits.ts';
+import { CONDITION_TEXT_LENGTH_MAX, OLDER_STATE_SHOWN_MS } from '../limits.ts';
+import { BranchEffects } from './repeated-effects.ts';
 
-/** A condition names this many changed IDs. The log has them all. */
-const NEW_IDS_SHOWN_MAX = 3;
+/** A condition names at most this many changed IDs, and as many effects. The log has them all. */
+const ITEMS_SHOWN_MAX = 3;
 
 /** The fork that this node has left. */
 interface LeftFork {
   readonly fork: Fork;
   readonly witness: NodeId;
+  /** The lowest fence that the branch can have granted after the fork. */
+  readonly fence: Fence;
   /** Undefined until the successor has replayed the whole log. */
   had?: BranchRuns;
 }
 
 interface BranchRuns {
   readonly requestKeys: ReadonlySet<string>;
+  readonly effects: BranchEffects;
   /** The runs that the branch has accepted since the fork, with the IDs that they were given. */
   readonly accepted: readonly { readonly requestKey: string; readonly runId: RunId }[];
 }
@@ -40,8 +44,8 @@ export class RestoreReport {
   }
 
   /** Reports that this node has the later branch, which it is about to leave. */
-  foundHere(fork: Fork, witness: NodeId): void {
-    this.#left = { fork, witness };
+  foundHere(fork: Fork, witness: NodeId, state: CellState): void {
+    this.#left = { fork, witness, fence: fenceAt(state, fork.common + 1, 0) };
     const name = this.#context.nameOf(witness);
     this.#show(`${this.#cause(fork)}; a merge with ${name} keeps the runs of both`);
   }
@@ -56,12 +60,13 @@ export class RestoreReport {
         home !== undefined && home.number > common && home.number < TRIGGER_ORIGIN_MIN;
       return isLater ? { requestKey, runId: runIdOf(cell, home.number) } : [];
     });
-    this.#left.had = { accepted, requestKeys: new Set(state.requests.keys()) };
+    const effects = new BranchEffects(this.#context.self, state, this.#left.fence);
+    this.#left.had = { accepted, effects, requestKeys: new Set(state.requests.keys()) };
   }
 
   foundOnPeer(fork: Pick<Fork, 'later' | 'restored'>): void {
     const text = `${this.#cause(fork)}; this node keeps its newer state, and a merge keeps the runs of both`;
-    this.#context.note('error', 'older-state', text, { node: fork.restored || fork.later });
+    this.#context.note('error', 'older-state', text, { restored: fork.restored || fork.later });
   }
 
   /** Reports a leader that lacks committed entries, and that cannot report this itself. */
@@ -99,7 +104,7 @@ export class RestoreReport {
     this.#merged(left.fork, left.had, replica.state);
   }
 
-  #merged(fork: Fork, { requestKeys, accepted }: BranchRuns, state: CellState): void {
+  #merged(fork: Fork, { requestKeys, accepted, effects }: BranchRuns, state: CellState): void {
     const regained = [...state.runs.values()].filter((run) => !requestKeys.has(run.requestKey));
     const newIds = accepted.flatMap(({ requestKey, runId }) => {
       const run = answeredRun(state, requestKey);
@@ -115,8 +120,12 @@ export class RestoreReport {
         ? []
         : [`${formatCount(accepted.length, 'run')} that it had accepted since`]),
     ]);
+    const repeatedEffects = effects.repeatedIn(state);
+    const repeats = repeatedEffects.map(({ run, module }) => `${module} of run ${run}`);
     const report = (max: number): string => {
-      const text = `${this.#cause(fork)}; the merge kept ${kept}`;
+      const warning =
+        repeats.length === 0 ? '' : `; effects ran on both sides: ${formatList(repeats, { max })}`;
+      const text = `${this.#cause(fork)}${warning}; the merge kept ${kept}`;
       if (newIds.length === 0) return text;
       const changes = formatList(
         newIds.map((one) => one.text),
@@ -126,8 +135,11 @@ export class RestoreReport {
     };
     this.#context.note('warn', 'older-state-merged', report(Infinity), {
       newIds: Object.fromEntries(newIds.map(({ before, after }) => [before, after])),
+      repeatedEffects,
     });
-    this.#show(report(NEW_IDS_SHOWN_MAX));
+    let max = ITEMS_SHOWN_MAX;
+    while (max > 1 && report(max).length > CONDITION_TEXT_LENGTH_MAX) max -= 1;
+    this.#show(report(max));
   }
 
   #cause({ restored, later }: Pick<Fork, 'later' | 'restored'>): string {

@@ -193,7 +193,7 @@ function conditions(): Problem[] {
 function conditionActions(code: string, nodeId: string, name: string): Problem['actions'] {
   if (code === 'bootstrap-failed' || code === 'nodejs-bug')
     return <InlineCodeText text="Run `skein doctor` on its host" />;
-  if (code === 'older-state') return <span class="muted small">Nothing to do</span>;
+  if (code === 'older-state') return <span class="muted small">Nothing to repair</span>;
   return <Drain nodeId={nodeId} name={name} />;
 }
 
