@@ -272,7 +272,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'foreign-image-accepted', invariants: ['L2'], drill: 'pinsApart', seed: '1' },
   { mutant: 'queue-kept-in-pause', invariants: ['S124'], drill: 'claimsAhead', seed: '1' },
   { mutant: 'queue-ignores-priority', invariants: ['S124'], drill: 'claimsAhead', seed: '1' },
-  { mutant: 'queue-not-taken-over', invariants: ['S124'], drill: 'claimsAhead', seed: '1' },
+  { mutant: 'queue-not-taken-over', invariants: ['S124'], drill: 'claimsAhead', seed: '5' },
   { mutant: 'queued-loss-counted', invariants: ['S122'], drill: 'claimsAhead', seed: '1' },
   { mutant: 'long-module-queued', invariants: ['S121'], drill: 'claimsAhead', seed: '1' },
   { mutant: 'returned-claim-started', invariants: ['S123'], drill: 'claimsAhead', seed: '1' },

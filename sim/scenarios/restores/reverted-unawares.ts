@@ -16,13 +16,14 @@ export const revertedUnawares: Scenario = {
         return stage.leader;
       },
       forgotten(future, node) {
-        runSeveral(future, node, 'forgotten', 5);
+        // These are more than fit into the time until the silence is noticed.
+        runSeveral(future, node, 'forgotten', 15);
         future.run(1500);
       },
       othersStop: 'power',
     });
-    runSeveral(scene, first, 'since', 10);
-    const report = demandBothHistories(scene, first, { common: 2, forgotten: 5, since: 10 });
-    scene.demand('S221', report.includes('10 runs that it had accepted since'), report);
+    runSeveral(scene, first, 'since', 25);
+    const report = demandBothHistories(scene, first, { common: 2, forgotten: 15, since: 25 });
+    scene.demand('S221', report.includes('25 runs that it had accepted since'), report);
   },
 };

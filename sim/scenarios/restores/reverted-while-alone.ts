@@ -14,6 +14,7 @@ export const revertedWhileAlone: Scenario = {
       before(stage) {
         const [leader, standby] = pairOf(stage);
         runSeveral(stage, leader, 'common', 2);
+        stage.run(1500);
         stage.until('the standby has left', stage.leave(standby), 30_000, 1);
         stage.run(5000);
         return leader;
