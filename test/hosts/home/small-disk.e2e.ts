@@ -155,6 +155,10 @@ test(
       text,
       /must fit on the nodes until check has read them: this run has filled the 20 MiB/,
     );
+    assert.match(
+      text,
+      /warning: the results of all items may take 120 MiB, but the nodes have 20 MiB/,
+    );
     assert.equal(text.match(/encode \(\d+\) succeeded/g)?.length, calls().length);
   },
 );

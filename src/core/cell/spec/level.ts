@@ -162,7 +162,7 @@
  * 10: Version 0.7.0.
  *    - The `shareResults` of an `invocation` have `markers`.
  *    - The command `outOfSpace`, and `filledBy` in the `shortage` of a keepalive.
- *    - The warning `filesDoubtful` in a result's remark.
+ *    - The warnings `filesDoubtful` and `resultsMayNotFit` in a result's remark.
  */
 export const LEVEL = 10;
 

@@ -188,6 +188,10 @@ export const notes = {
       'the command found {file}, which an unfinished command may have left, so check that it is complete',
   },
   filesDoubtful: { stored: 'the files that it wrote may be incomplete, because {why}' },
+  resultsMayNotFit: {
+    stored:
+      'the results of all items may take {expected}, but the nodes have {capacity} for files; the run fails if they fill up',
+  },
 } as const;
 
 /** The reasons why a run failed or was cancelled. */

@@ -188,6 +188,7 @@ const warnings: readonly SentenceCode[] = [
   'resultRenamed',
   'resultDoubtful',
   'filesDoubtful',
+  'resultsMayNotFit',
   'leftUnpublished',
 ];
 
