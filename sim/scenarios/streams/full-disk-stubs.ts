@@ -44,7 +44,7 @@ export const fullDiskStubs: Scenario = {
     // Something else takes the space, so that no forecast can prevent the fault.
     const fill = (isApart: boolean) => (): readonly [number, () => void] => {
       for (const { blobs } of scene.cluster.nodes) blobs.bytesMax = blobs.bytes + RESULT_BYTES / 2;
-      if (isApart) scene.isolate(pairOf(scene)[0]!);
+      if (isApart) scene.isolate(pairOf(scene)[0]);
       return [
         isApart ? 25_000 : 5000,
         () => {

@@ -32,7 +32,7 @@ export const outOfSpace: Scenario = {
     const key = scene.submitRun({ name: 'hoard', params: {}, env: {}, bundles: {}, modules });
     const runs = () => scene.cluster.nodes.map((node) => scene.runOf(key, node));
     scene.run(3000);
-    scene.isolate(pairOf(scene)[0]!);
+    scene.isolate(pairOf(scene)[0]);
     scene.run(60_000);
     const hasEnded = runs().some((run) => run === undefined || isRunFinal(run.phase));
     scene.demand('S201', !hasEnded, 'the run failed although the other node may have had space');

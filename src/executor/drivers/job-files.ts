@@ -15,7 +15,7 @@ import {
   summaryPath,
   type ExecutionDirectory,
 } from '../workdir/working-directory.ts';
-import { FullDiskCheck } from '../workdir/full-disk-check.ts';
+import { FullDiskCheck } from './full-disk-check.ts';
 import { isResumable } from '../shared/node-condition.ts';
 import { handOverExecution } from '../workdir/isolation/hand-over.ts';
 import { isIsolated } from '../workdir/isolation/module-user.ts';

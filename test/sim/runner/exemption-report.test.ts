@@ -42,7 +42,7 @@ test('a seed prints the exemptions that it used, and the totals include zeros', 
   totals.add(seed.result(1));
   assert.match(
     formatTotals(totals),
-    /\nexemptions\n {2}S20 {3}confirmed-off 0, suspend 2, clock-drift 0\n {2}all 0: any, S5, .*S19, S24, /,
+    /\nexemptions\n {2}S20 {3}restored-alone 0, confirmed-off 0, suspend 2, clock-drift 0\n {2}all 0: any, S5, .*S19, S24, /,
   );
 });
 

@@ -14,9 +14,9 @@ import type { HookTools } from '../hooks/hook.ts';
 import { itemFilesOf } from '../hooks/program.ts';
 import type { JobHead, StagedFile } from '../shared/messages.ts';
 import { messageOfError } from '../shared/node-condition.ts';
-import { directorySize } from './directory-size.ts';
-import { placeOf } from './place-files.ts';
-import type { ExecutionDirectory } from './working-directory.ts';
+import { directorySize } from '../workdir/directory-size.ts';
+import { placeOf } from '../workdir/place-files.ts';
+import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 
 /** Larger items are directories, which commands do not replace in one step. */
 const REPLACED_FILES_MAX = 8;
