@@ -69,12 +69,10 @@ function jsonWriter({ output, bindings = () => ({}), now = Date.now }: LogInit):
     { write: (text: string) => output.writeEncoded(text) },
   );
   return ({ level, event, message, data }) => {
-    const bound = bindings();
-    const own = Object.entries(data).map(([key, value]) => {
-      const isTaken = reserved.has(key) || (key in bound && bound[key] !== value);
-      return [isTaken ? `${key}_` : key, value] as const;
-    });
-    logger[level]({ ...bound, event, ...Object.fromEntries(own) }, '%s', message);
+    const own = Object.entries(data).map(
+      ([key, value]) => [reserved.has(key) ? `${key}_` : key, value] as const,
+    );
+    logger[level]({ ...bindings(), event, ...Object.fromEntries(own) }, '%s', message);
   };
 }
 

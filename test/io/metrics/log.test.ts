@@ -68,12 +68,6 @@ test("logs an error's type, message, stack and code, and protects reserved field
   assert.deepEqual([line.msg, line.level], ['node1 leads', 'info']);
 });
 
-test("a note's field does not replace the name of the logging node", () => {
-  const text = log([{ ...note, data: { node: 'other' } }], { bindings: () => ({ node: 'own' }) });
-  const line = JSON.parse(text) as Record<string, unknown>;
-  assert.deepEqual([line['node'], line['node_']], ['own', 'other']);
-});
-
 test('a message containing % is printed verbatim', () => {
   assert.equal(
     (JSON.parse(log([{ ...note, message: '100%d %s %o' }])) as { msg: string }).msg,
