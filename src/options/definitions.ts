@@ -712,6 +712,7 @@ export const otherVariables: readonly string[] = [
   'SKEIN_SYSTEM_FILES',
   'SKEIN_BLOB_STREAM',
   'SKEIN_PROGRAM_DIR',
+  'SKEIN_CLONE_EXIT_CODE',
   'SKEIN_RUN_ID',
   'SKEIN_MODULE',
   'SKEIN_ATTEMPT',

@@ -149,6 +149,9 @@ export function refusedSpaceText(size: string): string {
   return `not enough space for ${size}`;
 }
 
+/** Begins the message for an item that needs more than a node has, even without other items. */
+export const OVERSIZED_ITEM = refusedSpaceText('this item');
+
 /**
  * Tells from the message of NODE_EXHAUSTED whether a node lacked disk space, and where. The errors
  * of executions cross two processes with only a code and a message.

@@ -98,8 +98,11 @@ export interface Shares {
   readonly marks?: ResultMarks;
   /** Returns the share's directory with symlinks resolved, or undefined while it is unavailable. */
   root(name: string): string | undefined;
-  /** Measures a share. `done` receives undefined if it is unavailable. It is absent like `marks`. */
-  space?(name: string, done: (space: DiskSpace | undefined) => void): void;
+  /**
+   * Measures a share. `done` receives undefined if it is unavailable. It is absent like `marks`.
+   * @param written A file that a command has written. A test write beside it also finds a quota.
+   */
+  space?(name: string, done: (space: DiskSpace | undefined) => void, written?: string): void;
   /**
    * Stamps files as they are now. Never calls back synchronously.
    * @param done Receives a result for each request, or an error if a share is gone or hangs.

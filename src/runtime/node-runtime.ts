@@ -226,7 +226,7 @@ export class NodeRuntime {
       housekeeper: this.housekeeper,
       changed: () => this.worker.offer(),
       freed: () => this.worker.spaceFreed(),
-      stuckBytes: (runId) => this.#admission.stuckBytes(runId),
+      stuckItem: (runId) => this.#admission.stuckItem(runId),
       dropped: () => this.#admission.recheck(),
     });
     this.housekeeper.onExcess = () => this.#shortage.resultsLackSpace();

@@ -23,7 +23,7 @@ import { Joiner } from '../join/joiner.ts';
 import { configFlag } from '../join/node-switch.ts';
 import { startBlock, startData } from '../output/banner.ts';
 import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
-import { collect, wholeNumber } from '../options.ts';
+import { collect } from '../options.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { OptionRow } from '../flags.ts';
 import { unusedWarningSignals, type WarningSignal } from '../../process/warning-signals.ts';
@@ -57,20 +57,16 @@ export const upCommand = defineCommand({
       help: "Exit if this host's first default data directory is in use, instead of taking the next",
       group: 'Storage options',
     },
-    '--clone-exit-code <code>': {
-      help: 'Exit with this code after NODE_CLONED, so that a service manager can leave the node stopped',
-      parse: wholeNumber(0, 255),
-      group: 'Storage options',
-    },
   },
   async run(session) {
-    const { firstNode, cloneExitCode } = session.flags;
     try {
-      return await up(session, flagValues(session.flags), firstNode === true);
+      return await up(session, flagValues(session.flags), session.flags.firstNode === true);
     } catch (error) {
-      if (cloneExitCode === undefined || !isSkeinError(error, 'NODE_CLONED')) throw error;
+      // A service sets this. It is no option, because an older version must run the same service.
+      const code = session.io.env['SKEIN_CLONE_EXIT_CODE'] ?? '';
+      if (!/^\d{1,2}$/.test(code) || !isSkeinError(error, 'NODE_CLONED')) throw error;
       printError(session.io, error, 'up');
-      return cloneExitCode as ExitCode;
+      return Number(code) as ExitCode;
     }
   },
 });

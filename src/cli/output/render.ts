@@ -70,7 +70,8 @@ export function hedgeLine(
 /** Omits a lone warning and a list of leftovers, which are reported at the end of the run. */
 function progressNote(note: string): string {
   const warning = warningIn(note);
-  if (warning === undefined) return note;
+  // A forecast is of no use at the end.
+  if (warning === undefined || beginsAs(warning, 'resultsMayNotFit')) return note;
   if (beginsAs(note, 'warning')) return '';
   return beginsAs(warning, 'filesRemain') ? valuesIn(note, 'withWarning')!['note']! : note;
 }

@@ -36,7 +36,8 @@ export class FullDiskCheck {
 
   /** Call this before anything is written for the execution. */
   begin(): void {
-    if (this.#head.outputs.length === 0 && this.#head.caches === undefined) return;
+    const { outputs, caches, checkpoint } = this.#head;
+    if (outputs.length === 0 && (caches ?? checkpoint) === undefined) return;
     this.#since = performance.now();
     this.#stopWatching ??= this.#tools.diskPressure?.watch();
   }

@@ -22,8 +22,13 @@ import type { HookFactory, StopKind } from './hook.ts';
 import { copyPinned, listPinned } from '../workdir/isolation/pinned-files.ts';
 import { isForeign, isIsolated } from '../workdir/isolation/module-user.ts';
 
-export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, onCheckpoint }) => {
+export const checkpointHook: HookFactory = (
+  { checkpoint: head },
+  id,
+  { folder, onCheckpoint, diskPressure },
+) => {
   if (head === undefined) return undefined;
+  const createdAt = performance.now();
   let checkpoints: Checkpoints | undefined;
   return {
     async beforeStart({ work }, over) {
@@ -32,6 +37,7 @@ export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, 
         work,
         copyFolder: (n) => path.join(folder, `k${id}-${n}`),
         taken: (taken) => onCheckpoint(id, taken),
+        fullDisk: () => diskPressure?.fullSince(createdAt) ?? '',
       });
       await checkpoints.start(over);
       return { [CHECKPOINT_VARIABLE]: checkpoints.folder };
@@ -57,6 +63,8 @@ interface CheckpointsInit {
    * checkpoints and repeated errors are not reported.
    */
   readonly taken: (taken: CheckpointTaken) => void;
+  /** Describes the measurement if the disk has been full since the execution began, or returns ''. */
+  readonly fullDisk?: () => string;
 }
 
 interface Found {
@@ -187,6 +195,9 @@ export class Checkpoints {
     const found = await this.#list();
     const state = stateOf(found);
     if (state === this.#seen || !found.some(({ isFile }) => isFile)) return 'same';
+    // A file that was cut off then can stay in the directory, so no later state is trusted either.
+    const fullDisk = this.#init.fullDisk?.() ?? '';
+    if (fullDisk !== '') throw new Error(`it may be incomplete, because ${fullDisk}`);
     const target = copyFolder((this.#count += 1));
     const places = new Map(
       found.flatMap(({ path: where, isFile }, at) =>

@@ -3,8 +3,7 @@
  * sampled while any module runs, because the files that filled it may be gone by the time an
  * affected module exits.
  */
-import { randomBytes } from 'node:crypto';
-import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -18,7 +17,8 @@ import {
   wasDiskFull,
   type DiskSpace,
 } from '../../ports/disk.ts';
-import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
+import { diskSpaceFromStatfs, testWrite } from '../../io/disk/disk-space.ts';
+import { PROGRESS_READ_MS } from '../shared/limits.ts';
 
 /** How many samples of the working disk show how far its free space moves. */
 const SAMPLES_MAX = 64;
@@ -28,29 +28,18 @@ const SAMPLE_AGE_MS_MAX = 60_000;
 const TIGHT_BYTES = 4 * 1024 ** 3;
 /** The time between two samples of such a disk, while a module with outputs runs. */
 const TIGHT_SAMPLE_MS = 20;
-/** Test writes take at most one part in this many of the supervisor's time. */
+/** Test writes take about one part in this many of the supervisor's time, or of a module's. */
 const TEST_WRITE_REST_FACTOR = 100;
 
 /** The ways to measure a disk. Both throw system errors. */
 export interface DiskGauge {
   space(folder: string): DiskSpace;
-  /** Writes and deletes a file. Only this finds a quota, which `statfs` may not show. */
   testWrite(folder: string): void;
 }
 
-/** It is random, because a file system may store zeros without using any space. */
-let testContent: Uint8Array | undefined;
-
 const realGauge: DiskGauge = {
   space: (folder) => diskSpaceFromStatfs(statfsSync(folder)),
-  testWrite(folder) {
-    const file = join(folder, 'test-write');
-    try {
-      writeFileSync(file, (testContent ??= randomBytes(FULL_DISK_BYTES)), { flag: 'wx' });
-    } finally {
-      rmSync(file, { force: true });
-    }
-  },
+  testWrite: (folder) => testWrite(join(folder, 'test-write')),
 };
 
 export class DiskPressure {
@@ -59,7 +48,9 @@ export class DiskPressure {
   readonly #folder: string;
   #short = { at: -Infinity, text: '' };
   #full = { at: -Infinity, text: '' };
-  #nextTestWriteAt = -Infinity;
+  #testWrittenAt = -Infinity;
+  /** The shortest time that a test write has taken. */
+  #testWriteMs = Infinity;
   /** The number of running modules whose files depend on the result. */
   #watchers = 0;
   #tightTimer: NodeJS.Timeout | undefined;
@@ -115,7 +106,7 @@ export class DiskPressure {
    */
   fullSince(since: number, freedBytes = 0): string {
     const room = this.#measure(freedBytes);
-    if (room !== undefined) this.#lookCloser(room);
+    if (room !== undefined) this.#lookCloser(room, since);
     return this.#full.at >= since ? this.#full.text : '';
   }
 
@@ -141,10 +132,11 @@ export class DiskPressure {
     return room;
   }
 
-  #lookCloser(room: DiskSpace): void {
+  /** @param since When the module that has asked began. One that has run long gets a test of its own. */
+  #lookCloser(room: DiskSpace, since = Infinity): void {
     this.#setTight(this.#watchers > 0 && room.free < TIGHT_BYTES);
     // On a nearly full disk, the test itself could take the space that a module needs.
-    if (room.free > 4 * FULL_DISK_BYTES) this.#testWrite();
+    if (room.free > 4 * FULL_DISK_BYTES) this.#testWrite(since);
   }
 
   #setTight(isTight: boolean): void {
@@ -156,13 +148,14 @@ export class DiskPressure {
     this.#tightTimer = undefined;
   }
 
-  #testWrite(): void {
+  #testWrite(since = Infinity): void {
     const startedAt = performance.now();
-    if (startedAt < this.#nextTestWriteAt) return;
+    const restMs = Math.min(TEST_WRITE_REST_FACTOR * this.#testWriteMs, PROGRESS_READ_MS / 2);
+    if (startedAt - Math.min(since, this.#testWrittenAt) < restMs) return;
     try {
       this.#gauge.testWrite(this.#folder);
-      const restMs = TEST_WRITE_REST_FACTOR * (performance.now() - startedAt);
-      this.#nextTestWriteAt = startedAt + Math.min(restMs, 1000);
+      this.#testWriteMs = Math.min(this.#testWriteMs, performance.now() - startedAt);
+      this.#testWrittenAt = startedAt;
     } catch (error) {
       const name = systemErrorName(error);
       if (name === 'EDQUOT') this.noteFull(exceededQuotaText(this.#folder));

@@ -67,7 +67,8 @@ export class UploadSessions {
     if (size > BLOB_BYTES_MAX) throw tooLarge();
     const bytes = size - received;
     if (bytes <= 0) return;
-    if (this.#interrupted().length > 0 && !(await this.#isFree(bytes)))
+    const heldBytes = this.#removeInterrupted(true).bytes;
+    if (heldBytes > 0 && !(await this.#isFree(bytes)) && (await this.#isFree(bytes - heldBytes)))
       await Promise.all(this.#interrupted().map((entry) => this.#forget(...entry)));
     await this.#store.makeRoom(bytes, received);
   }

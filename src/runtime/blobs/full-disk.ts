@@ -14,9 +14,8 @@ export function distrustingFiles(outcome: Outcome, why: string, isEffectful: boo
   if (why === '' || !outcome.ok || !hasFiles) return outcome;
   const message = `${why}: ${DOUBTFUL_FILES}`;
   // A success has this value only if it has changed its item on a share.
-  if (!isEffectful && !(ITEM_STAMP in outcome.values))
-    return requeued({ ...outcome, tail: outcome.tail || `${message}\n` }, message);
-  return withDoubtfulFiles(outcome, why);
+  if (isEffectful || ITEM_STAMP in outcome.values) return withDoubtfulFiles(outcome, why);
+  return requeued({ ...outcome, tail: outcome.tail || `${message}\n` }, message);
 }
 
 /** Warns that the files of a success may be incomplete. The warning comes first, because a long note is cut off. */

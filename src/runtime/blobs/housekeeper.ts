@@ -18,6 +18,7 @@ import {
   DISK_RESERVE_BYTES_MAX,
   DISK_RESERVE_SHARE,
   DISK_SPACE_TTL_MS,
+  EXCESS_FACTOR_MAX,
   EXPIRY_RECHECK_MS,
   PART_KEPT_MS,
   SLACK_BYTES_MAX,
@@ -116,6 +117,10 @@ export class Housekeeper {
    * It leaves space for the lists and logs that their delivery needs. It is 0 otherwise.
    */
   #excessLimit = 0;
+  /** When a result last raised that limit, in monotonic ms. It arrives in the store a moment later. */
+  #excessAt = -Infinity;
+  /** The number of files that are on the disk and wait for an eviction, which may fail. */
+  #filesWaiting = 0;
   readonly #recentCapacity = new RecentMaximum(CAPACITY_REMEMBERED_MS);
   /** The earliest wall time at which a blob can expire, in milliseconds. */
   #expiryAt = 0;
@@ -210,18 +215,23 @@ export class Housekeeper {
     yield* this.#lookAtRoom();
     if (this.#missing(bytes, written) > 0 && this.reserved.bytes > 0) yield* this.#lookAtWork();
     if (this.#missing(bytes, written) <= 0) return undefined;
-    return yield* this.#alone(() => this.#freeRoom(bytes, written));
+    if (bytes === 0) this.#filesWaiting++;
+    const error = yield* this.#alone(() => this.#freeRoom(bytes, written));
+    if (bytes === 0) this.#filesWaiting--;
+    return error;
   }
 
   /**
    * Lets a result into the store that `makeRoom` has refused. It is already on the disk, and deleting
-   * it would throw finished work away. No further item starts until it fits (`freeForWork`).
+   * it would throw finished work away. No further item starts until it fits (`excessRefusal`).
    * @param resultBytes The size of the whole result. One that could never fit stays refused.
    */
   keepResult(bytes: number, resultBytes: number): boolean {
-    if (resultBytes > this.quotaBytes) return false;
     const storedBytes = this.#init.blobs.bytes + bytes;
+    if (resultBytes > this.quotaBytes || storedBytes > EXCESS_FACTOR_MAX * this.quotaBytes)
+      return false;
     this.#excessLimit = Math.max(this.#excessLimit, storedBytes + this.#slack);
+    this.#excessAt = this.#init.context.now();
     this.#refused = undefined;
     this.onExcess?.();
     return true;
@@ -240,22 +250,31 @@ export class Housekeeper {
 
   /** Whether this much more is so little that it needs no measurement. */
   isAmple(bytes: number): boolean {
-    if (this.#room === undefined || this.#excessLimit > 0) return false;
+    if (this.#room === undefined || this.#excessLimit > 0 || this.#filesWaiting > 0) return false;
     return bytes + this.reserved.bytes <= AMPLE_SHARE * Math.max(0, this.#freeBytes);
   }
 
-  /**
-   * Measures `workBytes`, and evicts if that makes it reach what is wanted.
-   * @returns Why the node takes no item whatever its size, or ''.
-   */
-  *freeForWork(wanted: () => number, mayEvict = true): Flow<string> {
+  /** The free space at the last measurement, including the part that blobs never use. */
+  get diskFreeBytes(): number {
+    return this.#room!.diskFreeBytes;
+  }
+
+  /** Measures `workBytes`, and evicts if that makes it reach what is wanted. */
+  *freeForWork(wanted: () => number, mayEvict = true): Flow {
     const missing = (): number =>
       Math.max(wanted() - this.workBytes, this.#excessLimit > 0 ? this.#excessBytes : 0);
-    yield* this.#lookAtRoom();
+    yield* this.#filesWaiting > 0 ? this.#alone(() => this.#lookAtRoom()) : this.#lookAtRoom();
     if (missing() > 0) yield* this.#lookAtWork();
     if (missing() > 0 && mayEvict) yield* this.#alone(() => this.#evict(missing()));
-    if (this.#excessBytes <= 0) this.#excessLimit = 0;
-    return this.#excessLimit === 0 ? '' : this.#noRoom('another result', undefined).message;
+    const isStored = this.#init.context.now() - this.#excessAt > DISK_SPACE_TTL_MS;
+    if (isStored && this.#excessBytes <= 0) this.#excessLimit = 0;
+  }
+
+  /** Returns why a result of this size must not be made while earlier ones do not fit, or ''. */
+  excessRefusal(resultBytes: number): string {
+    if (this.#excessLimit === 0 || resultBytes === 0 || this.#missing(resultBytes, 0) <= 0)
+      return '';
+    return this.#noRoom('another result', undefined).message;
   }
 
   *#evict(bytes: number): Flow {
@@ -287,13 +306,12 @@ export class Housekeeper {
   *capacity(wanted: number): Flow<BlobCapacity> {
     yield* this.#lookAtRoom();
     const { quotaBytes } = this.#room!;
-    if (this.#missing(wanted, 0) <= 0)
-      return { bytes: Math.max(0, -this.#excessBytes), quotaBytes };
+    if (this.#missing(wanted, 0) <= 0) return { bytes: -this.#missing(0, 0), quotaBytes };
     const report = yield* this.#alone(() =>
       this.#sweep({ dryRun: true, bytes: Infinity, isPartial: true }),
     );
     const evictable = report instanceof Error ? 0 : report.bytes;
-    return { bytes: Math.max(0, evictable - this.#excessBytes), quotaBytes };
+    return { bytes: Math.max(0, -this.#missing(0, 0), evictable - this.#excessBytes), quotaBytes };
   }
 
   /**
@@ -369,11 +387,14 @@ export class Housekeeper {
       cause === undefined
         ? 'the remaining blobs are pinned, recently used or needed by unfinished or kept runs, or hold the values and logs of retained runs. Free disk space, raise --blob-quota, release kept runs, or delete large runs with `skein runs rm`'
         : cause.message;
+    const { bytes: reservedBytes } = this.reserved;
+    const reserved =
+      reservedBytes > 0 ? `, of which running items need ${sizeText(reservedBytes)}` : '';
     const level = this.#init.cellLevel?.() ?? 0;
     const advice = level === 0 || supports(level, 'streams') ? '' : `. ${UPGRADE_TO_STREAM}`;
     return new SkeinError(
       'BLOB_DISK_FULL',
-      `${refusedSpaceText(what)}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}${advice}`,
+      `${refusedSpaceText(what)}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available${reserved}. No more could be evicted: ${why}${advice}`,
       {},
       { cause },
     );
@@ -386,9 +407,14 @@ export class Housekeeper {
     // A file that is already on the disk takes nothing from the running items, and a list little.
     const isSmall = bytes + written <= Math.min(UNRESERVED_BYTES_MAX, this.#slack);
     const reserved = bytes === 0 || isSmall ? 0 : this.reserved.bytes;
+    // Results may have used the disk's reserve. Half of it then serves small files.
+    const lent =
+      isSmall && this.#excessLimit > 0
+        ? (this.#room!.diskFreeBytes - this.#room!.freeBytes) / 2
+        : 0;
     return Math.max(
       this.#init.blobs.bytes + size + written + bytes - quotaBytes,
-      bytes + left + reserved - this.#freeBytes,
+      bytes + left + reserved - this.#freeBytes - lent,
     );
   }
 

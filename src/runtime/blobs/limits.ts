@@ -220,6 +220,8 @@ export const PART_KEPT_MS = 24 * 60 * 60_000;
 export const DISK_RESERVE_SHARE = 0.05;
 /** The upper bound of the disk space that DISK_RESERVE_SHARE reserves. */
 export const DISK_RESERVE_BYTES_MAX = 10 * 1024 * 1024 * 1024;
+/** Even finished results do not make the store grow beyond this multiple of its quota. */
+export const EXCESS_FACTOR_MAX = 2;
 /** Items that together need less than this share of the free space start without a measurement. */
 export const AMPLE_SHARE = 0.01;
 /** Blobs up to this size may use the space that is reserved for running items. */

@@ -8,7 +8,7 @@ const MEASURE_REST_FACTOR = 5;
 
 export interface Reservation {
   /** What the execution is expected to write in all, including the copies of its inputs. */
-  bytes: number;
+  readonly bytes: number;
   /** The most that it is known to have written. */
   writtenBytes: number;
 }

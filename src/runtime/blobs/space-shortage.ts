@@ -23,8 +23,10 @@ export interface SpaceShortageInit {
   readonly changed: () => void;
   /** Called when space has been freed, so that the node can take work again. */
   readonly freed: () => void;
-  /** See `SpaceAdmission.stuckBytes`. */
-  readonly stuckBytes?: (runId: string) => number | undefined;
+  /** Returns the sizes of the average item of a run, if its last item has found no space here. */
+  readonly stuckItem?: (
+    runId: string,
+  ) => { readonly copiedBytes: number; readonly resultBytes: number } | undefined;
   /** Called whenever delivered files have been dropped. */
   readonly dropped?: () => void;
 }
@@ -71,10 +73,12 @@ export class SpaceShortage {
 
   /** Whether a run's items find no space here, and would find none if all other blobs were gone. */
   #isFilledBy(runId: string): boolean {
-    const { stuckBytes, housekeeper } = this.#init;
-    const itemBytes = stuckBytes?.(runId);
-    const ownBytes = this.#bytesByRun.get(runId) ?? 0;
-    return itemBytes !== undefined && ownBytes + itemBytes > housekeeper.recentCapacity;
+    const item = this.#init.stuckItem?.(runId);
+    if (item === undefined) return false;
+    const { recentCapacity, quotaBytes } = this.#init.housekeeper;
+    // The quota does not apply to working copies.
+    const copiedBytes = recentCapacity < quotaBytes ? item.copiedBytes : 0;
+    return (this.#bytesByRun.get(runId) ?? 0) + item.resultBytes + copiedBytes > recentCapacity;
   }
 
   /** Call this if a result did not fit, or the next one is not expected to. */

@@ -581,6 +581,7 @@ export class Executions {
       ...execution,
       ...(opened && { secrets: opened.secrets }),
       onFullDisk: witness.onFullDisk,
+      hasMetFullDisk: witness.hasMetFullDisk,
     };
     this.#init.hooks.inputs.start(given, filesOfClaim(item, spec), {
       mayBegin,

@@ -10,43 +10,60 @@ export interface ItemInputs {
   readonly guessedBytes: number;
 }
 
+/** The sizes of the average finished item, in bytes. */
+export interface MeanItem {
+  readonly copiedBytes: number;
+  readonly resultBytes: number;
+}
+
 export class ItemSizes {
-  /** The most that an item has written beside its working copies, whether or not it finished. */
-  #writtenBytes = 0;
-  /** The largest `ownBytes` of a finished item. */
+  /** The largest result, and the largest `ownBytes`, of a finished item. */
+  #resultBytes = 0;
   #ownBytes = 0;
-  #finished = 0;
-  /** The space that all finished items have needed. */
-  #totalBytes = 0;
+  /** The most that a finished item was seen to write beside its working copies. */
+  #scratchBytes = 0;
+  /** The same for an item that met a full disk. It may be a runaway, so each success halves this. */
+  #fillingBytes = 0;
+  readonly #totals = { items: 0, copiedBytes: 0, resultBytes: 0 };
 
-  /** Whether `needOf` rests on a finished item, rather than on a guess. */
+  /** Whether the forecasts rest on a finished item, rather than on a guess. */
   get isMeasured(): boolean {
-    return this.#finished > 0;
+    return this.#totals.items > 0;
   }
 
-  /** The space that the average item needs, or undefined if none has finished. */
-  get meanBytes(): number | undefined {
-    return this.isMeasured ? this.#totalBytes / this.#finished : undefined;
+  get mean(): MeanItem | undefined {
+    const { items, copiedBytes, resultBytes } = this.#totals;
+    if (items === 0) return undefined;
+    return { copiedBytes: copiedBytes / items, resultBytes: resultBytes / items };
   }
 
-  /** Returns what an item may write: its working copies, and the largest result so far. */
-  needOf({ copiedBytes, ownBytes, guessedBytes }: ItemInputs): number {
-    const written = this.#writtenBytes;
-    if (!this.isMeasured) return copiedBytes + Math.max(written, guessedBytes);
+  /** Returns the size to expect of an item's result, which is the largest so far. */
+  resultOf({ ownBytes, guessedBytes }: ItemInputs): number {
+    if (!this.isMeasured) return guessedBytes;
     // A larger input probably has a larger result, though not one that exceeds the first guess.
-    const scaled = Math.min(guessedBytes, (written * ownBytes) / Math.max(1, this.#ownBytes));
-    return copiedBytes + Math.ceil(Math.max(written, scaled));
+    const scaled = (this.#resultBytes * ownBytes) / Math.max(1, this.#ownBytes);
+    return Math.ceil(Math.max(this.#resultBytes, Math.min(guessedBytes, scaled)));
   }
 
-  /** Takes the space that an item has used, including its working copies. */
-  used({ copiedBytes }: ItemInputs, bytes: number): void {
-    this.#writtenBytes = Math.max(this.#writtenBytes, bytes - copiedBytes);
+  /** Returns all that an item may write, including its working copies. */
+  needOf(inputs: ItemInputs): number {
+    const written = Math.max(this.resultOf(inputs), this.#scratchBytes, this.#fillingBytes);
+    return inputs.copiedBytes + written;
   }
 
-  finished(inputs: ItemInputs, resultBytes: number): void {
-    this.used(inputs, inputs.copiedBytes + resultBytes);
-    this.#ownBytes = Math.max(this.#ownBytes, inputs.ownBytes);
-    this.#finished++;
-    this.#totalBytes += inputs.copiedBytes + resultBytes;
+  /** @param usedBytes The space that the item had taken, including its working copies. */
+  filledDisk({ copiedBytes }: ItemInputs, usedBytes: number): void {
+    this.#fillingBytes = Math.max(this.#fillingBytes, usedBytes - copiedBytes);
+  }
+
+  /** @param usedBytes The most space that the item was seen to take, including its working copies. */
+  finished({ copiedBytes, ownBytes }: ItemInputs, resultBytes: number, usedBytes = 0): void {
+    this.#resultBytes = Math.max(this.#resultBytes, resultBytes);
+    this.#ownBytes = Math.max(this.#ownBytes, ownBytes);
+    this.#scratchBytes = Math.max(this.#scratchBytes, usedBytes - copiedBytes);
+    this.#fillingBytes = Math.floor(this.#fillingBytes / 2);
+    this.#totals.items++;
+    this.#totals.copiedBytes += copiedBytes;
+    this.#totals.resultBytes += resultBytes;
   }
 }

@@ -7,6 +7,7 @@ import { replacedOriginalProblem } from '../../core/cell/spec/shares/replaced-or
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import { skippedLinksProblem } from '../../core/cell/spec/shares/skipped-links.ts';
 import type { FilesRef, ModuleError, ModuleSpec, Outcome } from '../../core/cell/spec/types.ts';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { totalSize } from '../../core/lib/total-size.ts';
 import type { Fence } from '../../core/lib/ids.ts';
@@ -26,6 +27,8 @@ export const SHARE_LOST = 'SHARE_LOST';
 
 /** A running module is stopped if its share is unavailable at two looks that are this far apart. */
 const LOOK_EVERY_MS = 30_000;
+/** The number of runs for which a full share is remembered. */
+const FULL_SHARES_MAX = 256;
 
 /** Whether the command ended by itself, so that a changed or missing file may be the cause. */
 export function isOwnFailure(code: string): boolean {
@@ -47,16 +50,18 @@ export interface ShareCheck {
 type Stamped = readonly Stamps[] | Error;
 
 export class ShareGuard {
+  readonly space: ShareSpace;
   readonly #context: NodeContext;
   /** Ends the last comparison of an execution early. */
   readonly #ending = new Map<Fence, (code: string) => void>();
   /** Counts the executions that may have read a changing file. Their processes may remember it. */
   #disturbed = 0;
-  readonly #space: ShareSpace;
+  /** By run and share, the free space that was left after an edit on the full share. */
+  readonly #freeAfterFull = new Map<string, number>();
 
   constructor(context: NodeContext) {
     this.#context = context;
-    this.#space = new ShareSpace(context);
+    this.space = new ShareSpace(context);
   }
 
   /** Returns the directories of the shares that have these files, by name. */
@@ -94,6 +99,9 @@ export class ShareGuard {
     const item = editableItemOf(execution, uses);
     const refusal = item && changedItemError(execution, item, stamps[uses.indexOf(item)]!);
     if (refusal !== undefined) return refusal;
+    const stillFull =
+      item && (yield* this.#stillFull(execution, item, totalSize(stamps[uses.indexOf(item)]!)));
+    if (stillFull !== undefined) return stillFull;
     const hasher = new Hasher().word(this.#disturbed);
     let differing = '';
     for (const [at, use] of uses.entries()) {
@@ -104,9 +112,23 @@ export class ShareGuard {
     return { uses, stamps, item, differing, version: hasher.hex() };
   }
 
+  /** One edit on a full share may have destroyed its item, and the next ones would do the same. */
+  *#stillFull(
+    { runId }: Execution,
+    { share: { name } }: ShareUse,
+    itemBytes: number,
+  ): Flow<ModuleError | undefined> {
+    const before = this.#freeAfterFull.get(`${runId} ${name}`);
+    if (before === undefined) return undefined;
+    yield* wait((done) => this.space.measure([name], done));
+    if ((this.space.freeBytes(name) ?? 0) >= before + itemBytes) return undefined;
+    const message = `it was not started, because share ${name} was full while an earlier item was edited; free space there first`;
+    return { code: 'MODULE_INPUT', message };
+  }
+
   /** Watches the shares of a starting execution. Pass its outcome to the returned function. */
   during(
-    { fence, spec }: Execution,
+    { fence, spec, runId }: Execution,
     check: ShareCheck,
     done: (outcome: Outcome) => void,
   ): (outcome: Outcome) => void {
@@ -124,17 +146,20 @@ export class ShareGuard {
     let timer = this.#context.after(LOOK_EVERY_MS, look);
     // A publisher checks its own writes.
     const names = spec.publishes === undefined ? check.uses.map(({ share }) => share.name) : [];
-    const fullShares = this.#space.watch(names);
+    const fullShares = this.space.watch(names);
     return (outcome) => {
       timer.cancel();
       const end = (error: ModuleError | undefined, own = outcome): void => {
         this.#ending.delete(fence);
         if (error !== undefined) this.#disturbed++;
         const full = fullShares(writesOf(spec, check, own));
+        for (const name of own.ok && ITEM_STAMP in own.values ? full : [])
+          this.#freeAfterFull.set(`${runId} ${name}`, this.space.freeBytes(name) ?? 0);
+        trimOldest(this.#freeAfterFull, FULL_SHARES_MAX);
         done(warningOfFullShares(judged(own, check, error, spec.effectful), full, check));
       };
       if (outcome.error !== null && !isOwnFailure(outcome.error.code)) return end(stop);
-      if (outcome.ok) this.#space.measure(names);
+      if (outcome.ok) this.space.measure(names);
       const abandon = this.#stamp(check.uses, (result) => {
         const { item, uses } = check;
         const error = changeSince(check, result);

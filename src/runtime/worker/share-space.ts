@@ -2,6 +2,7 @@
  * Watches the free space of the shares that an execution reads, because it may also write there. A
  * command that ignores a failed write leaves a truncated file, which Skein can only warn about.
  */
+import type { SharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { wasDiskFull, type DiskSpace } from '../../ports/disk.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
@@ -52,10 +53,28 @@ export class ShareSpace {
     };
   }
 
-  /** Measures these shares now. A share answers in order, so a later request follows the result. */
-  measure(names: readonly string[]): void {
-    for (const name of new Set(names))
-      this.#context.ports.shares?.space?.(name, (space) => this.#measured(name, space));
+  /** The free space of a share at its latest measurement. */
+  freeBytes(name: string): number | undefined {
+    return this.#latest.get(name)?.free;
+  }
+
+  /**
+   * Measures these shares now. A share answers in order, so a later request follows the result.
+   * @param written See `Shares.space`.
+   */
+  measure(names: readonly string[], done?: () => void, written?: SharePath): void {
+    const { shares } = this.#context.ports;
+    const left = new Set(shares?.space === undefined ? [] : names);
+    if (left.size === 0) done?.();
+    for (const name of left)
+      shares!.space!(
+        name,
+        (space) => {
+          this.#measured(name, space);
+          if (left.delete(name) && left.size === 0) done?.();
+        },
+        written?.name === name ? written.path : undefined,
+      );
   }
 
   #sample(name: string): void {

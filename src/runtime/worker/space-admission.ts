@@ -1,34 +1,43 @@
 /**
- * Decides whether this node has the disk space for a further item, and offers no more slots than it
- * has space for. See src/core/cell/streams/DESIGN.md.
+ * Decides whether this node has the disk space for a further item.
+ * See src/core/cell/streams/DESIGN.md.
  */
 import type { ModuleError, Outcome } from '../../core/cell/spec/types.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { Cid, Fence } from '../../core/lib/ids.ts';
 import { totalSize } from '../../core/lib/total-size.ts';
 import { sizeText } from '../../core/text/size.ts';
-import { refusedSpaceText, spaceShortageOf } from '../../ports/disk.ts';
+import { OVERSIZED_ITEM, spaceShortageOf } from '../../ports/disk.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { Housekeeper } from '../blobs/housekeeper.ts';
 import type { Reservation } from '../blobs/reserved-space.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
-import { ItemSizes, type ItemInputs } from './item-sizes.ts';
+import { ItemSizes, type ItemInputs, type MeanItem } from './item-sizes.ts';
+import { ItemSlots } from './item-slots.ts';
 
-/** The worker requeues an item with this code. It does not count against the item or the node. */
+/** The worker requeues an item with this code, and keeps offering its slots for other work. */
 export const SPACE_TAKEN = 'SPACE_TAKEN';
 
-/** The time between two checks for more space, while the node offers fewer slots than it has. */
-const RECHECK_MS = 500;
-/** Such a check evicts this rarely, because that asks the leader about every blob. */
-const RECHECK_EVICTION_MS = 10_000;
 /** The number of modules, and of items that have filled the disk, whose sizes are remembered. */
 const REMEMBERED_MAX = 256;
+/** A refused item would come back at once, so it first waits in its slot. The wait doubles each time. */
+const REFUSAL_FIRST_MS = 5000;
+const REFUSAL_MS_MAX = 120_000;
+/** Directories and logs take space too, so an item cannot have used quite all that was free. */
+const USED_UP_FACTOR = 1.01;
 
 export interface ItemRequest extends ItemInputs {
   /** The inputs that this node has yet to fetch. */
   readonly absent: readonly { readonly cid: Cid; readonly size: number }[];
+}
+
+export interface Refusal {
+  readonly error: ModuleError;
+  /** Whether it counts against the item, which then fails in the end. */
+  readonly counts: boolean;
 }
 
 export interface SpaceAdmissionInit {
@@ -41,96 +50,126 @@ export interface SpaceAdmissionInit {
   readonly isShort: () => void;
 }
 
-interface Admitted extends Reservation {
+/** An item that has started. What it may write follows the results of the others. */
+class Admitted implements Reservation {
   readonly request: ItemRequest;
-  /** Whether not even its working copies seemed to fit. A file system that clones needs no space for them. */
-  readonly lacksCopySpace: boolean;
+  writtenBytes = 0;
+  hasExited = false;
+  readonly #sizes: ItemSizes;
+  /** The space that the node had for it. */
+  readonly #bytesMax: number;
+
+  constructor(request: ItemRequest, sizes: ItemSizes, bytesMax: number) {
+    this.request = request;
+    this.#sizes = sizes;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** A guess from a film on a share could keep all other files off the node, so it reserves nothing. */
+  get bytes(): number {
+    const isBinding = this.#sizes.isMeasured || this.request.copiedBytes > 0;
+    return isBinding ? Math.min(this.#sizes.needOf(this.request), this.#bytesMax) : 0;
+  }
+
+  /** What it may still write beyond its reservation. */
+  get unreservedBytes(): number {
+    const known = Math.max(this.bytes, this.writtenBytes);
+    return this.hasExited ? 0 : Math.max(0, this.#sizes.needOf(this.request) - known);
+  }
 }
 
-/** The item that the node has last declined, which stands for those that will follow. */
-interface Declined {
+/** An item for which the disk was too small. */
+interface Oversized {
+  /** The space that was not enough. */
   readonly bytes: number;
-  readonly cpu: number;
-  /** How many such items fit beside the running ones. */
-  fitting: number;
-  evictedAt: number;
+  refusals: number;
 }
 
 const NO_INPUTS: ItemRequest = { copiedBytes: 0, ownBytes: 0, guessedBytes: 0, absent: [] };
 
 export class SpaceAdmission {
   readonly #init: SpaceAdmissionInit;
+  readonly #slots: ItemSlots;
   readonly #admitted = new Map<Fence, Admitted>();
+  /** Those of them whose working copies did not seem to fit. A file system may still clone them. */
+  readonly #lackingCopySpace = new WeakSet<Admitted>();
   /** By run and `foreach` module. */
   readonly #sizes = new Map<string, ItemSizes>();
-  /** By run and item, the space that was not enough for it. */
-  readonly #usedUp = new Map<string, number>();
-  /** By run, the usual need of an item, if the run's last item has found no space here. */
-  readonly #stuck = new Map<string, number>();
-  #declined: Declined | undefined;
-  #isRechecking = false;
+  /** By run and item. */
+  readonly #oversized = new Map<string, Oversized>();
+  /** By run, the sizes of the module whose last item has found no space here. */
+  readonly #stuck = new Map<string, ItemSizes>();
 
   constructor(init: SpaceAdmissionInit) {
     this.#init = init;
+    this.#slots = new ItemSlots({
+      context: init.context,
+      changed: init.changed,
+      isIdle: () => this.#admitted.size === 0,
+      freeBytes: () => init.housekeeper.workBytes - this.#promisedBytes(),
+      measure: (bytes, mayEvict) =>
+        init.housekeeper.freeForWork(() => bytes() + this.#promisedBytes(), mayEvict),
+    });
   }
 
-  /** How many slots the node can offer beside those in use. An idle node always offers one. */
+  /** See `ItemSlots.count`. */
   get itemSlots(): number {
-    if (this.#declined === undefined) return Infinity;
-    const { fitting, cpu } = this.#declined;
-    return Math.max(fitting, this.#admitted.size === 0 ? 1 : 0) * cpu;
+    return this.#slots.count;
   }
 
-  /** Returns the usual need of an item of a run, if its last item has found no space here. */
-  stuckBytes(runId: string): number | undefined {
-    return this.#stuck.get(runId);
+  /** Offers more slots if more items fit now. */
+  recheck(): void {
+    this.#slots.recheck();
+  }
+
+  /** Returns the average item of a run, if its last item has found no space here. */
+  stuckItem(runId: string): MeanItem | undefined {
+    return this.#stuck.get(runId)?.mean;
   }
 
   /** Whether an item is so small beside the free space that it need not be measured. */
   isNegligible(execution: Execution, inputBytes: number): boolean {
     const bytes = 3 * inputBytes + this.#sizesOf(execution).needOf(NO_INPUTS);
-    return this.#init.housekeeper.isAmple(bytes) && !this.#usedUp.has(itemKey(execution));
+    return this.#init.housekeeper.isAmple(bytes) && !this.#oversized.has(itemKey(execution));
   }
 
   /** Reserves the space for an item, evicting if necessary, or returns why it must not start. */
-  *admit(execution: Execution, request: ItemRequest): Flow<ModuleError | undefined> {
+  *admit(execution: Execution, request: ItemRequest): Flow<Refusal | undefined> {
     const { housekeeper, isShort } = this.#init;
     const sizes = this.#sizesOf(execution);
-    const usedUp = this.#usedUp.get(itemKey(execution)) ?? 0;
-    const bytes = Math.max(sizes.needOf(request), usedUp);
-    const wanted = (): number => bytes + this.#absentBytes(request);
+    const oversized = this.#oversized.get(itemKey(execution));
+    const need = (): number => Math.max(sizes.needOf(request), oversized?.bytes ?? 0);
+    const wanted = (): number => need() + this.#promisedBytes(request);
     // The caller may abandon this flow, whereas a sweep must run to its end.
-    const excess = yield* wait<string>((done) => run(housekeeper.freeForWork(wanted), { done }));
-    if (excess !== '') return { code: 'NODE_EXHAUSTED', message: excess };
-    const free = Math.max(0, housekeeper.workBytes - this.#absentBytes(request));
-    const fits = bytes <= free;
+    yield* wait((done) => run(housekeeper.freeForWork(wanted), { done }));
+    const excess = housekeeper.excessRefusal(sizes.resultOf(request));
+    if (excess !== '') return { error: { code: 'NODE_EXHAUSTED', message: excess }, counts: true };
+    const idleBytes = this.#idleBytes(request);
+    if (oversized !== undefined && idleBytes <= USED_UP_FACTOR * oversized.bytes)
+      return yield* this.#refuse(execution, oversized, idleBytes);
+    const free = Math.max(0, housekeeper.workBytes - this.#promisedBytes(request));
+    const fits = need() <= free;
     if (!fits && this.#admitted.size > 0) {
-      this.#decline(execution, bytes + totalSize(request.absent));
-      const message = `it may write ${sizeText(bytes)}, and the running items leave ${sizeText(free)}`;
-      return { code: SPACE_TAKEN, message };
-    }
-    if (usedUp > 0 && free <= usedUp) {
-      const message = `${refusedSpaceText('this item')}: it needs more than ${sizeText(usedUp)} for its working directory, and the node has ${sizeText(free)}`;
-      return { code: 'NODE_EXHAUSTED', message };
+      const cpu = Math.max(1, execution.cpu ?? execution.spec.requires.cpu);
+      this.#slots.declined({ cpu, bytes: () => need() + totalSize(request.absent) });
+      const message = `it may write ${sizeText(need())}, and the running items leave ${sizeText(free)}`;
+      return { error: { code: SPACE_TAKEN, message }, counts: false };
     }
     if (!fits && sizes.isMeasured) isShort();
-    // A guess must not keep all other files off the node.
-    const known = sizes.isMeasured ? bytes : request.copiedBytes;
-    const admitted: Admitted = {
-      request,
-      lacksCopySpace: request.copiedBytes > free,
-      bytes: fits ? bytes : Math.min(known, free),
-      writtenBytes: 0,
-    };
+    const admitted = new Admitted(request, sizes, free);
+    if (request.copiedBytes > idleBytes) this.#lackingCopySpace.add(admitted);
     this.#admitted.set(execution.fence, admitted);
     housekeeper.reserved.add(execution.fence, admitted);
-    if (this.#declined !== undefined) this.#declined.fitting = this.#countFitting(this.#declined);
+    this.#slots.recount();
     return undefined;
   }
 
   /** Releases the space of an execution whose processes have ended. */
   exited(fence: Fence): void {
-    if (this.#admitted.has(fence)) this.#init.housekeeper.release(fence);
+    const admitted = this.#admitted.get(fence);
+    if (admitted === undefined) return;
+    admitted.hasExited = true;
+    this.#init.housekeeper.release(fence);
   }
 
   /**
@@ -146,66 +185,46 @@ export class SpaceAdmission {
     const sizes = this.#sizesOf(execution);
     const { ok, error, files = {} } = outcome;
     if (ok) {
-      sizes.used(inputs, admitted?.writtenBytes ?? 0);
-      sizes.finished(inputs, totalSize(Object.values(files)));
+      sizes.finished(inputs, totalSize(Object.values(files)), admitted?.writtenBytes);
       this.#stuck.delete(runId);
     } else if (error?.code === 'NODE_EXHAUSTED' && spaceShortageOf(error.message) !== undefined) {
       // An item that has filled the disk alone says nothing about the others.
-      if (this.#admitted.size > 0) sizes.used(inputs, usedBytes ?? 0);
-      const usedUp = usedBytes ?? (admitted?.lacksCopySpace ? inputs.copiedBytes : undefined);
-      if (usedUp !== undefined) remember(this.#usedUp, itemKey(execution), usedUp);
-      const earlier = this.#stuck.get(runId);
-      remember(this.#stuck, runId, sizes.meanBytes ?? usedUp ?? earlier ?? 0);
+      if (this.#admitted.size > 0) sizes.filledDisk(inputs, usedBytes ?? 0);
+      const lacksCopySpace = admitted !== undefined && this.#lackingCopySpace.has(admitted);
+      const bytes = usedBytes ?? (lacksCopySpace ? inputs.copiedBytes : undefined);
+      if (bytes !== undefined)
+        trimOldest(this.#oversized.set(itemKey(execution), { bytes, refusals: 0 }), REMEMBERED_MAX);
+      trimOldest(this.#stuck.set(runId, sizes), REMEMBERED_MAX);
     }
     if (admitted !== undefined) this.recheck();
   }
 
-  /** Offers more slots if more items fit now. */
-  recheck(): void {
-    if (this.#declined !== undefined && !this.#isRechecking) run(this.#recheck(this.#declined));
+  *#refuse({ spec }: Execution, item: Oversized, idleBytes: number): Flow<Refusal> {
+    const { timeoutMs } = spec;
+    const waitMs = backoffMs(REFUSAL_FIRST_MS, REFUSAL_MS_MAX, item.refusals++);
+    const safeMs = timeoutMs === 0 ? waitMs : Math.min(waitMs, timeoutMs / 4);
+    yield* wait((done) => void this.#init.context.after(safeMs, done));
+    const message = `${OVERSIZED_ITEM}: it needs more than ${sizeText(item.bytes)} for its working directory, and the node has ${sizeText(idleBytes)}`;
+    return { error: { code: SPACE_TAKEN, message }, counts: true };
   }
 
-  #decline({ cpu, spec }: Execution, bytes: number): void {
-    const { context } = this.#init;
-    if (this.#declined === undefined) this.#recheckLater();
-    const slots = Math.max(1, cpu ?? spec.requires.cpu);
-    this.#declined = { bytes, cpu: slots, fitting: 0, evictedAt: context.now() };
+  /** Returns the most that an item could write once the running ones have ended. */
+  #idleBytes({ absent }: ItemRequest): number {
+    let bytes = this.#init.housekeeper.diskFreeBytes - this.#absentBytes([{ absent }]);
+    for (const { writtenBytes } of this.#admitted.values()) bytes += writtenBytes;
+    return Math.max(0, bytes);
   }
 
-  #recheckLater(): void {
-    const { context, changed } = this.#init;
-    context.after(RECHECK_MS, () => {
-      const { fitting, cpu } = this.#declined!;
-      if (this.#admitted.size > 0 && fitting * cpu < context.capabilities.slots) {
-        this.recheck();
-        return this.#recheckLater();
-      }
-      this.#declined = undefined;
-      changed();
-    });
+  /** Returns what the running items need beside their reservations, and a further one must fetch. */
+  #promisedBytes(further = NO_INPUTS): number {
+    const admitted = [...this.#admitted.values()];
+    const unreserved = admitted.reduce((sum, item) => sum + item.unreservedBytes, 0);
+    return unreserved + this.#absentBytes([further, ...admitted.map(({ request }) => request)]);
   }
 
-  *#recheck(declined: Declined): Flow {
-    const { context, housekeeper, changed } = this.#init;
-    const mayEvict = context.now() - declined.evictedAt >= RECHECK_EVICTION_MS;
-    if (mayEvict) declined.evictedAt = context.now();
-    this.#isRechecking = true;
-    yield* housekeeper.freeForWork(() => declined.bytes + this.#absentBytes(), mayEvict);
-    this.#isRechecking = false;
-    const before = declined.fitting;
-    declined.fitting = this.#countFitting(declined);
-    if (declined.fitting !== before) changed();
-  }
-
-  #countFitting({ bytes }: Declined): number {
-    const free = this.#init.housekeeper.workBytes - this.#absentBytes();
-    return Math.max(0, Math.floor(free / bytes));
-  }
-
-  /** Returns the size of the inputs that the admitted items, and a further one, have yet to fetch. */
-  #absentBytes(further = NO_INPUTS): number {
+  #absentBytes(requests: readonly Pick<ItemRequest, 'absent'>[]): number {
     const sizes = new Map<Cid, number>();
-    for (const { absent } of [further, ...Array.from(this.#admitted.values(), (a) => a.request)])
+    for (const { absent } of requests)
       for (const { cid, size } of absent) if (!this.#init.hasBlob(cid)) sizes.set(cid, size);
     return [...sizes.values()].reduce((sum, size) => sum + size, 0);
   }
@@ -220,8 +239,4 @@ export class SpaceAdmission {
 
 function itemKey({ runId, module }: Execution): string {
   return `${runId} ${module}`;
-}
-
-function remember(sizes: Map<string, number>, key: string, bytes: number): void {
-  trimOldest(sizes.set(key, bytes), REMEMBERED_MAX);
 }

@@ -377,18 +377,21 @@ test('a node whose own settings name another cluster refuses to join, and keeps 
   }
 });
 
-test('`--clone-exit-code` changes the exit code of a clone, and of no other failure', async (t) => {
+test('SKEIN_CLONE_EXIT_CODE changes the exit code of a clone, and of no other failure', async (t) => {
   const cases = [
-    ['NODE_CLONED', [], 6],
-    ['NODE_CLONED', ['--clone-exit-code=78'], 78],
-    ['NODE_CLONED', ['--clone-exit-code=0'], 0],
-    ['LOG_DAMAGED', ['--clone-exit-code=78'], 6],
+    ['NODE_CLONED', '', 6],
+    ['NODE_CLONED', '78', 78],
+    ['NODE_CLONED', '0', 0],
+    ['LOG_DAMAGED', '78', 6],
   ] as const;
-  for (const [code, flags, expected] of cases) {
+  for (const [code, wanted, expected] of cases) {
     const { startNode, exit } = fakeStart(false);
     exit.resolve({ code: 1, error: new SkeinError(code, 'it has stopped') });
-    const result = await new TestBed(t).run(['up', ...flags], { startNode });
-    assert.equal(result.code, expected, `${code} with ${flags.join()}`);
+    const result = await new TestBed(t).run(['up'], {
+      startNode,
+      env: { SKEIN_CLONE_EXIT_CODE: wanted },
+    });
+    assert.equal(result.code, expected, `${code} with ${wanted}`);
     assert.match(result.stderr, new RegExp(`${code}: it has stopped`));
   }
 });

@@ -15,7 +15,7 @@ import { until } from '../support/until.ts';
 const KIB = 1024;
 const QUOTA = ['--blob-quota', '8MiB'];
 const FILMS = 30;
-const FILM_BYTES = 768 * KIB;
+const FILM_BYTES = 1000 * KIB;
 const NAMES = Array.from({ length: FILMS }, (_, at) => String(at + 10));
 const STREAMS = /does not fit on the nodes/g;
 

@@ -87,6 +87,76 @@ test('runs a silent command again if its file was written on a full disk', optio
   assert.equal(calls().length, 2);
 });
 
+test('edits no further item on a share that an earlier one has filled', options, async (t) => {
+  const { desk, calls, record } = await smallNode(t, 48);
+  await desk.run(
+    'cd /opt/nas; for f in a b c; do head -c 2M /dev/urandom > $f.mkv; done; touch -d yesterday *; cp b.mkv ~',
+  );
+  const command = `${record}; cat {} {} > {.}.tmp 2> /dev/null; sleep 0.1; mv {.}.tmp {}`;
+  const items = 'share:nas/a.mkv share:nas/b.mkv share:nas/c.mkv';
+  const { code, text } = await desk.attempt(`skein exec -j1 --shell '${command}' ::: ${items}`);
+  assert.notEqual(code, 0);
+  assert.match(text, /b.mkv.*share nas was full while an earlier item was edited/);
+  assert.equal(calls().length, 1);
+  await desk.run('cmp b.mkv /opt/nas/b.mkv');
+});
+
+test('saves no checkpoint that was written on a full disk', options, async (t) => {
+  const { desk, record } = await smallNode(t, 48);
+  const part = '"$SKEIN_CHECKPOINT_DIR/part"';
+  const script = [
+    `[ -e /home/ada/calls ] || ${FILL} || true; ${record}`,
+    `[ -e ${part} ] || head -c 2M /dev/zero > ${part} 2> /dev/null || true`,
+    `sleep 0.2; rm -f ballast; sleep 3; cp ${part} out`,
+  ];
+  const checkpoint = 'state every 1s';
+  const modules = { job: { run: script.join('\n'), checkpoint, outputs: { out: 'out' } } };
+  desk.write('pipeline.json', JSON.stringify({ modules }));
+  await desk.run('skein run pipeline.json --out results');
+  assert.equal(await desk.run('cat $(find results -type f -name out) | wc -c'), String(2 * MIB));
+});
+
+test('does not take a cut-off result on a share for a finished one', options, async (t) => {
+  const { desk, record } = await smallNode(t, 48);
+  await desk.run('cd /opt/nas; head -c 1M /dev/urandom > a.mkv; touch -d yesterday a.mkv');
+  const first = `head -c 1000 {} > {.}.mp4; echo started > log; ${FILL}; sleep 0.2; rm ballast`;
+  const command = `if [ ! -e /home/ada/calls ]; then ${first}; elif [ ! -e {.}.mp4 ]; then cat {} > {.}.mp4; fi; ${record}`;
+  await desk.run(`skein exec --shell '${command}' ::: share:nas/a.mkv`);
+  await desk.run('cmp /opt/nas/a.mkv /opt/nas/a.mp4');
+});
+
+test(
+  'a guess from large films on a share delays only the first items, and no upload',
+  options,
+  async (t) => {
+    const { desk, calls, record } = await smallNode(t, 48, '--slots 4');
+    await desk.run('cd /opt/nas; truncate -s 30M a.mkv b.mkv c.mkv d.mkv; touch -d yesterday *');
+    const wait = 'until [ -e /home/ada/go ]; do sleep 0.1; done';
+    const meet =
+      '[ $(wc -l < /home/ada/calls) = 1 ] || until [ $(wc -l < /home/ada/calls) = 4 ]; do sleep 0.1; done';
+    const script = `${record}; ${wait}; ${meet}; echo > out`;
+    const modules = { thumb: { foreach: 'share:nas/*.mkv', run: script, outputs: { out: 'out' } } };
+    desk.write('pipeline.json', JSON.stringify({ modules }));
+    desk.write('upload', randomBytes(20 * MIB));
+    const runId = await desk.run('skein run pipeline.json --detach');
+    await desk.run('until [ -e calls ]; do sleep 0.1; done');
+    await desk.run('skein blob put upload && skein exec -- true');
+    assert.equal(calls().length, 1);
+    await desk.run(`touch go; skein runs wait ${runId}`);
+  },
+);
+
+test('one item that is too large does not cancel the others', options, async (t) => {
+  const { desk, calls, record } = await smallNode(t, 48);
+  for (const name of 'abcdef') desk.write(`${name}.mkv`, randomBytes(3 * MIB));
+  const command = `${record}; case {} in a.mkv) cat /dev/zero > out ;; *) echo > {.}.txt ;; esac`;
+  const { code, text } = await desk.attempt(`skein exec --shell '${command}' ::: *.mkv`);
+  assert.notEqual(code, 0);
+  assert.match(text, /"a.mkv" failed.*(needs more than|working directory had) [\d.]+ MiB/);
+  assert.equal(await desk.run('echo *.txt'), 'b.txt c.txt d.txt e.txt f.txt');
+  assert.ok(calls().length <= 10, calls().join(' '));
+});
+
 test('repeats neither an effectful module nor one without files', options, async (t) => {
   const { desk, calls, record } = await smallNode(t, 48);
   const fill = `${record}; ${FILL} || true; sleep 0.2; rm ballast`;
@@ -157,7 +227,7 @@ test(
     );
     assert.match(
       text,
-      /warning: the results of all items may take 120 MiB, but the nodes have 20 MiB/,
+      /succeeded .*warning: the results of all items may take 120 MiB, but the nodes have 20 MiB/,
     );
     assert.equal(text.match(/encode \(\d+\) succeeded/g)?.length, calls().length);
   },

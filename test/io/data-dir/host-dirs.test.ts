@@ -103,7 +103,7 @@ test('the CLI and the system service use the first data directory that belongs t
   await assert.rejects(acquireDataDir({ env, isFirstNode: true }), /Another process is using/);
   assert.deepEqual(knownDataDirs(env), [dirOf('1')]);
   const { command, dataDir } = await planService({ env, cwd: home }, {}, false);
-  assert.deepEqual([command.at(-1), dataDir], ['--first-node', dirOf('1')]);
+  assert.deepEqual([command.slice(-2), dataDir], [['up', '--first-node'], dirOf('1')]);
   const elsewhere = join(home, 'only-on-anser');
   rememberDataDir(elsewhere, env);
   assert.deepEqual(dataDirsOfAllHosts(env), [dirOf('0'), dirOf('1'), elsewhere]);

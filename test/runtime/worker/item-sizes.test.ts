@@ -10,7 +10,7 @@ test("expects a result of the input's size at first, and then the largest so far
   sizes.finished(film(100), 30);
   sizes.finished(film(100), 10);
   assert.equal(sizes.needOf(film(100)), 130);
-  assert.equal(sizes.meanBytes, 120);
+  assert.deepEqual(sizes.mean, { copiedBytes: 100, resultBytes: 20 });
 });
 
 test('expects more from a larger input, but not without bounds', () => {
@@ -23,7 +23,14 @@ test('expects more from a larger input, but not without bounds', () => {
 
 test('counts scratch files that an item was seen to write', () => {
   const sizes = new ItemSizes();
-  sizes.used(film(100), 700);
-  sizes.finished(film(100), 10);
+  sizes.finished(film(100), 10, 700);
   assert.equal(sizes.needOf(film(100)), 700);
+});
+
+test('forgets a runaway that has filled the disk as other items succeed', () => {
+  const sizes = new ItemSizes();
+  sizes.filledDisk(film(100), 1700);
+  assert.equal(sizes.needOf(film(100)), 1700);
+  for (let items = 0; items < 8; items++) sizes.finished(film(100), 10);
+  assert.equal(sizes.needOf(film(100)), 110);
 });

@@ -71,11 +71,11 @@ export async function planService(
   const place = isHomeShared && named === undefined ? ['--first-node'] : ['--data-dir', dataDir];
   const program = isSea() ? [process.execPath] : [process.execPath, resolve(process.argv[1] ?? '')];
   const cloneExitCode = CLONE_EXIT_CODES[process.platform === 'darwin' ? 'launchd' : 'systemd'];
-  const upFlags = [...(isolation?.flags ?? []), `--clone-exit-code=${cloneExitCode}`, ...place];
   return {
-    command: [...program.map(stablePath), 'up', ...upFlags],
+    command: [...program.map(stablePath), 'up', ...(isolation?.flags ?? []), ...place],
     environment: {
       ...environment,
+      SKEIN_CLONE_EXIT_CODE: String(cloneExitCode),
       ...(isolation && isSea() && { SKEIN_PROGRAM_DIR: SCRATCH_DIR }),
     },
     ...(secretNames.length > 0 && { secrets: variablesOf(given, secretNames) }),

@@ -70,8 +70,8 @@ export class LocalShares implements Shares {
     return this.request(name, { type: 'check' });
   }
 
-  space(name: string, done: (space: DiskSpace | undefined) => void): void {
-    this.request(name, { type: 'space' }).then(done, () => done(undefined));
+  space(name: string, done: (space: DiskSpace | undefined) => void, written?: string): void {
+    this.request(name, { type: 'space', written }).then(done, () => done(undefined));
   }
 
   stamp(

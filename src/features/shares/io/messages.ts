@@ -17,7 +17,7 @@ import type {
 
 export type ReaderRequest =
   | { readonly type: 'check' }
-  | { readonly type: 'space' }
+  | { readonly type: 'space'; readonly written?: string | undefined }
   | { readonly type: 'list'; readonly queries: readonly ShareQuery[] }
   | { readonly type: 'stamp'; readonly requests: readonly StampRequest[] }
   | { readonly type: 'begin'; readonly paths: readonly ResultPath[]; readonly writer: ResultWriter }

@@ -25,7 +25,7 @@ import { runsAlone } from '../../../core/cell/streams/window.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { sizeText } from '../../../core/text/size.ts';
 import { UPGRADE_TO_STREAM } from '../../../core/text/streaming.ts';
-import { spaceShortageOf } from '../../../ports/disk.ts';
+import { OVERSIZED_ITEM, spaceShortageOf } from '../../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
 import { blamingFullDisk } from '../../blobs/full-disk.ts';
 import { capacityOf, holderText, type NodeSpace } from './out-of-space.ts';
@@ -71,7 +71,7 @@ export function attributeExhaustion(
     spaceShortageOf(cause) === undefined || cause.includes(UPGRADE_TO_STREAM)
       ? ''
       : upgradeAdvice(state, module!);
-  const message = `${isSpace ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)${advice}`;
+  const message = `${isSpace && !cause.includes(OVERSIZED_ITEM) ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)${advice}`;
   // Use the code that the module would get if its command had failed, or if its outputs could not
   // be stored.
   const ownCode = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';

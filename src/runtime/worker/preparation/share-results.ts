@@ -14,12 +14,15 @@ import {
 } from '../unfinished-results.ts';
 import type { PreparationStep, StepResult } from './step.ts';
 
+/** A test write would be a large part of the work of a shorter item. */
+const TESTED_MS_MIN = 500;
+
 export const shareResultsStep: PreparationStep = {
   applies: ({ execution, refs }) =>
     execution.spec.invocation?.shareResults !== undefined &&
     refs.some(({ share }) => share !== undefined),
 
-  *prepare(execution, { tools: { context }, found, onCancel }): Flow<StepResult> {
+  *prepare(execution, { tools: { context, shares }, found, onCancel, hold }): Flow<StepResult> {
     const marks = context.ports.shares?.marks;
     const item = editableItemOf(execution, found.shares?.uses ?? []);
     const named = marks && item && namedResultsOf(execution, item.share, marks);
@@ -39,6 +42,14 @@ export const shareResultsStep: PreparationStep = {
     // The outcome carries the warnings too, but is lost if this node is.
     for (const warning of warnings) context.note('warn', 'unfinished-result', warning);
 
+    const names = named.results.map(({ name }) => name);
+    const fullShares = shares.space.watch(names);
+    hold(() => fullShares());
+    // A result that may be cut off keeps its mark, so that no later execution takes it for finished.
+    const isWhole = (outcome: Outcome): boolean =>
+      fullShares({ share: names[0], replacedBytes: 0 }).length === 0 &&
+      execution.hasMetFullDisk?.(outcome) !== true;
+
     const finish = (outcome: Outcome, done: (outcome: Outcome) => void): void => {
       const code = outcome.error?.code;
       if (code !== undefined && !isOwnFailure(code)) {
@@ -46,7 +57,7 @@ export const shareResultsStep: PreparationStep = {
         if (code === 'MODULE_CANCELLED') marks.end(begun, writer, false, () => undefined);
         return done(outcome);
       }
-      marks.end(begun, writer, outcome.ok, (ended) => {
+      marks.end(begun, writer, outcome.ok && isWhole(outcome), (ended) => {
         const error = ended instanceof Error ? undefined : supersededError(ended);
         const { files: _files, ...rest } = outcome;
         done(
@@ -54,9 +65,17 @@ export const shareResultsStep: PreparationStep = {
         );
       });
     };
+    const startedAt = context.now();
+    const measure = ({ ok }: Outcome, done: () => void): void => {
+      const isLong = context.now() - startedAt >= TESTED_MS_MIN;
+      shares.space.measure(ok ? names : [], done, isLong ? named.results[0] : undefined);
+    };
     return {
       execution,
-      wrap: (next) => ({ ...next, done: (outcome) => finish(outcome, next.done) }),
+      wrap: (next) => ({
+        ...next,
+        done: (outcome) => measure(outcome, () => finish(outcome, next.done)),
+      }),
     };
   },
 };

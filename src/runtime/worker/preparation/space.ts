@@ -19,10 +19,11 @@ export const spaceStep: PreparationStep = {
     const { claim, tools, found } = preparation;
     const inputBytes = totalSize(claim.given.inputs.flat()) + (found.itemFile?.size ?? 0);
     if (tools.space!.isNegligible(execution, inputBytes)) return { execution };
-    const error = yield* tools.space!.admit(execution, requestOf(execution, preparation));
-    if (error === undefined) return { execution };
+    const refusal = yield* tools.space!.admit(execution, requestOf(execution, preparation));
+    if (refusal === undefined) return { execution };
+    const { error, counts } = refusal;
     // The leader counts a requeue that has a log, and in the end fails the item.
-    return error.code === 'NODE_EXHAUSTED' ? { error, tail: `${error.message}\n` } : { error };
+    return counts ? { error, tail: `${error.message}\n` } : { error };
   },
 };
 
@@ -44,7 +45,9 @@ function requestOf(execution: Execution, { claim, tools, found }: Preparation): 
     copiedBytes: totalSize(copied),
     ownBytes,
     guessedBytes: writesHere ? ownBytes : 0,
-    absent: [...own, ...common].filter(({ cid }) => tools.blobs.get(cid) === undefined),
+    absent: [...own, ...common, claim.given.checkpoint ?? []]
+      .flat()
+      .filter(({ cid }) => tools.blobs.get(cid) === undefined),
   };
 }
 

@@ -31,12 +31,12 @@ test(
     const args = ['service', 'install', '--print', '--data-dir', '/srv/100% "$new"'];
     const { code, stdout } = await bed.run(args, { env });
     assert.equal(code, 0);
-    assert.ok(
-      stdout.includes(String.raw` up --clone-exit-code=78 --data-dir "/srv/100%% \"$$new\""`),
-      stdout,
-    );
-    assert.match(stdout, /^Restart=on-failure$[^]*^RestartPreventExitStatus=78$/m);
+    assert.ok(stdout.includes(String.raw` up --data-dir "/srv/100%% \"$$new\""`), stdout);
     assert.match(stdout, /^Environment="PATH=\/opt\/my tools:\/bin"$/m);
+    assert.match(
+      stdout,
+      /^Environment=SKEIN_CLONE_EXIT_CODE=78$[^]*^RestartPreventExitStatus=78$/m,
+    );
     assert.match(stdout, /^Environment=SKEIN_NAME=anser$/m);
     assert.doesNotMatch(stdout, /private/);
     assert.deepEqual(readdirSync(bed.home), []);
@@ -182,7 +182,7 @@ test(
     const { stdout } = await bed.run([...install, '--isolate']);
     assert.match(
       stdout,
-      / up --module-user skein-module --enforce-limits --no-local-trust --scratch-dir \/var\/lib\/skein-scratch --clone-exit-code=78 --data-dir /,
+      / up --module-user skein-module --enforce-limits --no-local-trust --scratch-dir \/var\/lib\/skein-scratch --data-dir /,
     );
     assert.match(
       stdout,

@@ -447,6 +447,7 @@ export function warnOfChangedShared(io: CliIo, batch: Batch, { files }: LocalFil
 /**
  * Returns those of the items that were sent as a file or directory that is gone, and warns of them.
  * They stay unfinished, so a later `--resume` runs them if their files are back.
+ * @throws SkeinError OPTION_INVALID if the files seem to have moved, or their disk is not mounted
  */
 export function findDeleted(io: CliIo, batch: Batch, numbers: readonly number[]): Set<number> {
   const remaining = new Set(numbers);
@@ -455,6 +456,18 @@ export function findDeleted(io: CliIo, batch: Batch, numbers: readonly number[])
     for (const task of layout.tasks)
       if (remaining.has(task.number) && isDeleted(io, task)) deleted.set(task.number, task);
   const [first] = deleted.values();
+  const hasAnyInput = (): boolean =>
+    [...batch.runs.values()].some(({ layout }) =>
+      layout.tasks.some((task) => !isDeleted(io, task)),
+    );
+  const lacksDirectory = ({ argument }: RunTask): boolean =>
+    !pathExists(path.dirname(path.resolve(io.cwd, argument!)));
+  const lost = first && (hasAnyInput() ? [...deleted.values()].find(lacksDirectory) : first);
+  if (lost !== undefined)
+    throw usageError(
+      `The file of ${nameOf(lost)} no longer exists`,
+      'Restore it, or repeat the command with --resume and a list without it.',
+    );
   if (first !== undefined)
     say(
       io,

@@ -99,7 +99,7 @@ export class BatchStream {
     const missing = isDeferred ? await this.#place.missing() : undefined;
     if (missing !== undefined && missing.size > 0)
       checkItemSizes(plan.local, cidOf, this.#capacity);
-    const goesLast = missing !== undefined && this.#nameLargeItems(missing, cidOf);
+    const goesLast = missing !== undefined && (await this.#nameLargeItems(missing, cidOf));
     try {
       if (missing === undefined || (!goesLast && (await this.#fits(missing)))) {
         await this.#place.verifyAllBut(new Set());
@@ -112,12 +112,18 @@ export class BatchStream {
   }
 
   /** Warns of the items that may not fit, and returns whether they have others to wait for. */
-  #nameLargeItems(missing: ReadonlyMap<Cid, NamedBlob>, cidOf: (file: string) => Cid): boolean {
+  async #nameLargeItems(
+    missing: ReadonlyMap<Cid, NamedBlob>,
+    cidOf: (file: string) => Cid,
+  ): Promise<boolean> {
     const { io, plan } = this.#init;
     const { large, capacity } = this.#fit;
     const sizes = itemSizes({ ...plan.local, items: [...large.keys()] }, cidOf);
-    // If no item fits, the node is only full at present, and the batch waits for space.
-    const isNodeFull = plan.batches.every(({ excess }) => excess === 'oversized');
+    // If no item fits, or other runs hold files, the node may be full only at present. The batch then
+    // waits for space.
+    const isNodeFull =
+      plan.batches.every(({ excess }) => excess === 'oversized') ||
+      (sizes.size > 0 && (await this.#hasOtherRuns()));
     const bytesMax = isNodeFull ? capacity.quotaBytes : capacity.bytes;
     for (const [item, size] of sizes) {
       const isMissing = filesOfItem(item).some(({ file }) => missing.has(cidOf(file)));
@@ -128,6 +134,11 @@ export class BatchStream {
     const hasOthers = large.size < plan.tasks.length;
     say(io, largeItemsWarning(sizes, this.#fit, hasOthers));
     return hasOthers;
+  }
+
+  async #hasOtherRuns(): Promise<boolean> {
+    const query = { phase: 'running', limit: 1 } as const;
+    return (await this.#init.client.call('GET /api/v1/runs', { query })).runs.length > 0;
   }
 
   async #fits(missing: ReadonlyMap<Cid, NamedBlob>): Promise<boolean> {

@@ -2,10 +2,8 @@
  * The reader process of one share, which keeps a hanging mount away from the node. Its arguments
  * are the directory, its last known mount point, and optionally the module user as JSON.
  */
-import { statfsSync } from 'node:fs';
-import { diskSpaceFromStatfs } from '../../../../io/disk/disk-space.ts';
 import { sizeText } from '../../../../core/text/size.ts';
-import { errorMessage, tryOr } from '../../../../errors.ts';
+import { errorMessage } from '../../../../errors.ts';
 import type { ModuleUser } from '../../../../executor/shared/confinement.ts';
 import type { Stamps } from '../../../../ports/shares.ts';
 import { becomeUser } from '../../../../executor/isolation/become-user.ts';
@@ -13,6 +11,7 @@ import type { FromReader, ReaderRequest, ReaderResults, ToReader } from '../mess
 import { HealthCheck } from './health.ts';
 import { PathProblem, problemOf } from './problem.ts';
 import { beginResult, endResult } from './result-marks.ts';
+import { measureShare } from './share-space.ts';
 import { ShareView } from './share-view.ts';
 import { Stamper } from './stamper.ts';
 import { ignoreWarningSignals } from '../../../../process/warning-signals.ts';
@@ -33,7 +32,7 @@ async function perform(
     case 'check':
       return view.root;
     case 'space':
-      return tryOr(() => diskSpaceFromStatfs(statfsSync(view.root)), undefined);
+      return measureShare(view, request.written);
     case 'list':
       return stamper.list(request.queries);
     case 'stamp': {

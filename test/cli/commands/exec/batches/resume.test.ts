@@ -231,13 +231,23 @@ test('--resume keeps the versions of the listed packages, and warns of other bui
   assert.match(pin('second', 'new')!, /earlier had other builds/);
 });
 
-test('a deleted directory item is skipped with a warning', async (t) => {
+test('a deleted item is skipped with a warning, unless all inputs or its directory are gone', async (t) => {
   const { io, stderr } = setUp(t);
   const { batch } = await directoryBatch(io);
+  const addFilm = (number: number, argument: string): void => {
+    const file = { path: join(io.cwd, argument), cid: 'sent', size: 0, executable: false };
+    const tasks = [{ ...layout.tasks[0]!, number, argument, file }];
+    batch.add({ type: 'run', layout: { ...layout, tasks }, foundMs: 0 });
+  };
   assert.deepEqual([...findDeleted(io, batch, [1])], []);
   fs.rmSync(join(io.cwd, 'a'), { recursive: true });
+  assert.throws(() => findDeleted(io, batch, [1]), /no longer exists/);
+  fs.writeFileSync(join(io.cwd, 'film'), '');
+  addFilm(2, 'film');
   assert.deepEqual([...findDeleted(io, batch, [1])], [1]);
   assert.match(stderr(), /skipping 1 item whose input no longer exists, such as a\n/);
+  addFilm(3, 'unmounted/film');
+  assert.throws(() => findDeleted(io, batch, [3]), /no longer exists/);
 });
 
 test('an edited input is read again only if it is not the version that was delivered', async (t) => {
