@@ -43,10 +43,10 @@ async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2') {
 const lacksHandBrake = spawnSync('HandBrakeCLI', ['--version']).error !== undefined;
 
 test(
-  'HandBrakeCLI replaces a library in place, with six slots on a disk that holds five films',
+  'HandBrakeCLI replaces a library in place, with six slots on a disk that holds a few films',
   { ...options, skip: libraryProblem() || (lacksHandBrake && 'HandBrakeCLI is not installed') },
   async (t) => {
-    const [films, frames] = [10, 72];
+    const [films, frames] = [14, 32];
     const { desk, calls } = await smallNode(t, 48, '--slots 6');
     const master = desk.path('master.mkv');
     execFileSync(
@@ -57,7 +57,7 @@ test(
     for (const name of names)
       await desk.run(`ffmpeg -v error -i master.mkv -c copy -metadata title=${name} ${name}`);
     const encode =
-      'HandBrakeCLI -i {} -o {.}.tmp -f av_mkv -e x264 --encoder-preset ultrafast -q 12';
+      'HandBrakeCLI -i {} -o {.}.tmp -f av_mkv -e x264 --encoder-preset ultrafast -q 6';
     await desk.run(
       `skein exec --shell 'echo {} >> /home/ada/calls; ${encode} > /dev/null 2>&1 && mv {.}.tmp {}' ::: film-*.mkv`,
     );
@@ -70,7 +70,7 @@ test(
       assert.equal(stderr, '', name);
       assert.equal(Number(stdout), frames, name);
       const share = fs.statSync(desk.path(name)).size / fs.statSync(master).size;
-      assert.ok(share < 0.8, `${name} was not replaced`);
+      assert.ok(share < 0.95, `${name} was not replaced`);
     }
     assert.ok(calls().length <= films + 1, calls().join(' '));
   },

@@ -216,8 +216,11 @@ test('an interrupted upload gives way to one that needs its space', async (t) =>
   await put('with-space');
   assert.equal(one.halves().length, 1);
   const total = 100 * BLOB_CHUNK_BYTES;
-  one.store.diskSpace = (done) =>
-    done(undefined, { total, free: one.halves().length > 0 ? 0 : total });
+  let free = 0;
+  one.store.diskSpace = (done) => done(undefined, { total, free });
+  await put('in-vain');
+  assert.equal(one.halves().length, 1, 'its space would not have been enough');
+  free = 4.5 * BLOB_CHUNK_BYTES;
   await put('without-space');
   assert.deepEqual(one.halves(), []);
 });

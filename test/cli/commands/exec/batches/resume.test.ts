@@ -237,7 +237,7 @@ test('a deleted item is skipped with a warning, unless all inputs or its directo
   const addFilm = (number: number, argument: string): void => {
     const file = { path: join(io.cwd, argument), cid: 'sent', size: 0, executable: false };
     const tasks = [{ ...layout.tasks[0]!, number, argument, file }];
-    batch.add({ type: 'run', layout: { ...layout, tasks }, foundMs: 0 });
+    batch.add({ type: 'run', layout: { ...layout, runId: argument, tasks }, foundMs: 0 });
   };
   assert.deepEqual([...findDeleted(io, batch, [1])], []);
   fs.rmSync(join(io.cwd, 'a'), { recursive: true });
