@@ -69,4 +69,30 @@ const fullVoter: Drill = {
   },
 };
 
-export const diskDrills = { hungLeader, damagedVoter, damagedBesideEmpty, fullVoter };
+/** The only voter renews its term while its disk is slower than the way to its standby. */
+const renewalOnSlowDisk: Drill = {
+  scenery: { nodes: 2 },
+  play(stage) {
+    const { leader, cluster } = stage;
+    const [standby] = stage.others(leader) as [SimNode];
+    const termOnDisk = (): number => leader.synced(leader.replica!.cell).hard.term;
+    const before = termOnDisk();
+    leader.diskFault = () => ({ type: 'delay', delayMs: 200 });
+    cluster.network.reset(leader.id, standby.id);
+    for (let ms = 0; ms < 3000; ms += 10) {
+      stage.run(10);
+      const { term } = standby.replica!.raft;
+      if (term > termOnDisk())
+        return cluster.report('S8', `${standby.name} is in term ${term}, which is not synced`);
+    }
+    if (termOnDisk() === before) cluster.report('S221', 'no term was renewed');
+  },
+};
+
+export const diskDrills = {
+  hungLeader,
+  damagedVoter,
+  damagedBesideEmpty,
+  fullVoter,
+  renewalOnSlowDisk,
+};

@@ -471,6 +471,7 @@ export const hunts: readonly Hunt[] = [
     drill: 'revertedLeader',
     seed: '1',
   },
+  { mutant: 'renewed-term-unsynced', invariants: ['S8'], drill: 'renewalOnSlowDisk', seed: '1' },
   { mutant: 'terms-not-compared', invariants: ['L12'], drill: 'restoredFounder', seed: '1' },
   {
     mutant: 'snapshot-unchecked',

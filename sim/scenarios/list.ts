@@ -119,6 +119,7 @@ import { revertedLeader } from './restores/reverted-leader.ts';
 import { revertedUnawares } from './restores/reverted-unawares.ts';
 import { revertedWhileAlone } from './restores/reverted-while-alone.ts';
 import { lostContacts } from './restores/lost-contacts.ts';
+import { mergeAcrossDroppingLink } from './restores/merge-across-dropping-link.ts';
 import { mergeBesideDroppingLink } from './restores/merge-beside-dropping-link.ts';
 import { restoredStandby } from './restores/restored-standby.ts';
 import { restoredVoter } from './restores/restored-voter.ts';
@@ -344,6 +345,7 @@ export const scenarios: readonly Scenario[] = [
   revertedUnawares,
   revertedWhileAlone,
   lostContacts,
+  mergeAcrossDroppingLink,
   mergeBesideDroppingLink,
   restoredStandby,
   restoredVoter,

@@ -13,6 +13,7 @@ import { encodeWork, readBackOwnWork } from '../protocol/work-codec.ts';
 import { FULL_MESH, type Connections } from './cluster/connections.ts';
 import { KeyWait } from './cluster/key-wait.ts';
 import { MergeReports } from './cluster/merge-reports.ts';
+import { IncomingMerges } from './forks/incoming-merges.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
 import { LargeMessages } from './large-messages.ts';
 import { PacedSender } from './paced-sender.ts';
@@ -47,6 +48,7 @@ export class NodeContext {
   readonly largeMessages: LargeMessages = new LargeMessages(this);
   /** The merges in which this node is the leader of either side, for `status`. */
   readonly merges: MergeReports = new MergeReports(this);
+  readonly incomingMerges: IncomingMerges = new IncomingMerges(this);
   readonly keyWait: KeyWait = new KeyWait(this);
   /** Dials the nodes that a large cluster does not keep connected. The runtime sets this. */
   mesh: Connections = FULL_MESH;

@@ -956,6 +956,7 @@ export class NodeRuntime {
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {
       if (event.type === 'closed') this.#finder.closed(event.senior);
+      if (event.type === 'sessionOpened') this.context.incomingMerges.sessionOpened(event.node);
       if (event.type === 'runAdopted' && event.lostId !== undefined && replica.leads)
         this.forks.displaced(event.lostId, replica.state.runs.get(event.run)!);
       if (establishes.has(event.type)) this.beacons.publishIfChanged();

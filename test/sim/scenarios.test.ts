@@ -22,6 +22,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'reverted-leader',
   'reverted-unawares',
   'reverted-while-alone',
+  'merge-across-dropping-link',
   'merge-beside-dropping-link',
   'groups-apart',
   'added-while-down',

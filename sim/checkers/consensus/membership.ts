@@ -15,6 +15,7 @@ import {
   type Term,
 } from '../../../src/core/lib/ids.ts';
 import type { Config, Entry } from '../../../src/core/raft/types.ts';
+import { commandIfReadable } from '../../../src/protocol/logged-command.ts';
 import type { Checker, NodeView, ReplicaView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
 import type { ElectionChecker } from './election.ts';
@@ -102,7 +103,9 @@ export class MembershipChecker implements Checker, LogListener {
     for (let index = entry.index - 1; index > track.base; index -= 1) {
       const before = track.entry(index);
       if (before === undefined || before.term !== entry.term) break;
-      if (before.kind === 'noop' && index <= history.commitIndex) return;
+      // A renewed term has no no-op, and begins with an empty command instead.
+      const isRenewal = track.entry(index - 1)?.term !== entry.term && isEmptyCommand(before);
+      if ((before.kind === 'noop' || isRenewal) && index <= history.commitIndex) return;
     }
     if (
       track.base < history.commitIndex &&
@@ -240,4 +243,9 @@ export class MembershipChecker implements Checker, LogListener {
       );
     }
   }
+}
+
+function isEmptyCommand(entry: Entry): boolean {
+  const command = entry.kind === 'command' ? commandIfReadable(entry) : undefined;
+  return command?.type === 'retire' && command.runs.length === 0;
 }

@@ -217,4 +217,10 @@ export const raftMutants = [
     rule: 'rule 13',
     breaks: 'A restarted member lets a leader overwrite entries that it knew to be committed.',
   },
+  {
+    name: 'renewed-term-unsynced',
+    rule: 'rule 14',
+    breaks:
+      'The only voter sends entries of a renewed term before that term is synced, so it can use the term again after a crash.',
+  },
 ] as const;

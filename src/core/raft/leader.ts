@@ -42,14 +42,15 @@ export function becomeLeader(core: Core): void {
 
 /**
  * Begins a new term without an election (rule 14 in src/core/raft/README.md). No other member can
- * lead or commit, so pending entries and reads stay valid.
+ * lead or commit, so pending entries and reads stay valid. The term begins with a command, because
+ * members of every version take a no-op for an election.
  */
-export function onRenewTerm(core: Core): void {
+export function onRenewTerm(core: Core, command: Uint8Array): void {
   const leading = core.state;
   if (leading.role !== 'leader' || !core.soleVoter) return;
   core.setHard(core.term + 1 + Math.floor(core.random() * core.skippedTermsMax), core.self);
   leading.termSequence = core.outbox.nextSequence;
-  appendEntries(core, leading, 'noop', [NO_DATA]);
+  appendEntries(core, leading, 'command', [command]);
 }
 
 /**

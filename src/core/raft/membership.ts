@@ -54,7 +54,7 @@ export function onProposeConfig(core: Core, proposal: ConfigProposal): void {
 
 function notNow(core: Core, leading: LeaderState): string | undefined {
   if (leading.transfer !== undefined) return 'leadership is being transferred';
-  // The only voter commits the no-op of a renewed term as soon as it is synced.
+  // The only voter commits the first entry of a renewed term as soon as it is synced.
   const awaitsNoop =
     core.commitIndex < leading.noopIndex || !core.outbox.isSynced(leading.termSequence);
   if (awaitsNoop && !mutant(core, 'config-before-noop'))

@@ -38,4 +38,5 @@ export type RaftMutant =
   | 'lease-forever'
   | 'window-unbounded'
   | 'terms-not-skipped'
-  | 'committed-entries-given-up';
+  | 'committed-entries-given-up'
+  | 'renewed-term-unsynced';

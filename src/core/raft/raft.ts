@@ -298,7 +298,7 @@ export class Raft {
         onResume(core);
         return false;
       case 'renewTerm':
-        onRenewTerm(core);
+        onRenewTerm(core, input.command);
         return false;
       case 'committedEarlier':
         assert(input.index <= core.log.lastIndex, `entry ${input.index} is not in this log`);

@@ -31,7 +31,7 @@ interface Batch {
  */
 export function replicate(core: Core, leading: LeaderState, force: boolean): void {
   // After a crash, a term that was not synced could be used again for other entries.
-  if (!core.outbox.isSynced(leading.termSequence)) return;
+  if (!core.outbox.isSynced(leading.termSequence) && !mutant(core, 'renewed-term-unsynced')) return;
   let shared: Batch | undefined;
   for (const progress of leading.progress.values()) {
     const ask = force || (leading.askVoters && isVoter(core.config, progress.member));

@@ -171,8 +171,11 @@ export type RaftInput = { readonly now: number } & (
   | { readonly type: 'stepDown'; readonly reason: string }
   /** Allows campaigning again after `stepDown`. */
   | { readonly type: 'resume' }
-  /** Makes the only voter continue to lead in a new term. Any other member ignores it. */
-  | { readonly type: 'renewTerm' }
+  /**
+   * Makes the only voter continue to lead in a new term, which begins with `command`. Any other
+   * member ignores it.
+   */
+  | { readonly type: 'renewTerm'; readonly command: Uint8Array }
   /** Reports that an earlier process knew the log to be committed up to `index`. */
   | { readonly type: 'committedEarlier'; readonly index: LogIndex }
 );

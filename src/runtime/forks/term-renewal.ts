@@ -6,12 +6,8 @@
 import { supports } from '../../core/cell/spec/level.ts';
 import { nodeOfMember, type LogIndex, type NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { MERGE_RETRY_MS } from '../cluster/merge-attempts.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
-
-/** The first pause between two terms while a merge may be in progress. It outlasts the retry delay. */
-const MERGE_PAUSE_MS = 2 * MERGE_RETRY_MS;
 
 interface Contact {
   isLost: boolean;
@@ -34,8 +30,6 @@ export class TermRenewal {
   readonly #startedAt: number;
   readonly #contacts = new Map<NodeId, Contact>();
   #isDue = false;
-  #renewedAt = -Infinity;
-  #pauseMs = 0;
 
   constructor(context: NodeContext, replica: Replica, seesOtherCell: () => boolean) {
     this.#context = context;
@@ -91,18 +85,14 @@ export class TermRenewal {
     this.#isDue ||= this.replica.config.standbys.some((member) => nodeOfMember(member) === node);
   }
 
-  /** A new term makes a merge into this cell start again, so each one then waits twice as long. */
+  /** A term that a merge delays stays due, and begins when that merge ends or stops. */
   #renewIfDue(): void {
-    if (!this.#isDue && this.#pauseMs === 0) return;
     const { replica } = this;
-    const now = this.#context.now();
-    const mayBeMerging = this.#seesOtherCell();
-    if (!mayBeMerging) this.#pauseMs = 0;
-    if (!this.#isDue || !replica.leads || now - this.#renewedAt < this.#pauseMs) return;
+    const { incomingMerges, init } = this.#context;
+    if (!this.#isDue || !replica.leads || incomingMerges.delaysTerm(this.#seesOtherCell())) return;
     this.#isDue = false;
-    this.#renewedAt = now;
-    if (mayBeMerging) this.#pauseMs = Math.max(MERGE_PAUSE_MS, 2 * this.#pauseMs);
-    const isRecorded = supports(replica.state.level, 'termHistory');
-    if (isRecorded && !mutant(this.#context.init, 'term-not-renewed')) replica.renewTerm();
+    if (!supports(replica.state.level, 'termHistory') || mutant(init, 'term-not-renewed')) return;
+    incomingMerges.termRenewed();
+    replica.renewTerm();
   }
 }

@@ -22,10 +22,17 @@ export function logRedial(log: Logger, peer: NodeId, outcome: RedialOutcome): vo
   log.note('debug', 'member-redialled', text, { peer, outcome });
 }
 
-export function logRole(log: Logger, role: Role, term: Term, leader: MemberId | ''): void {
+/** @param isSameLeader Whether only the term has changed. */
+export function logRole(
+  log: Logger,
+  role: Role,
+  term: Term,
+  leader: MemberId | '',
+  isSameLeader = false,
+): void {
   const name = role === 'preCandidate' ? 'pre-candidate' : role;
   const whose = leader === '' ? ' without a leader' : ` of ${log.nameOf(nodeOfMember(leader))}`;
-  const text = `became ${name}${role === 'follower' ? whose : ''} in term ${term}`;
+  const text = `${isSameLeader ? 'remains' : 'became'} ${name}${role === 'follower' ? whose : ''} in term ${term}`;
   log.note('debug', 'role-changed', text, { role, term });
 }
 

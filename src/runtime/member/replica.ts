@@ -9,7 +9,7 @@ import { assert } from '../../core/lib/assert.ts';
 import type { CellId, LogIndex, MemberId, Term } from '../../core/lib/ids.ts';
 import type { Applied, CellState } from '../../core/cell/cell.ts';
 import type { CellEvent, Command } from '../../core/cell/spec/types.ts';
-import { isRemoved } from '../../core/raft/config.ts';
+import { isRemoved, soleVoterOf } from '../../core/raft/config.ts';
 import { SKIPPED_TERMS_MAX } from '../../core/raft/limits.ts';
 import { recordTerm } from '../../core/cell/state/lineage/lineage.ts';
 import { Raft } from '../../core/raft/raft.ts';
@@ -63,7 +63,7 @@ export interface ReplicaHooks {
   applied(index: LogIndex, events: readonly CellEvent[]): void;
   /** Called when the state was replaced by a leader's snapshot. */
   replaced(state: CellState): void;
-  role(role: Role, term: Term, leader: MemberId | ''): void;
+  role(role: Role, term: Term, leader: MemberId | '', isSameLeader: boolean): void;
   /** Called when the log has got a new configuration, which is in effect at once. */
   configured(): void;
   redial(peer: MemberId): void;
@@ -126,8 +126,11 @@ export class Replica {
       }
     | undefined;
   #lastRole: Role = 'follower';
+  #lastLeader: MemberId | '' = '';
   /** The last term in which this process was the leader. */
   #ledTerm: Term | undefined;
+  /** The term of the last no-op that was applied, or else of the first entry after the snapshot. */
+  #noopTerm: Term | undefined;
   /** The highest term on this member's disk. */
   #syncedTerm: Term;
   /** The last entry of the log at startup. */
@@ -269,6 +272,12 @@ export class Replica {
     return voters.length === 1 && voters[0] === this.self && outgoing.length === 0;
   }
 
+  /** The current term, without the renewals since the last election. */
+  get electionTerm(): Term {
+    if (soleVoterOf(this.config) === '') return this.raft.term;
+    return this.#noopTerm ?? this.raft.term;
+  }
+
   /**
    * Reports what this member has synced. It returns undefined if the cell may have closed, because
    * its leases must then end.
@@ -334,7 +343,9 @@ export class Replica {
 
   /** Continues to lead in a new term, if this node has the only vote. */
   renewTerm(): void {
-    this.#step({ type: 'renewTerm', now: this.#context.now() });
+    // Every version applies this command, and it removes nothing.
+    const empty = commandAtLevel({ type: 'retire', now: this.stamp(), runs: [] }, this.state.level);
+    this.#step({ type: 'renewTerm', now: this.#context.now(), command: encodeCommand(empty) });
   }
 
   transfer(target: MemberId): void {
@@ -647,6 +658,7 @@ export class Replica {
       'the snapshot to install must be the one that just arrived',
     );
     this.#applier.replace(arrived.state, meta.index);
+    this.#noopTerm = undefined;
     this.#pace.begun();
     this.#pace.taken(arrived.sections);
     this.missedEffects.restored(arrived.state);
@@ -680,6 +692,7 @@ export class Replica {
   #applied(entry: Entry, command: Command | undefined, applied: Applied | undefined): void {
     const { index } = entry;
     recordTerm(this.state, entry, this.raft.configAt(index));
+    if (entry.kind === 'noop' || this.#noopTerm === undefined) this.#noopTerm = entry.term;
     this.#pace.applied(entry);
     const pending = this.#proposals.applied(index);
     if (!this.leads && index > this.#lastAtStartup.index) this.#logClock.observe(this.state.now);
@@ -710,9 +723,11 @@ export class Replica {
     if (role === 'leader') this.#ledTerm = term;
     else if (leader !== '' && leader !== this.self) this.#hasFollowed = true;
     const lost = this.#lastRole === 'leader' && role !== 'leader';
+    const isSameLeader = leader !== '' && leader === this.#lastLeader;
     this.#lastRole = role;
+    this.#lastLeader = leader;
     if (lost) this.#failAll();
-    this.#hooks.role(role, term, leader);
+    this.#hooks.role(role, term, leader, isSameLeader);
   }
 
   /**

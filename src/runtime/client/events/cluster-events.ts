@@ -1,7 +1,9 @@
 /** Builds the cluster-level events (nodes, leader, voters and queue) that subscribers receive. */
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
-import { nodeOfMember, type LogIndex, type NodeId } from '../../../core/lib/ids.ts';
+import { nodeOfMember, type LogIndex, type NodeId, type Term } from '../../../core/lib/ids.ts';
+import { soleVoterOf } from '../../../core/raft/config.ts';
+import type { Entry } from '../../../core/raft/types.ts';
 import type { ClusterEvent } from '../../api.ts';
 import type { Replica } from '../../member/replica.ts';
 import { nodeName } from '../views/views.ts';
@@ -38,13 +40,23 @@ export function isClusterChange(event: CellEvent | MemberEvent): event is Cluste
  */
 export function memberEvents({ raft }: Replica, index: LogIndex): readonly MemberEvent[] {
   const entry = raft.entry(index);
-  // Only the current term's leader is known, so no event is produced for the no-op entries of
-  // earlier terms.
-  if (entry?.kind === 'noop' && entry.term === raft.term && raft.leader !== '')
+  // Only the current leader is known, so no event is produced for earlier elections.
+  if (entry?.kind === 'noop' && raft.leader !== '' && isLastElection(raft, entry))
     return [{ type: 'led', node: nodeOfMember(raft.leader) }];
   if (entry?.kind === 'config' && entry.config?.outgoing.length === 0)
     return [{ type: 'voters', voters: entry.config.voters.map(nodeOfMember) }];
   return [];
+}
+
+/** Whether the current leader was elected with this no-op, and has at most renewed its term since. */
+function isLastElection(raft: Replica['raft'], { index, term }: Entry): boolean {
+  if (term === raft.term) return true;
+  if (raft.leader === '' || soleVoterOf(raft.configAt(index)) !== nodeOfMember(raft.leader))
+    return false;
+  const nextStart = (after: Term): LogIndex => raft.lastWithTermAtMost(raft.lastIndex, after) + 1;
+  for (let at = nextStart(term); at <= raft.lastIndex; at = nextStart(raft.termAt(at)!))
+    if (raft.entry(at)!.kind === 'noop') return false;
+  return true;
 }
 
 /**

@@ -56,7 +56,7 @@ export function clusterStatus(runtime: NodeRuntime): ClusterStatus {
     node: { nodeId: context.self, name: context.init.name, phase, ...ownBuild(runtime) },
     ...(asOf !== undefined && { asOf }),
     cellId: cell,
-    term: replica?.raft.term ?? 0,
+    term: replica?.electionTerm ?? 0,
     leader: leaderId === '' ? '' : nameOf(leaderId),
     leaderId,
     voters,

@@ -329,6 +329,22 @@ const joint: Rule[] = [
       assert.equal(cell.raft('B').leader, '');
     },
   },
+  {
+    rule: 'rule 14',
+    name: 'the only voter sends nothing in a renewed term until that term is synced',
+    check(mutants) {
+      const cell = new Cell({ voters: 'A', standbys: 'B', mutants });
+      cell.elect('A');
+      const early = [
+        ...cell.step('A', { type: 'renewTerm', command: Uint8Array.of(0) }),
+        ...cell.propose('A', 'x'),
+      ];
+      assert.deepEqual(ofType(early, 'send'), []);
+      cell.settle();
+      assert.equal(cell.raft('B').term, 3);
+      assert.equal(cell.raft('B').commitIndex, 4);
+    },
+  },
 ];
 
 const logs: Rule[] = [

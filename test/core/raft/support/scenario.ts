@@ -76,7 +76,7 @@ class Runner {
       propose: () => cell.propose(first, ...args.slice(1)),
       change: () => cell.change(first, letters('voters'), letters('standbys'), letters('removed')),
       transfer: () => cell.transfer(first, second),
-      renew: () => cell.step(first, { type: 'renewTerm' }),
+      renew: () => cell.step(first, { type: 'renewTerm', command: new TextEncoder().encode('-') }),
       read: () => cell.step(first, { type: 'readIndex', id: Number(second) }),
       crash: () => cell.crash(first, Number(options.get('lucky')?.[0] ?? 0)),
       restart: () => cell.restart(first),
