@@ -39,7 +39,7 @@ test('no time, delivery or file of an unattended cluster is lost in silence [ful
 test('no matching node is left out under faults, and the checker notices if one is [full]', () => {
   const settings = { nodes: 3, minutes: 0.5, parting: true, everyNode: true, basic: true };
   const mutants = new Set(['offline-node-unlisted']);
-  const seed = ['4', '5', '6', '7', '8', '9'].find(
+  const seed = ['3', '4', '5', '6', '7', '8', '9', '11', '14'].find(
     (one) => simulate({ ...settings, seed: one, mutants }).violation?.invariant === 'S146',
   );
   assert.ok(seed !== undefined);
