@@ -1,7 +1,8 @@
 /** What a state knows that must outlast a restore: its runs, its rows and its removals of rows. */
-import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { cancelledFor, findRun, isRejected } from '../../../src/core/cell/state/accessors.ts';
 import { findTombstone } from '../../../src/core/cell/state/lineage/tombstones.ts';
-import type { CellState } from '../../../src/core/cell/state/state.ts';
+import { cancelOf } from '../../../src/core/cell/state/requests/facts.ts';
+import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import type { TableName } from '../../../src/records/tables.ts';
 
@@ -40,6 +41,13 @@ export function* successesIn({ runs }: CellState): Generator<Fact> {
     if (phase === 'succeeded') yield runHasSucceeded(requestKey);
 }
 
+/** Only users' cancels count, because a merge decides the others again. */
+export function* cancelsIn(state: CellState): Generator<Fact> {
+  for (const run of state.runs.values())
+    if (cancelOf(state, run) !== undefined && cancelledFor(run) !== undefined)
+      yield runIsCancelled(run.requestKey);
+}
+
 export function runExists(key: string): Fact {
   return {
     invariant: 'S221',
@@ -64,6 +72,17 @@ function runHasSucceeded(key: string): Fact {
   };
 }
 
+/** A success or a rejection on the other branch outranks a cancel. */
+function runIsCancelled(key: string): Fact {
+  const isSettled = (run: RunRecord): boolean =>
+    cancelledFor(run) !== undefined || run.phase === 'succeeded' || run.modules.some(isRejected);
+  return {
+    invariant: 'S221',
+    loss: `the run of request ${key} has lost its cancel`,
+    holdsIn: (state) => runsOf(state, key).some(isSettled) || wasRemoved(state, key),
+  };
+}
+
 function rowExists(table: TableName, key: string, id: string): Fact {
   return {
     invariant: 'S225',
@@ -84,8 +103,12 @@ function hasRow({ tables }: CellState, table: TableName, id: string): boolean {
   return [...tables[table].rows.values()].some((rows) => rows.some((row) => row.id === id));
 }
 
-function phasesOf({ runs }: CellState, key: string): string[] {
-  return [...runs.values()].filter(({ requestKey }) => requestKey === key).map((run) => run.phase);
+function runsOf({ runs }: CellState, key: string): RunRecord[] {
+  return [...runs.values()].filter(({ requestKey }) => requestKey === key);
+}
+
+function phasesOf(state: CellState, key: string): string[] {
+  return runsOf(state, key).map((run) => run.phase);
 }
 
 function wasRemoved(state: CellState, key: string): boolean {

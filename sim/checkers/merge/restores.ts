@@ -8,9 +8,9 @@
  * and only until a committed state shows them again.
  *
  * @invariant S221 No run is lost, whether a client or a trigger created it, and none loses its
- *   success, while some disk still has it. The scenarios also require that what was deleted,
- *   cancelled or revoked stays so, and that a finished effect does not run again once the nodes have
- *   met.
+ *   success or a user's cancel, while some disk still has it. The scenarios also require that what
+ *   was deleted or revoked stays so, and that a finished effect does not run again once the nodes
+ *   have met.
  * @invariant S222 A run that was acknowledged before any restore keeps its ID.
  * @invariant S225 No trigger, secret, token or other row that a user wrote is lost, and no removed
  *   one returns, while some disk still knows of it.
@@ -19,7 +19,7 @@ import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Invariant, NodeView, Report } from '../checker.ts';
 import type { ExemptionOf } from '../exemptions.ts';
-import { factsIn, runExists, runHasId, successesIn, type Fact } from './facts.ts';
+import { cancelsIn, factsIn, runExists, runHasId, successesIn, type Fact } from './facts.ts';
 
 /** The invariants of Raft, which assumes that no disk forgets. Violating one means a fork. */
 const SHOWS_A_FORK = /^S(?:[1-9]|1[01])$/;
@@ -91,6 +91,7 @@ export class RestoreChecker implements Checker {
     this.survivors = logs.map(({ marked }) => marked);
     for (const state of this.survivors) {
       this.#require(successesIn(state));
+      this.#require(cancelsIn(state));
       this.#committed(state);
     }
   }

@@ -10,13 +10,16 @@ import {
   type RunRecord,
 } from '../../../src/core/cell/state/state.ts';
 import { createRow, deleteRows } from '../../../src/core/cell/tables/table.ts';
+import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { CELL, FakeNode, Reports } from './fakes.ts';
+
+const UNSTARTED: Partial<RunRecord> = { reason: '', modules: [], earlierRuns: [] };
 
 /** Returns a state with the run of request `key` under this number, or without runs. */
 function stateWith(number?: number, phase = 'succeeded'): CellState {
   const state = Object.assign(createCell(withoutParts), { cellId: CELL });
   if (number !== undefined)
-    state.runs.set(number, { number, requestKey: 'key', phase } as RunRecord);
+    state.runs.set(number, { number, requestKey: 'key', phase, ...UNSTARTED } as RunRecord);
   return state;
 }
 
@@ -65,6 +68,17 @@ test('S221: a run that some disk still had must be there at the end, with its su
   const origins = [{ cell: CELL, number: 5 }];
   addTombstones(removed, [{ ...removal, requestKey: 'key', origins, at: 0 }]);
   assert.deepEqual(story().endsWith(removed), []);
+});
+
+test("S221: a user's cancel that some disk still had gives way only to a success", () => {
+  const cancelled = stateWith(5, 'cancelled');
+  const endOf = (phase: string): string[] =>
+    new Story().restore(marked(cancelled)).endsWith(stateWith(5, phase));
+  assert.deepEqual(endOf('running'), [], 'a cancel as a duplicate may be taken back');
+  const value = encodeValue('runCancels', { reason: '', runId: runIdOf(CELL, 5), stage: 0 });
+  createRow(cancelled.tables.runCancels, 'key', 'write', value, 0);
+  assert.deepEqual(['cancelled', 'succeeded'].flatMap(endOf), []);
+  assert.deepEqual(['running', 'failed'].map(endOf), [['S221'], ['S221']]);
 });
 
 test('S221: a restore excuses only what it took from its own disk', () => {
