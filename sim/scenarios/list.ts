@@ -117,6 +117,9 @@ import { restoredAfterLostContacts } from './restores/restored-after-lost-contac
 import { replacedAfterLostContacts } from './restores/replaced-after-lost-contacts.ts';
 import { revertedLeader } from './restores/reverted-leader.ts';
 import { revertedUnawares } from './restores/reverted-unawares.ts';
+import { revertedAndRestarted } from './restores/reverted-and-restarted.ts';
+import { revertedBriefly } from './restores/reverted-briefly.ts';
+import { revertedLeavesAlone } from './restores/reverted-leaves-alone.ts';
 import { revertedWhileAlone } from './restores/reverted-while-alone.ts';
 import { lostContacts } from './restores/lost-contacts.ts';
 import { mergeAcrossDroppingLink } from './restores/merge-across-dropping-link.ts';
@@ -343,6 +346,9 @@ export const scenarios: readonly Scenario[] = [
   replacedAfterLostContacts,
   revertedLeader,
   revertedUnawares,
+  revertedAndRestarted,
+  revertedBriefly,
+  revertedLeavesAlone,
   revertedWhileAlone,
   lostContacts,
   mergeAcrossDroppingLink,

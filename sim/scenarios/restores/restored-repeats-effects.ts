@@ -39,5 +39,8 @@ export const restoredRepeatsEffects: Scenario = {
     const report = demandReported(scene, first);
     const names = report.match(/\w+(?= of run )/g)?.toSorted() ?? [];
     scene.demand('S221', names.join() === 'pending,running,scheduled', `the report is: ${report}`);
+    scene.until('the node has left', scene.leave(first), 30_000, 1);
+    demandReconciled(scene);
+    scene.demand('S221', demandReported(scene, first) === report, 'a restart changed the report');
   },
 };

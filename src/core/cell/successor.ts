@@ -9,6 +9,7 @@ import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
 import { supports } from './spec/level.ts';
+import { NOW_MAX_MS } from './spec/limits.ts';
 import {
   advanceEvents,
   disownEntries,
@@ -48,6 +49,11 @@ export interface Succession {
   readonly isContradicted?: boolean;
   /** Set if the log is the later branch of a fork, and leaves the cell's ID to the other branch. */
   readonly fork?: Pick<Fork, 'cell' | 'common'> | undefined;
+  /**
+   * The wall-clock time, for a log whose own time may lag, as after a snapshot with memory. It keeps
+   * the successor from outranking one of the other branch by its age.
+   */
+  readonly foundedAt?: number;
 }
 
 /** Turns `state` into the successor cell, in place. The applied index advances by one. */
@@ -76,7 +82,8 @@ export function succeed(state: CellState, succession: Succession): void {
   advanceEvents(state, 0);
   // Decide which cell will be the target of a later merge. If the successor leaves the runs to the
   // old cell, it must rank lower and merge into that cell. Otherwise it normally ranks higher.
-  if (succession.ranksLower ?? succession.yields) state.createdAt = state.now + 1;
+  const foundedAt = Math.max(state.now, Math.min(succession.foundedAt ?? 0, NOW_MAX_MS));
+  if (succession.ranksLower ?? succession.yields) state.createdAt = foundedAt + 1;
   else lineage.generation += 1;
   lineage.divergedCells.set(before, {
     cell: before,

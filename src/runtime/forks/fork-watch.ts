@@ -10,6 +10,7 @@ import type { RunRecord } from '../../core/cell/state/state.ts';
 import {
   nodeOfMember,
   type CellId,
+  type LogIndex,
   type MemberId,
   type NodeId,
   type RunId,
@@ -229,13 +230,12 @@ export class ForkWatch {
     const { replica } = this.#hooks.host();
     const received = this.#peers.get(node)?.received;
     if (replica === undefined || received === undefined || !this.#compares(node)) return undefined;
-    const { self } = this.#context;
-    const own = { node: self, history: committedTerms(replica) };
-    const found =
-      findFork(own, { node, history: received.history }) ?? this.#forgottenVote(replica, received);
-    if (found === undefined) return undefined;
-    const fork = this.#revertedInMemory(found, node, own.history) ?? found;
-    if (fork.later === self) this.#leave(fork, node);
+    const { self, level, ports } = this.#context;
+    const own = { node: self, level, history: committedTerms(replica) };
+    const theirs = { node, level: ports.transport.levelOf(node), history: received.history };
+    const fork = findFork(own, theirs) ?? this.#forgottenVote(replica, received);
+    if (fork === undefined) return undefined;
+    if (fork.later === self) this.#leave(fork, node, lastCommonTermStart(fork, own.history));
     else {
       this.#foundLater(node, fork.restored, received);
       this.#request(node);
@@ -263,19 +263,16 @@ export class ForkWatch {
   }
 
   /**
-   * If the logs part after this process got the only vote, it has written both, and has returned to
-   * a snapshot with its memory. Its last common term may then have other entries on each branch.
+   * Returns the entry after which this node's runs get new IDs. If the logs part after this process
+   * got the only vote, it has returned to a snapshot with its memory, at an earlier entry than the
+   * terms show.
    */
-  #revertedInMemory({ cell, common }: Fork, peer: NodeId, history: TermHistory): Fork | undefined {
-    const { self } = this.#context;
+  #lastShared({ cell, common }: Fork, peer: NodeId, termStart: LogIndex): LogIndex {
     const renewal = this.#currentRenewal();
-    if (renewal?.replica.cell !== cell || common < renewal.firstIndex) return undefined;
-    const { starts = [] } = history.find((terms) => terms.cell === cell) ?? {};
-    const termStart = starts.findLast(({ index }) => index <= common)?.index ?? 0;
+    if (renewal?.replica.cell !== cell || common < renewal.firstIndex) return common;
     const shared = renewal.sharedWith(peer);
     // The peer's last acknowledgement is from before the snapshot, unless they have met since.
-    const certain = shared > 0 && shared <= common ? shared : termStart;
-    return { cell, common: certain, later: self, restored: self };
+    return shared > 0 && shared <= common ? shared : termStart;
   }
 
   #foundLater(node: NodeId, restored: NodeId | '', evidence: TermsMessage): void {
@@ -289,14 +286,16 @@ export class ForkWatch {
     this.#laterNodes.set(node, { foundAt, evidence, cell: replica?.cell, voters });
   }
 
-  #leave(fork: Fork, witness: NodeId): void {
+  #leave(found: Fork, witness: NodeId, termStart: LogIndex): void {
     const host = this.#hooks.host();
     this.#isComparisonDue = host.busy;
     if (host.busy) return;
     if (host.previous !== undefined) return this.#dropPartialLog();
     this.#send(witness, 'leaving');
-    this.#report.foundHere(fork, witness, host.replica!.state);
-    host.leaveFork(true, { witness, succession: { fork } });
+    const fork = { ...found, common: this.#lastShared(found, witness, termStart) };
+    this.#report.foundHere(fork, termStart, witness, host.replica!.state);
+    const foundedAt = Math.floor(this.#context.ports.clock.wall());
+    host.leaveFork(true, { witness, succession: { fork, foundedAt } });
   }
 
   /** A node that is joining a cell has no commit of its own in the log, and keeps its previous one. */
@@ -343,4 +342,10 @@ export class ForkWatch {
     this.#peers.set(node, peer);
     return peer;
   }
+}
+
+/** Returns the first entry of the last term that both branches have, or 0. */
+function lastCommonTermStart({ cell, common }: Fork, history: TermHistory): LogIndex {
+  const { starts = [] } = history.find((terms) => terms.cell === cell) ?? {};
+  return starts.findLast(({ index }) => index <= common)?.index ?? 0;
 }

@@ -2,7 +2,7 @@
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import { executionsOf } from '../../core/cell/state/history/execution-history.ts';
 import { fenceAt } from '../../core/cell/state/lineage/lineage.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
+import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 
 type Execution = ReturnType<typeof executionsOf>[number];
@@ -13,25 +13,30 @@ export interface RepeatedEffect {
   readonly module: string;
 }
 
-/** The effectful modules that this node's branch has started since the fork. */
+/** The lowest fences that the branch can have granted after two points in its log. */
+export interface BranchFences {
+  readonly fork: Fence;
+  /** A snapshot with memory can be from any time in this term. */
+  readonly lastCommonTerm: Fence;
+}
+
+/** The effectful modules that this node's branch may have started since the fork. */
 export class BranchEffects {
   /** All the executions that the branch knows of each such module, by `effectKey`. */
   readonly #executions = new Map<string, readonly Execution[]>();
   readonly #self: NodeId;
   readonly #successorFence: Fence;
 
-  /**
-   * @param state The first state of the successor that continues the branch.
-   * @param forkFence The lowest fence that the branch can have granted after the fork.
-   */
-  constructor(self: NodeId, state: CellState, forkFence: Fence) {
+  /** @param state The first state of the successor that continues the branch. */
+  constructor(self: NodeId, state: CellState, fences: BranchFences) {
     this.#self = self;
     this.#successorFence = fenceAt(state, state.appliedIndex, 0);
-    for (const module of effectfulModules(state)) {
-      const executions = executionsOf(module);
-      if (executions.some(({ fence }) => fence >= forkFence))
-        this.#executions.set(effectKey(module), executions);
-    }
+    for (const [key, modules] of Map.groupBy(effectfulModules(state), effectKey))
+      if (modules.some((module) => mayHaveRunAlone(module, fences)))
+        this.#executions.set(
+          key,
+          modules.flatMap((module) => executionsOf(module)),
+        );
   }
 
   /** Returns those for which the merge has brought an execution of the other branch. */
@@ -54,6 +59,17 @@ export class BranchEffects {
     if (known.end === 'running' || !hasResult(execution)) return false;
     return !hasResult(known) || known.durationMs !== execution.durationMs;
   }
+}
+
+/**
+ * An execution from the last common term may be on both branches. It counts only if no retry is due,
+ * because the other branch would then not have started the module again.
+ */
+function mayHaveRunAlone(module: ModuleRecord, fences: BranchFences): boolean {
+  return executionsOf(module).some(({ fence, end }) => {
+    const isLastAttempt = end === 'running' || isFinal(module.phase);
+    return fence >= (isLastAttempt ? fences.lastCommonTerm : fences.fork);
+  });
 }
 
 function hasResult({ end }: Execution): boolean {

@@ -6,13 +6,14 @@ import { findRun } from '../../core/cell/state/accessors.ts';
 import { fenceAt, originsOf, TRIGGER_ORIGIN_MIN } from '../../core/cell/state/lineage/lineage.ts';
 import { answeredRun } from '../../core/cell/state/requests/requests.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
-import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
+import type { LogIndex, NodeId, RunId } from '../../core/lib/ids.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { formatList } from '../../core/text/list.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
-import { CONDITION_TEXT_LENGTH_MAX, OLDER_STATE_SHOWN_MS } from '../limits.ts';
-import { BranchEffects } from './repeated-effects.ts';
+import { CONDITION_TEXT_LENGTH_MAX } from '../limits.ts';
+import { BranchEffects, type BranchFences } from './repeated-effects.ts';
+import { RestoreCondition } from './restore-condition.ts';
 
 /** A condition names at most this many changed IDs, and as many effects. The log has them all. */
 const ITEMS_SHOWN_MAX = 3;
@@ -21,8 +22,9 @@ const ITEMS_SHOWN_MAX = 3;
 interface LeftFork {
   readonly fork: Fork;
   readonly witness: NodeId;
-  /** The lowest fence that the branch can have granted after the fork. */
-  readonly fence: Fence;
+  /** The first entry of the last common term. Any later one may be the branch's own. */
+  readonly termStart: LogIndex;
+  readonly fences: BranchFences;
   /** Undefined until the successor has replayed the whole log. */
   had?: BranchRuns;
 }
@@ -30,38 +32,45 @@ interface LeftFork {
 interface BranchRuns {
   readonly requestKeys: ReadonlySet<string>;
   readonly effects: BranchEffects;
-  /** The runs that the branch has accepted since the fork, with the IDs that they were given. */
-  readonly accepted: readonly { readonly requestKey: string; readonly runId: RunId }[];
+  /** The runs that the branch may have accepted alone, with the IDs that they were given. */
+  readonly recent: readonly { readonly requestKey: string; readonly runId: RunId }[];
 }
 
 export class RestoreReport {
   readonly #context: NodeContext;
+  readonly #condition: RestoreCondition;
   /** Set until the merge has finished. */
   #left: LeftFork | undefined;
 
   constructor(context: NodeContext) {
     this.#context = context;
+    this.#condition = new RestoreCondition(context);
   }
 
   /** Reports that this node has the later branch, which it is about to leave. */
-  foundHere(fork: Fork, witness: NodeId, state: CellState): void {
-    this.#left = { fork, witness, fence: fenceAt(state, fork.common + 1, 0) };
+  foundHere(fork: Fork, termStart: LogIndex, witness: NodeId, state: CellState): void {
+    const fences = {
+      fork: fenceAt(state, fork.common + 1, 0),
+      lastCommonTerm: fenceAt(state, termStart + 1, 0),
+    };
+    this.#left = { fork, witness, termStart, fences };
     const name = this.#context.nameOf(witness);
-    this.#show(`${this.#cause(fork)}; a merge with ${name} keeps the runs of both`);
+    this.#condition.show(`${this.#cause(fork)}; a merge with ${name} keeps the runs of both`);
   }
 
   /** Notes the runs of the branch. Call this with the first state of each successor. */
   tookOver(state: CellState): void {
     if (this.#left === undefined || this.#left.had !== undefined) return;
-    const { cell, common } = this.#left.fork;
-    const accepted = [...state.runs.values()].flatMap(({ number, requestKey }) => {
+    const { fork, termStart, fences } = this.#left;
+    const { cell } = fork;
+    const recent = [...state.runs.values()].flatMap(({ number, requestKey }) => {
       const home = originsOf(state, number).find((origin) => origin.cell === cell);
       const isLater =
-        home !== undefined && home.number > common && home.number < TRIGGER_ORIGIN_MIN;
+        home !== undefined && home.number > termStart && home.number < TRIGGER_ORIGIN_MIN;
       return isLater ? { requestKey, runId: runIdOf(cell, home.number) } : [];
     });
-    const effects = new BranchEffects(this.#context.self, state, this.#left.fence);
-    this.#left.had = { accepted, effects, requestKeys: new Set(state.requests.keys()) };
+    const effects = new BranchEffects(this.#context.self, state, fences);
+    this.#left.had = { recent, effects, requestKeys: new Set(state.requests.keys()) };
   }
 
   foundOnPeer(fork: Pick<Fork, 'later' | 'restored'>): void {
@@ -71,7 +80,7 @@ export class RestoreReport {
 
   /** Reports a leader that lacks committed entries, and that cannot report this itself. */
   contradictedBy(leader: NodeId): void {
-    this.#show(
+    this.#condition.show(
       `the leader ${this.#context.nameOf(leader)} lacks changes that this node has, so a node came back from an older state; a merge keeps the runs of both`,
     );
   }
@@ -79,7 +88,7 @@ export class RestoreReport {
   /** Reports such a leader while the cell has another, which this node does not want to disturb. */
   secondLeader(leader: NodeId): void {
     const name = this.#context.nameOf(leader);
-    this.#show(
+    this.#condition.show(
       `${name} came back from an older state, and leads on its own; upgrade Skein there, and a merge keeps the runs of both`,
     );
   }
@@ -104,8 +113,14 @@ export class RestoreReport {
     this.#merged(left.fork, left.had, replica.state);
   }
 
-  #merged(fork: Fork, { requestKeys, accepted, effects }: BranchRuns, state: CellState): void {
+  #merged(fork: Fork, { requestKeys, recent, effects }: BranchRuns, state: CellState): void {
     const regained = [...state.runs.values()].filter((run) => !requestKeys.has(run.requestKey));
+    // A run that the other branch has too keeps its ID. Any other has at most an alias of it.
+    const accepted = recent.filter(({ requestKey, runId }) => {
+      const run = findRun(state, runId);
+      const isShared = run?.runId === runId && run.requestKey === requestKey;
+      return !isShared && answeredRun(state, requestKey) !== undefined;
+    });
     const newIds = accepted.flatMap(({ requestKey, runId }) => {
       const run = answeredRun(state, requestKey);
       if (run === undefined || findRun(state, runId)?.requestKey === requestKey) return [];
@@ -139,7 +154,7 @@ export class RestoreReport {
     });
     let max = ITEMS_SHOWN_MAX;
     while (max > 1 && report(max).length > CONDITION_TEXT_LENGTH_MAX) max -= 1;
-    this.#show(report(max));
+    this.#condition.show(report(max));
   }
 
   #cause({ restored, later }: Pick<Fork, 'later' | 'restored'>): string {
@@ -147,9 +162,5 @@ export class RestoreReport {
     const node = restored || later;
     const name = node === self ? 'this node' : nameOf(node);
     return `${restored === '' ? `${name} or one of its voters` : name} came back from an older state`;
-  }
-
-  #show(text: string): void {
-    this.#context.troubles.report('older-state', text, OLDER_STATE_SHOWN_MS);
   }
 }

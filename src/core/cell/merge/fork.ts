@@ -4,16 +4,25 @@
  * side of a partition. See src/runtime/forks/DESIGN.md.
  */
 import type { CellId, LogIndex, NodeId } from '../../lib/ids.ts';
+import { LEVEL, supports } from '../spec/level.ts';
 import { termAt, type CellTerms, type TermStart } from '../state/lineage/term-history.ts';
 
 export interface Branch {
   readonly node: NodeId;
   readonly history: readonly CellTerms[];
+  /**
+   * The node's protocol level.
+   * @default LEVEL
+   */
+  readonly level?: number;
 }
 
 export interface Fork {
   readonly cell: CellId;
-  /** The last entry that both branches are known to have, or 0. */
+  /**
+   * The last index at which both branches have the same term, or 0. After a snapshot with memory,
+   * the entries of that term may still differ.
+   */
   readonly common: LogIndex;
   /** Which of the two nodes has the branch that was written later. */
   readonly later: NodeId;
@@ -25,6 +34,9 @@ export interface Fork {
 interface Side {
   readonly node: NodeId;
   readonly terms: CellTerms;
+  /** Whether the node still writes this log, and has not continued in another cell. */
+  readonly isCurrent: boolean;
+  readonly level: number;
 }
 
 /** Returns the fork between two nodes' logs, if there is one. Both nodes get the same answer. */
@@ -32,9 +44,13 @@ export function findFork(one: Branch, other: Branch): Fork | undefined {
   const forks = one.history.flatMap((terms) => {
     const theirs = other.history.find(({ cell }) => cell === terms.cell);
     if (theirs === undefined || terms.starts.length === 0 || theirs.starts.length === 0) return [];
-    return forkOf({ node: one.node, terms }, { node: other.node, terms: theirs }) ?? [];
+    return forkOf(sideOf(one, terms), sideOf(other, theirs)) ?? [];
   });
   return forks.sort((a, b) => (a.cell < b.cell ? -1 : 1))[0];
+}
+
+function sideOf({ node, history, level = LEVEL }: Branch, terms: CellTerms): Side {
+  return { node, terms, level, isCurrent: history.at(-1) === terms };
 }
 
 function forkOf(one: Side, other: Side): Fork | undefined {
@@ -54,8 +70,8 @@ function forkOf(one: Side, other: Side): Fork | undefined {
   if (index === Infinity || index === from)
     return { cell, common: 0, later: likelierLater(one, other).node, restored: '' };
   const later = laterAt(index, one, other);
-  const restored = startAt(later, index)?.soleVoter ?? '';
-  return { cell, common: index - 1, later: later.node, restored };
+  const start = startAt(later, index) ?? startAt(later === one ? other : one, index)!;
+  return { cell, common: index - 1, later: later.node, restored: start.soleVoter };
 }
 
 /** Whether one stretch ends before the other begins, but in a higher term. No single log does that. */
@@ -70,8 +86,8 @@ function termsDecrease(before: Side, after: Side): boolean {
  */
 function laterAt(index: LogIndex, one: Side, other: Side): Side {
   const [own, theirs] = [startAt(one, index), startAt(other, index)];
-  if (own === undefined) return other;
-  if (theirs === undefined) return one;
+  if (own === undefined) return hasForgotten(one, theirs!) ? one : other;
+  if (theirs === undefined) return hasForgotten(other, own) ? other : one;
   const isOwnAuthor = own.soleVoter === one.node;
   const isTheirAuthor = theirs.soleVoter === other.node;
   if (isOwnAuthor !== isTheirAuthor) return isOwnAuthor ? one : other;
@@ -79,14 +95,27 @@ function laterAt(index: LogIndex, one: Side, other: Side): Side {
 }
 
 /**
+ * Whether a node still has the only vote, but has continued an older term in place of one that it
+ * began itself. It has then returned to a snapshot with its memory, which needs no election.
+ */
+function hasForgotten(side: Side, missing: TermStart): boolean {
+  // An older version would wait for its peer to leave, and so neither would.
+  if (!supports(side.level, 'forgottenTerms')) return false;
+  return missing.soleVoter === side.node && side.isCurrent && isAlone(side);
+}
+
+/**
  * Guesses the later branch: the one that its node has written alone, or else the shorter one. No
  * run is lost by a wrong guess. It only decides which side's runs keep their IDs.
  */
 function likelierLater(one: Side, other: Side): Side {
-  const isAlone = ({ node, terms }: Side): boolean => terms.starts.at(-1)!.soleVoter === node;
   if (isAlone(one) !== isAlone(other)) return isAlone(one) ? one : other;
   if (one.terms.upTo !== other.terms.upTo) return one.terms.upTo < other.terms.upTo ? one : other;
   return one.node < other.node ? one : other;
+}
+
+function isAlone({ node, terms }: Side): boolean {
+  return terms.starts.at(-1)!.soleVoter === node;
 }
 
 function firstStart({ terms }: Side): TermStart {

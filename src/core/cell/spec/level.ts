@@ -163,6 +163,7 @@
  *    - The `shareResults` of an `invocation` have `markers`.
  *    - The command `outOfSpace`, and `filledBy` in the `shortage` of a keepalive.
  *    - The warnings `filesDoubtful` and `resultsMayNotFit` in a result's remark.
+ *    - The only voter has the later branch of a fork if it lacks a term that it began itself.
  */
 export const LEVEL = 10;
 
@@ -424,6 +425,8 @@ export const featureLevels = {
   shareMarkers: 10,
   /** The leader fails a list whose run has filled all nodes, and cannot stream. */
   outOfSpace: 10,
+  /** The only voter leaves its cell if its log lacks a term that it began itself. */
+  forgottenTerms: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -241,3 +241,13 @@ test('cells that diverge at the same log entry issue distinct fences, even after
   const next = parts.map((part) => fenceAt(part.state, part.index + 1, 0));
   assert.ok(next[0]! - next[1]! > 2 ** 20, 'the one that goes on does not run into the other');
 });
+
+test('a branch that leaves a fork relies on no common entry, but its earlier runs keep their IDs', () => {
+  const cell = new TestCell();
+  const run = cell.submit([module('first')], 'k');
+  const { runId } = cell.state.runs.get(run)!;
+  const fork = { cell: cellId(cell.state.cellId), common: cell.index };
+  goOn(cell, ['a'], { agreed: cell.index, fork });
+  assert.equal(cell.state.lineage.former[0]?.isContradicted, true);
+  assert.equal(cell.state.runs.get(run)?.runId, runId);
+});

@@ -15,7 +15,7 @@ import {
   toSections,
 } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import type { CellState } from '../../../../src/core/cell/state/state.ts';
-import { succeed } from '../../../../src/core/cell/successor.ts';
+import { succeed, type Succession } from '../../../../src/core/cell/successor.ts';
 import { cellId, nodeId, type CellId } from '../../../../src/core/lib/ids.ts';
 import type { EncodedValue } from '../../../../src/core/lib/encoded-value.ts';
 import { encodeSnapshotValue } from '../../../../src/protocol/snapshot-value-codec.ts';
@@ -39,7 +39,10 @@ export function copyOf({ state, now, index }: TestCell): TestCell {
 export function goOn(
   cell: TestCell,
   absent: readonly string[],
-  { name = successor, ...more }: { yields?: boolean; agreed?: number; name?: CellId } = {},
+  {
+    name = successor,
+    ...more
+  }: Partial<Pick<Succession, 'yields' | 'agreed' | 'fork'>> & { name?: CellId } = {},
 ): void {
   succeed(cell.state, {
     cellId: name,

@@ -14,7 +14,7 @@ export interface FormerCell {
    * up to here.
    */
   readonly agreed: LogIndex;
-  /** Set if the predecessor's leader had other entries before `agreed`, at an unknown index. */
+  /** Set if the predecessor's leader may have other entries before `agreed`, at an unknown index. */
   readonly isContradicted?: true;
 }
 

@@ -119,7 +119,8 @@ export function renameUncertain(state: CellState, successor: CellId, agreed: Log
 
 /**
  * Stops treating the entries after `common` as those of `cell`, because that cell has other entries
- * there. The runs that they created get new ids, and keep their old ones as aliases.
+ * there. The runs that they created get new ids, and keep their old ones as aliases. Earlier
+ * entries may differ too, after a snapshot with memory, so a merge must send all runs.
  */
 export function disownEntries(
   state: CellState,
@@ -134,7 +135,8 @@ export function disownEntries(
       setOrigins(state, number, [{ cell: successor, number }, ...homes]);
   }
   for (const [at, one] of former.entries())
-    if (one.id === cell) former[at] = { ...one, agreed: Math.min(one.agreed, common) };
+    if (one.id === cell)
+      former[at] = { ...one, agreed: Math.min(one.agreed, common), isContradicted: true };
   forgetAfter(terms, cell, common);
 }
 
