@@ -158,7 +158,10 @@ export function isSkeinError(error: unknown, code?: ErrorCode): error is SkeinEr
 
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function errorMessage(error: unknown): string {
-  return withSystemErrorNames(String(error instanceof Error ? error.message : error));
+  const message = withSystemErrorNames(String(error instanceof Error ? error.message : error));
+  const unnamed = unnamedSystemError(error);
+  if (unnamed === undefined) return message;
+  return message.replace('UNKNOWN: unknown error', `${unnamed.name}: ${unnamed.meaning}`);
 }
 
 /** Returns the result of the synchronous function `read`, or `fallback` if it throws. */
@@ -171,7 +174,7 @@ export function tryOr<T>(read: () => T, fallback: T): T {
 }
 
 /** A system error for which libuv has no name. */
-interface UnnamedError {
+export interface UnnamedError {
   readonly name: string;
   readonly meaning: string;
 }
@@ -189,6 +192,12 @@ const UNNAMED: ReadonlyMap<number, UnnamedError> = new Map([
   [69, QUOTA],
   [70, STALE],
 ]);
+
+/** Recognises an unnamed error with the code UNKNOWN, which has its number only in `errno`. */
+export function unnamedSystemError(error: unknown): UnnamedError | undefined {
+  const { code, errno } = (error ?? {}) as { readonly code?: unknown; readonly errno?: unknown };
+  return code === 'UNKNOWN' && typeof errno === 'number' ? UNNAMED.get(-errno) : undefined;
+}
 
 /** Node.js puts this text in the code, and twice in the message: as the name and as the meaning. */
 const UNKNOWN = /Unknown system error -(\d+)(: Unknown system error -\d+)?/g;

@@ -1,11 +1,13 @@
 /**
  * Names system errors. libuv has no name for some of them, so Node.js reports an exceeded quota with
- * the code "Unknown system error -122". Compare `systemErrorName(error)` instead of `error.code`.
+ * the code "Unknown system error -122", or "UNKNOWN" after a synchronous write. Compare
+ * `systemErrorName(error)` instead of `error.code`.
  */
-import { withSystemErrorNames } from '../../errors.ts';
+import { unnamedSystemError, withSystemErrorNames } from '../../errors.ts';
 
 /** Returns the name of a system error, such as `ENOSPC`, or '' if the error has no code. */
 export function systemErrorName(error: unknown): string {
   const code = (error as { readonly code?: unknown } | null | undefined)?.code;
-  return typeof code === 'string' ? withSystemErrorNames(code) : '';
+  if (typeof code !== 'string') return '';
+  return unnamedSystemError(error)?.name ?? withSystemErrorNames(code);
 }

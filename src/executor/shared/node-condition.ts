@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { systemErrorName } from '../../core/lib/system-error.ts';
-import { isSkeinError, withSystemErrorNames, type ErrorCode } from '../../errors.ts';
+import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
 
 /**
  * Messages for the system errors that are the node's fault. After such an error, the module may
@@ -41,10 +41,10 @@ export function codeOfError(error: unknown): ErrorCode {
 
 /** Returns the message that goes with `codeOfError`. */
 export function messageOfError(error: unknown): string {
-  const { code, message } = error as NodeJS.ErrnoException;
+  const { code } = error as NodeJS.ErrnoException;
   if (code === 'E2BIG')
     return 'the command and its environment variables exceed the system limit (E2BIG): pass large values as files';
-  return lackOf(error) ?? withSystemErrorNames(error instanceof Error ? message : String(error));
+  return lackOf(error) ?? errorMessage(error);
 }
 
 /**

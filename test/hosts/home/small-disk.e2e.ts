@@ -14,8 +14,22 @@ const options = { skip: homeProblem, timeout: TEST_MS_MAX };
 /** Writes until the disk is full, and says nothing. */
 const FILL = 'cat /dev/zero > ballast 2> /dev/null';
 
+function mountTmpfs(point: string, mib: number): void {
+  run('mount', ['-t', 'tmpfs', '-o', `size=${mib}m`, 'none', point]);
+}
+
+/** Mounts a large volume, of which only this much may be used. */
+function mountWithQuota(point: string, mib: number): void {
+  const image = `${point}.img`;
+  run('truncate', ['-s', '1G', image]);
+  run('mkfs.btrfs', ['-q', image]);
+  run('mount', ['-o', 'loop', image, point]);
+  run('btrfs', ['quota', 'enable', point]);
+  run('btrfs', ['qgroup', 'limit', `${mib}M`, point]);
+}
+
 /** Starts a node with a disk of this size. Its share `nas` has 8 MiB. */
-async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2') {
+async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2', mount = mountTmpfs) {
   const mounts: string[] = [];
   t.after(() => {
     for (const point of mounts) run('umount', ['--lazy', point]);
@@ -30,7 +44,9 @@ async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2') {
         const point = join(root, path);
         fs.mkdirSync(point, { recursive: true });
         run('chown', ['-R', `${uid}:${uid}`, join(root, 'home', user)]);
-        run('mount', ['-t', 'tmpfs', '-o', `size=${mib}m,mode=700,uid=${uid}`, 'none', point]);
+        mount(point, mib);
+        fs.chownSync(point, uid, uid);
+        fs.chmodSync(point, 0o700);
         mounts.push(point);
       }
     },
@@ -40,6 +56,29 @@ async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2') {
   return { desk, calls, record: 'echo $SKEIN_MODULE >> /home/ada/calls' };
 }
 
+const lacksQuotas =
+  spawnSync('mkfs.btrfs', ['--version']).error !== undefined ||
+  !fs.existsSync('/dev/loop-control') ||
+  !fs.readFileSync('/proc/filesystems', 'utf8').includes('btrfs');
+
+test(
+  'treats an exceeded quota as a full disk, on the node and on a share',
+  { ...options, skip: homeProblem || (lacksQuotas && 'no Btrfs volume can be made') },
+  async (t) => {
+    const { desk, calls, record } = await smallNode(t, 80, '--slots 2', mountWithQuota);
+    desk.write('a.mkv', randomBytes(2 * MIB));
+    const once = `[ -e /home/ada/calls ] || ${FILL}; ${record}`;
+    const copy = 'cat {} > {.}.mp4 2> /dev/null; sleep 2; rm -f ballast';
+    await desk.run(`skein exec --shell '${once}; ${copy}' ::: a.mkv && cmp a.mkv a.mp4`);
+    assert.equal(calls().length, 2);
+
+    await desk.run('cp a.mkv /opt/nas; touch -d yesterday /opt/nas/a.mkv');
+    const grow = 'cat /dev/urandom > {.}.mp4 2> /dev/null; sleep 1';
+    const text = await desk.run(`skein exec --shell '${grow}' ::: share:nas/a.mkv 2>&1`);
+    assert.match(text, /may be incomplete, because share nas was full/);
+  },
+);
+
 const lacksHandBrake = spawnSync('HandBrakeCLI', ['--version']).error !== undefined;
 
 test(
@@ -47,7 +86,7 @@ test(
   { ...options, skip: libraryProblem() || (lacksHandBrake && 'HandBrakeCLI is not installed') },
   async (t) => {
     const [films, frames] = [14, 32];
-    const { desk, calls } = await smallNode(t, 48, '--slots 6');
+    const { desk, calls } = await smallNode(t, 64, '--slots 6');
     const master = desk.path('master.mkv');
     execFileSync(
       'ffmpeg',
@@ -57,22 +96,21 @@ test(
     for (const name of names)
       await desk.run(`ffmpeg -v error -i master.mkv -c copy -metadata title=${name} ${name}`);
     const encode =
-      'HandBrakeCLI -i {} -o {.}.tmp -f av_mkv -e x264 --encoder-preset ultrafast -q 6';
+      'HandBrakeCLI -i {} -o {.}.tmp -f av_mkv -e x264 --encoder-preset ultrafast -q 6 -w 640 -l 480 --crop 0:0:0:0';
     await desk.run(
       `skein exec --shell 'echo {} >> /home/ada/calls; ${encode} > /dev/null 2>&1 && mv {.}.tmp {}' ::: film-*.mkv`,
     );
     for (const name of names) {
-      const entries = 'stream=nb_read_frames';
+      const entries = 'stream=width,nb_read_frames';
       const args = ['-v', 'error', '-count_frames', '-show_entries', entries, '-of', 'csv=p=0'];
       const { stdout, stderr } = spawnSync('ffprobe', [...args, desk.path(name)], {
         encoding: 'utf8',
       });
       assert.equal(stderr, '', name);
-      assert.equal(Number(stdout), frames, name);
-      const share = fs.statSync(desk.path(name)).size / fs.statSync(master).size;
-      assert.ok(share < 0.95, `${name} was not replaced`);
+      assert.equal(stdout, `640,${frames}\n`, name);
     }
-    assert.ok(calls().length <= films + 1, calls().join(' '));
+    // The results are larger than the films, which only the first items can show.
+    assert.ok(calls().length <= films + 2 * 6, calls().join(' '));
   },
 );
 
