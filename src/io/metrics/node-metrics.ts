@@ -164,7 +164,7 @@ export class NodeMetrics {
     this.#set('skein_roaming_nodes', 'Number of online nodes that are roaming', [
       [{}, nodes.filter((one) => isThere(one) && one.capabilities.roaming).length],
     ]);
-    this.#set('skein_term', 'Raft term of the last election', [[{}, term]]);
+    this.#set('skein_term', 'Raft term, which rises with each election', [[{}, term]]);
     this.#set('skein_commit_index', 'Index of the last committed Raft log entry', [
       [{}, commitIndex],
     ]);

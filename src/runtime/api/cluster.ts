@@ -187,7 +187,7 @@ export interface ClusterStatus {
   readonly asOf?: number;
   /** The ID of the node's cell; '' while the node belongs to no cell. */
   readonly cellId: CellId | '';
-  /** The Raft term of the last election. */
+  /** The Raft term, which rises with each election. */
   readonly term: number;
   /** The leader's name; '' if no leader is known. */
   readonly leader: string;

@@ -306,12 +306,17 @@ export class Housekeeper {
   *capacity(wanted: number): Flow<BlobCapacity> {
     yield* this.#lookAtRoom();
     const { quotaBytes } = this.#room!;
-    if (this.#missing(wanted, 0) <= 0) return { bytes: -this.#missing(0, 0), quotaBytes };
+    // Beside results that do not fit, only small files do.
+    const freeBytes = Math.min(
+      -this.#missing(0, 0),
+      Math.max(-this.#excessBytes, UNRESERVED_BYTES_MAX),
+    );
+    if (this.#missing(wanted, 0) <= 0) return { bytes: freeBytes, quotaBytes };
     const report = yield* this.#alone(() =>
       this.#sweep({ dryRun: true, bytes: Infinity, isPartial: true }),
     );
     const evictable = report instanceof Error ? 0 : report.bytes;
-    return { bytes: Math.max(0, -this.#missing(0, 0), evictable - this.#excessBytes), quotaBytes };
+    return { bytes: Math.max(0, freeBytes, evictable - this.#excessBytes), quotaBytes };
   }
 
   /**

@@ -130,6 +130,7 @@ export class Replica {
   /** The last term in which this process was the leader. */
   #ledTerm: Term | undefined;
   /** The term of the last no-op that was applied, or else of the first entry after the snapshot. */
+  #shownTerm: Term = 0;
   #noopTerm: Term | undefined;
   /** The highest term on this member's disk. */
   #syncedTerm: Term;
@@ -272,10 +273,10 @@ export class Replica {
     return voters.length === 1 && voters[0] === this.self && outgoing.length === 0;
   }
 
-  /** The current term, without the renewals since the last election. */
+  /** The current term, without a sole voter's renewals since the last election. It never falls. */
   get electionTerm(): Term {
-    if (soleVoterOf(this.config) === '') return this.raft.term;
-    return this.#noopTerm ?? this.raft.term;
+    const term = soleVoterOf(this.config) === '' ? undefined : this.#noopTerm;
+    return (this.#shownTerm = Math.max(this.#shownTerm, term ?? this.raft.term));
   }
 
   /**

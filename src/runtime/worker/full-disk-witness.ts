@@ -31,7 +31,8 @@ export class FullDiskWitness {
     this.#report = report;
   };
 
-  readonly hasMetFullDisk = (outcome: Outcome): boolean => this.#whyFull(outcome) !== '';
+  readonly hasMetFullDisk = (outcome: Outcome): boolean =>
+    distrustingFiles(outcome, this.#whyFull(outcome), false) !== outcome;
 
   /** The space that the execution had taken, if the executor has found the disk full. */
   get usedBytes(): number | undefined {

@@ -152,9 +152,13 @@ export class ShareGuard {
       const end = (error: ModuleError | undefined, own = outcome): void => {
         this.#ending.delete(fence);
         if (error !== undefined) this.#disturbed++;
-        const full = fullShares(writesOf(spec, check, own));
-        for (const name of own.ok && ITEM_STAMP in own.values ? full : [])
-          this.#freeAfterFull.set(`${runId} ${name}`, this.space.freeBytes(name) ?? 0);
+        const writes = writesOf(spec, check, own);
+        const full = fullShares(writes);
+        for (const name of own.ok && writes.replacedBytes > 0 ? full : []) {
+          // Anything beyond the replaced item was freed since, and counts for the next one.
+          const freeBytes = Math.min(this.space.freeBytes(name) ?? 0, writes.replacedBytes);
+          this.#freeAfterFull.set(`${runId} ${name}`, freeBytes);
+        }
         trimOldest(this.#freeAfterFull, FULL_SHARES_MAX);
         done(warningOfFullShares(judged(own, check, error, spec.effectful), full, check));
       };
@@ -187,8 +191,11 @@ export class ShareGuard {
 
 function writesOf(spec: ModuleSpec, check: ShareCheck, outcome: Outcome): ShareWrites {
   const { item, uses, stamps } = check;
-  const hasEdited = ITEM_STAMP in outcome.values;
-  const writes = hasEdited || spec.invocation?.shareResults !== undefined;
+  const namesResults = spec.invocation?.shareResults !== undefined;
+  // A command such as `rm {}` writes nothing, and may be what frees the share.
+  const hasEdited =
+    ITEM_STAMP in outcome.values && (namesResults || outcome.values[ITEM_STAMP] !== '');
+  const writes = hasEdited || namesResults;
   return {
     share: writes ? item?.share.name : undefined,
     replacedBytes: hasEdited && item ? totalSize(stamps[uses.indexOf(item)]!) : 0,

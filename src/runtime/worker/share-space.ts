@@ -16,6 +16,7 @@ interface Watch {
   /** Whether the share had space at some time, so that it has filled up if it is full now. */
   hadSpace: boolean;
   wasFull: boolean;
+  hasFilledUp: boolean;
 }
 
 /** What is known about the writes of an execution that has ended. */
@@ -42,7 +43,12 @@ export class ShareSpace {
   watch(names: readonly string[]): (writes?: ShareWrites) => string[] {
     const watches = [...new Set(names)].map((name): Watch => {
       const latest = this.#latest.get(name);
-      return { name, hadSpace: latest !== undefined && !wasDiskFull(latest), wasFull: false };
+      return {
+        name,
+        hadSpace: latest !== undefined && !wasDiskFull(latest),
+        wasFull: false,
+        hasFilledUp: false,
+      };
     });
     for (const watch of watches) this.#watches.add(watch);
     for (const { name } of watches) if (!this.#latest.has(name)) this.#sample(name);
@@ -91,13 +97,16 @@ export class ShareSpace {
     this.#latest.set(name, space);
     for (const watch of this.#watches) {
       if (watch.name !== name) continue;
-      if (wasDiskFull(space)) watch.wasFull = true;
-      else watch.hadSpace = true;
+      if (!wasDiskFull(space)) watch.hadSpace = true;
+      else Object.assign(watch, { wasFull: true, hasFilledUp: watch.hadSpace });
     }
   }
 
-  #hasMetFullShare({ name, hadSpace, wasFull }: Watch, writes: ShareWrites | undefined): boolean {
-    if (writes?.share !== name) return wasFull && hadSpace;
+  #hasMetFullShare(
+    { name, hasFilledUp, wasFull }: Watch,
+    writes: ShareWrites | undefined,
+  ): boolean {
+    if (writes?.share !== name) return hasFilledUp;
     const latest = this.#latest.get(name);
     return wasFull || (latest !== undefined && wasDiskFull(latest, writes.replacedBytes));
   }

@@ -139,6 +139,18 @@ test('edits no further item on a share that an earlier one has filled', options,
   await desk.run('cmp b.mkv /opt/nas/b.mkv');
 });
 
+test('lets a batch delete its items from a full share', options, async (t) => {
+  const { desk } = await smallNode(t, 48);
+  await desk.run(
+    'cd /opt/nas; for f in a b c d; do head -c 2M /dev/zero > $f.mkv; done; touch -d yesterday .skein-share *',
+  );
+  const text = await desk.run(
+    "echo 'share:nas/*.mkv' | skein exec -j1 --shell 'sleep 1.2; rm {}' 2>&1",
+  );
+  assert.doesNotMatch(text, /was full/);
+  assert.equal(await desk.run('ls /opt/nas'), '');
+});
+
 test('saves no checkpoint that was written on a full disk', options, async (t) => {
   const { desk, record } = await smallNode(t, 48);
   const part = '"$SKEIN_CHECKPOINT_DIR/part"';

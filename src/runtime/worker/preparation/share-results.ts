@@ -1,6 +1,8 @@
 /** Renames the half-written results of an item on a share, and marks those that it will write. */
 import type { Outcome } from '../../../core/cell/spec/types.ts';
 import type { BegunResult, ResultPath } from '../../../ports/shares.ts';
+import { sharePathText } from '../../../core/cell/spec/shares/share-path.ts';
+import { withDoubtfulFiles } from '../../blobs/full-disk.ts';
 import { wait, type Flow } from '../../flow.ts';
 import { editableItemOf } from '../editable-item.ts';
 import { isOwnFailure, SHARE_LOST } from '../share-guard.ts';
@@ -26,7 +28,7 @@ export const shareResultsStep: PreparationStep = {
     const marks = context.ports.shares?.marks;
     const item = editableItemOf(execution, found.shares?.uses ?? []);
     const named = marks && item && namedResultsOf(execution, item.share, marks);
-    if (marks === undefined || named === undefined) return { execution };
+    if (marks === undefined || item === undefined || named === undefined) return { execution };
     const { writer } = named;
     const begin = (paths: readonly ResultPath[]): Flow<readonly BegunResult[] | Error> =>
       wait((done) => onCancel(marks.begin(paths, writer, done)));
@@ -45,10 +47,9 @@ export const shareResultsStep: PreparationStep = {
     const names = named.results.map(({ name }) => name);
     const fullShares = shares.space.watch(names);
     hold(() => fullShares());
-    // A result that may be cut off keeps its mark, so that no later execution takes it for finished.
-    const isWhole = (outcome: Outcome): boolean =>
-      fullShares({ share: names[0], replacedBytes: 0 }).length === 0 &&
-      execution.hasMetFullDisk?.(outcome) !== true;
+    // `ShareGuard` warns of the shares that have the inputs.
+    const isUnguarded = (name: string): boolean =>
+      found.shares!.uses.every(({ share }) => share.name !== name);
 
     const finish = (outcome: Outcome, done: (outcome: Outcome) => void): void => {
       const code = outcome.error?.code;
@@ -57,11 +58,22 @@ export const shareResultsStep: PreparationStep = {
         if (code === 'MODULE_CANCELLED') marks.end(begun, writer, false, () => undefined);
         return done(outcome);
       }
-      marks.end(begun, writer, outcome.ok && isWhole(outcome), (ended) => {
+      const full = outcome.ok ? fullShares({ share: names[0], replacedBytes: 0 }) : [];
+      // A result that may be cut off keeps its mark, so that no later execution takes it for finished.
+      const isWhole = full.length === 0 && execution.hasMetFullDisk?.(outcome) !== true;
+      const other = full.find(isUnguarded);
+      const warned =
+        other === undefined
+          ? outcome
+          : withDoubtfulFiles(
+              outcome,
+              `share ${other} was full during the work on ${sharePathText(item.share)}`,
+            );
+      marks.end(begun, writer, outcome.ok && isWhole, (ended) => {
         const error = ended instanceof Error ? undefined : supersededError(ended);
         const { files: _files, ...rest } = outcome;
         done(
-          withResultWarnings(error ? { ...rest, ok: false, values: {}, error } : outcome, warnings),
+          withResultWarnings(error ? { ...rest, ok: false, values: {}, error } : warned, warnings),
         );
       });
     };
