@@ -14,7 +14,7 @@ Usage: npm run sim:mutants -- [options]
 
 Options:
   --only A,B     Test only these mutants
-  --seeds N      Try up to N seeds per mutant (default 40)
+  --seeds N      Try up to N seeds per mutant after the recorded one (default 40)
   --trace        With --only, print the timeline of the seed known to catch the mutant
   --table        Print the drill of each mutant as a Markdown table
   --help         Show this help
@@ -90,7 +90,7 @@ function goThrough({ rows, seeds }: MutantArguments): number {
   let bad = 0;
   for (const row of rows) {
     const name = `${row.mutant}${row.partner === undefined ? '' : ` + ${row.partner}`}`.padEnd(44);
-    const found = hunt(row, numbers);
+    const found = hunt(row, new Set([row.seed, ...numbers]));
     const problem = judge(row, found, seeds);
     if (problem !== '') bad += 1;
     if (found === undefined || problem !== '') print(`${name} → ${problem}`);
