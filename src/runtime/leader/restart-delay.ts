@@ -5,6 +5,7 @@
  */
 import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import { baseStalledMs } from '../init.ts';
@@ -33,7 +34,7 @@ export class RestartDelay {
     this.#hadStandby = replica.config.standbys.length > 0;
     this.#mayRepeatEffects =
       mayBeReplaced &&
-      offlineNodes(replica.state).some(({ nodeId }) => nodeId !== context.self) &&
+      formerMembers(replica.state).some((node) => node !== context.self) &&
       mayStartEffects(replica.state) &&
       !mutant(context.init, 'former-members-ignored');
     // A voter that has just handed over its vote may leave the configuration before the first plan.
@@ -56,6 +57,12 @@ export class RestartDelay {
     // A standby that stores an entry of this term has not taken over, and has no newer history.
     return raft.progress().some(({ matchIndex }) => raft.termAt(matchIndex) === raft.term);
   }
+}
+
+/** A silent standby may be removed from the configuration before its session is closed. */
+function formerMembers(state: CellState): NodeId[] {
+  const withSession = [...state.sessions.values()].filter(({ member }) => member !== '');
+  return [...offlineNodes(state), ...withSession].map(({ nodeId }) => nodeId);
 }
 
 /** Whether an effectful module could start without a request from a client. */

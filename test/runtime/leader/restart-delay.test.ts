@@ -42,6 +42,18 @@ test('after a clean stop, the only voter waits for former members, but not for i
   assert.equal(isOverWith('a', 'b'), false);
 });
 
+test('the only voter waits for a removed standby whose session is still open', () => {
+  const isOverWith = (member: string): boolean => {
+    const cell = new TestCell();
+    cell.submit([module('deploy', [], { effectful: true })]);
+    Object.assign(cell.state.sessions.get(cell.open('b'))!, { member });
+    const config = { voters: ['a'], standbys: [] };
+    return justStarted({ state: cell.state, config }).elect().isOver;
+  };
+  assert.equal(isOverWith('b/1'), false);
+  assert.equal(isOverWith(''), true, 'a node that cannot vote cannot take over');
+});
+
 /** A node that started a second ago, with a clock that is an hour ahead of the log. */
 function justStarted(more: object = {}) {
   const { timing } = resolveOptions({}, {});
