@@ -164,15 +164,19 @@ export const exemptions = {
     'unmarked-commit':
       'The other disks had the run, but had not recorded yet that it was committed, which takes 50 ms.',
     'last-copy': 'Only the disk that was restored had the run, or its success.',
+    'joining-copy':
+      'The only other copy was on a node that had not finished joining after a merge, and has discarded it.',
   },
   S222: {
     'unmarked-commit': 'The run was lost in that way, and its client has submitted it again.',
     'last-copy': 'Only the disk that was restored had the run under this ID.',
+    'joining-copy': 'The run was lost with the copy of a joining node.',
   },
   S225: {
     'unmarked-commit':
       'The other disks had the write, but had not recorded yet that it was committed, which takes up to a second.',
     'last-copy': 'Only the disk that was restored had the write.',
+    'joining-copy': 'The write was lost with the copy of a joining node.',
   },
   L1: {
     'membership-change': 'The leader may transfer its role when the membership changes.',

@@ -88,10 +88,13 @@ function logsOnDisk(node: SimNode): StoredLog[] {
     (file) => readSmall(disk, file) as [CellId, LogIndex] | undefined,
   );
   const mark = Math.max(...marks.map((one) => (one?.[0] === whole.cellId ? one[1] : 0)));
-  const logs = [{ whole, marked: isSoleVoter ? whole : replay(log, mark) }];
-  if (readPrevious(disk) === undefined) return logs;
+  const current = { whole, marked: isSoleVoter ? whole : replay(log, mark) };
+  if (readPrevious(disk) === undefined) return [current];
   const previous = replay(recoverLog(previousFiles(disk)), Infinity);
-  return [...logs, { whole: previous, marked: previous }];
+  return [
+    { ...current, joiningNode: node.id },
+    { whole: previous, marked: previous },
+  ];
 }
 
 function replay({ snapshot, entries }: Recovered, upTo: LogIndex): CellState {

@@ -133,6 +133,7 @@ import { restoredOldWithoutRuns } from './restores/restored-old-without-runs.ts'
 import { restoredOldVersion } from './restores/restored-old-version.ts';
 import { restoredWithoutVote } from './restores/restored-without-vote.ts';
 import { restoredMidMerge } from './restores/restored-mid-merge.ts';
+import { restoredWhileJoining } from './restores/restored-while-joining.ts';
 import { restoredMergeTarget } from './restores/restored-merge-target.ts';
 import { takeoverKeepsId } from './partitions/takeover-keeps-id.ts';
 import { heldUpStandby } from './partitions/held-up-standby.ts';
@@ -363,6 +364,7 @@ export const scenarios: readonly Scenario[] = [
   restoredWithoutVote,
   restoredMergeTarget,
   restoredMidMerge,
+  restoredWhileJoining,
   temporaryNodes,
   minorityWorks,
   minorityWaits,

@@ -16,7 +16,7 @@
  *   one returns, while some disk still knows of it.
  */
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import type { RunId } from '../../../src/core/lib/ids.ts';
+import type { NodeId, RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Invariant, NodeView, Report } from '../checker.ts';
 import type { ExemptionOf } from '../exemptions.ts';
 import { cancelsIn, factsIn, runExists, runHasId, successesIn, type Fact } from './facts.ts';
@@ -44,11 +44,15 @@ export interface StoredLog {
   readonly whole: CellState;
   /** The state after the entries that the disk knows to be committed. */
   readonly marked: CellState;
+  /** The node, if it still has a previous log, and so may discard this one. */
+  readonly joiningNode?: NodeId;
 }
 
 interface Excuse {
   readonly fact: Fact;
   readonly exemption: ExemptionOf<'S221' | 'S222' | 'S225'>;
+  /** The joining nodes that still have the fact. It is excused only once none is left. */
+  readonly holders: Set<NodeId>;
 }
 
 export class RestoreChecker implements Checker {
@@ -80,20 +84,18 @@ export class RestoreChecker implements Checker {
     if (!this.hasRestored)
       this.#require(Array.from(this.#promised, ([key, runId]) => runHasId(key, runId)));
     this.hasRestored = true;
+    this.survivors = logs.map(({ marked }) => marked);
+    for (const state of this.survivors)
+      this.#require([...factsIn(state), ...successesIn(state), ...cancelsIn(state)]);
     for (const { whole } of replaced)
       // A client may still receive the acknowledgement of a run that nothing requires yet.
-      for (const fact of [...this.#required.values(), ...factsIn(whole)]) {
-        if (!fact.holdsIn(whole)) continue;
-        const isStored = logs.some((log) => fact.holdsIn(log.whole));
-        const exemption = isStored ? 'unmarked-commit' : 'last-copy';
-        this.#excuses.set(fact.loss, { fact, exemption });
+      for (const fact of [...this.#required.values(), ...factsIn(whole)])
+        if (fact.holdsIn(whole)) this.#excuses.set(fact.loss, excuseFor(fact, logs));
+    for (const { marked, joiningNode } of logs)
+      for (const [loss, { fact, holders }] of this.#excuses) {
+        if (!fact.holdsIn(marked)) continue;
+        if (joiningNode === undefined || !holders.has(joiningNode)) this.#excuses.delete(loss);
       }
-    this.survivors = logs.map(({ marked }) => marked);
-    for (const state of this.survivors) {
-      this.#require(successesIn(state));
-      this.#require(cancelsIn(state));
-      this.#committed(state);
-    }
   }
 
   /** Whether a violation is the result of a fork, or shows that there now is one. */
@@ -108,7 +110,8 @@ export class RestoreChecker implements Checker {
       this.#committed(replica.state);
   }
 
-  dropping({ replica }: NodeView): void {
+  dropping({ id, replica }: NodeView): void {
+    for (const { holders } of this.#excuses.values()) holders.delete(id);
     if (replica !== undefined) this.#committed(replica.state);
   }
 
@@ -129,7 +132,20 @@ export class RestoreChecker implements Checker {
     const facts = [...this.#required.values()].sort((a, b) =>
       a.invariant.localeCompare(b.invariant),
     );
-    for (const { invariant, loss, holdsIn } of facts)
-      if (!holdsIn(state)) this.#report(invariant, loss, this.#excuses.get(loss)?.exemption);
+    for (const { invariant, loss, holdsIn } of facts) {
+      if (holdsIn(state)) continue;
+      const excuse = this.#excuses.get(loss);
+      this.#report(invariant, loss, excuse?.holders.size === 0 ? excuse.exemption : undefined);
+    }
   }
+}
+
+/** Explains the loss of a fact that a restore has taken from its disk, given what the disks have. */
+function excuseFor(fact: Fact, logs: readonly StoredLog[]): Excuse {
+  const holders = new Set<NodeId>();
+  for (const { marked, joiningNode } of logs)
+    if (joiningNode !== undefined && fact.holdsIn(marked)) holders.add(joiningNode);
+  if (holders.size > 0) return { fact, exemption: 'joining-copy', holders };
+  const isStored = logs.some(({ whole }) => fact.holdsIn(whole));
+  return { fact, exemption: isStored ? 'unmarked-commit' : 'last-copy', holders };
 }

@@ -90,6 +90,23 @@ test('S221: a restore excuses only what it took from its own disk', () => {
   assert.deepEqual(endOf(marked(none), none), ['S221', 'S222']);
 });
 
+test("S221: a joining node's copy excuses a run only if it was the last, and is discarded", () => {
+  const [run, none] = [stateWith(5), stateWith()];
+  const node = new FakeNode('a');
+  const joining = { ...marked(run), joiningNode: node.id };
+  const endOf = (logs: StoredLog[], replaced: CellState, dropper?: FakeNode): string[] => {
+    const story = new Story();
+    story.checker.restored(logs, false, [marked(replaced)]);
+    if (dropper !== undefined) story.checker.dropping(dropper);
+    return story.endsWith(none);
+  };
+  assert.deepEqual(endOf([joining], run, node), ['S221/joining-copy']);
+  assert.deepEqual(endOf([joining], run), ['S221']);
+  assert.deepEqual(endOf([joining], run, new FakeNode('b')), ['S221']);
+  assert.deepEqual(endOf([joining, marked(run)], run, node), ['S221']);
+  assert.deepEqual(endOf([joining], none, node), ['S221']);
+});
+
 test('S221: one restore does not excuse a run at a later one', () => {
   const [run, none] = [stateWith(5, 'running'), stateWith()];
   for (const first of [marked(none), unmarked(run)]) {
