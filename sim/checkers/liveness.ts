@@ -138,13 +138,16 @@ export class LivenessChecker {
     const { electionMs } = this.#cluster.init.timing;
     const before = this.leader();
     const term = before?.replica?.raft.term;
+    const role = before?.runtime?.host.leader;
     const members = this.#cluster.checkers.membership.changes;
     this.#cluster.run(10 * electionMs);
     const now = this.leader();
     const moved = this.#cluster.checkers.membership.changes !== members;
     const promised = before !== undefined && this.#core.nodes.includes(before);
     this.#stayed = promised && !moved;
-    if (now === before && now?.replica?.raft.term === term)
+    // The only voter renews its term when a member returns. Stepping down would end the role.
+    const hasKeptRole = role !== undefined && now?.runtime?.host.leader === role;
+    if (hasKeptRole || (now === before && now?.replica?.raft.term === term))
       return this.#cluster.violation === undefined;
     const message = `${before?.name} led term ${term} but lost leadership within 10 election timeouts`;
     const exemption = firstThatApplies({ 'membership-change': moved, 'slow-leader': !promised });
