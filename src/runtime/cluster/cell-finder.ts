@@ -582,6 +582,7 @@ export class CellFinder {
       cell: this.cell,
       hasSeenLeader: this.#hasSeenLeader,
       hasLostVoter: forks.hasLostVoter,
+      hasEmptyVoter: forks.hasEmptyVoter,
     };
   }
 

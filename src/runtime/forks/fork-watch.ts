@@ -90,6 +90,12 @@ export class ForkWatch {
     });
   }
 
+  /** Whether that voter has no log at all. It then stays in the cell, but can never lead it. */
+  get hasEmptyVoter(): boolean {
+    const isEmpty = ({ evidence }: LaterNode): boolean => evidence.history.length === 0;
+    return this.hasLostVoter && [...this.#laterNodes.values()].some(isEmpty);
+  }
+
   /**
    * Whether this node may rely on the leader of `cell` to have the same history. If that is not
    * known yet, it is asked, and the caller must try again.
@@ -129,7 +135,8 @@ export class ForkWatch {
     peer.received = message;
     if (message.isRequest) this.#answer(from, peer);
     if (this.#compare(from) !== undefined) return;
-    if (message.isLeaving) this.#foundLater(from, from, message);
+    if (message.isLeaving || this.#isEmptyVoter(from, message))
+      this.#foundLater(from, from, message);
     else if (message.isLeader) this.#hooks.agreed(from);
   }
 
@@ -260,6 +267,13 @@ export class ForkWatch {
     if ((followed !== '' && followed !== self) || mutant(init, 'forgotten-vote-awaited'))
       return undefined;
     return { cell, common: isUncompared ? 0 : raft.keptIndex, later: self, restored: self };
+  }
+
+  /** Whether the only voter is silent and has no log, as in an image from the moment it joined. */
+  #isEmptyVoter(node: NodeId, { cell, history, soleVoter }: TermsMessage): boolean {
+    const { replica, leaderSilentMs } = this.#hooks.host();
+    if (replica?.cell !== cell || history.length > 0 || soleVoter !== '') return false;
+    return soleVoterOf(replica.config) === node && leaderSilentMs > this.#context.timing.electionMs;
   }
 
   /**

@@ -18,6 +18,8 @@ export interface FactSources {
   readonly hasSeenLeader: boolean;
   /** See `ForkWatch.hasLostVoter`. */
   readonly hasLostVoter: boolean;
+  /** See `ForkWatch.hasEmptyVoter`. */
+  readonly hasEmptyVoter?: boolean;
 }
 
 export function takeoverFacts(sources: FactSources, replica: Replica): TakeoverFacts {
@@ -28,7 +30,7 @@ export function takeoverFacts(sources: FactSources, replica: Replica): TakeoverF
     hasLostVoter: sources.hasLostVoter,
     isClosed: replica.state.closedFor !== '',
     seesLeader: beacons.leaderOf(replica.cell) !== undefined,
-    canElect: canElect(sources, replica),
+    canElect: sources.hasEmptyVoter !== true && canElect(sources, replica),
     canMerge: () => supports(replica.levelInLog, 'merges') || isReplaced(sources, replica),
   };
 }
