@@ -9,10 +9,11 @@ const directory = path.join(import.meta.dirname, '../../../sim/checkers');
 /** The product's functions that checkers may call. Do not add one that decides what may happen. */
 const ALLOWED = {
   encodings: `Hasher beginsAs valuesIn keyIdOf openText parseKey specAtLevel stateHash valueOf
-    decodeStoredRun decodeValue jsonText plainValues triggerValueOf isSkeinError`,
+    decodeStoredRun decodeValue jsonText plainValues triggerValueOf isSkeinError commandIfReadable`,
   ids: 'holderOf isFired isWorkerHolder nodeOfMember originsOf runIdOf triggerIdOf writeIdOf',
   records: `ancestorsOf cancelledFor countOf findRun findTombstone isBackfilled isFinal isRejected
-    isRunFinal moduleName producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf`,
+    isRunFinal moduleName producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf
+    cancelOf`,
   files: 'blobsOf blobsOfLog bundleBlobs filesOfParam packsOf submittedBlobs',
   configurations: 'isVoter membersOf votersOf',
   levels: 'supports',
