@@ -272,8 +272,10 @@ export class Housekeeper {
 
   /** Returns why a result of this size must not be made while earlier ones do not fit, or ''. */
   excessRefusal(resultBytes: number): string {
-    if (this.#excessLimit === 0 || resultBytes === 0 || this.#missing(resultBytes, 0) <= 0)
+    if (this.#excessLimit === 0 || resultBytes === 0 || this.#excessBytes + resultBytes <= 0)
       return '';
+    // Below the raised limit, only the slack is free. The rest is for results that are arriving.
+    if (resultBytes <= this.#slack && this.#missing(resultBytes, 0) <= 0) return '';
     return this.#noRoom('another result', undefined).message;
   }
 
