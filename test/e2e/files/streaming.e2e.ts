@@ -125,7 +125,7 @@ scenario(
     await step('results without inputs stream once they fill the nodes', async () => {
       const desk = new Desk(cluster);
       const text = await desk.run(
-        `skein exec --shell 'yes {} | head -c ${FILM_BYTES} > {}.out' ::: ${NAMES.join(' ')}`,
+        `skein exec --shell 'sleep 0.3; yes {} | head -c ${FILM_BYTES} > {}.out' ::: ${NAMES.join(' ')}`,
       );
       assert.equal(text.match(STREAMS)?.length, 1);
       desk.assertHas(
@@ -264,7 +264,8 @@ const PIPELINE = `modules:
   convert:
     foreach: share:nas/films/*.in
     cache: strict
-    run: mkdir out; echo "\${{ item.name }}" >> $RAN; cat "\${{ item }}" > "out/\${{ item.stem }}.out"
+    # Instant items would all be finished, and kept, before a node has found that it is full.
+    run: mkdir out; sleep 0.3; echo "\${{ item.name }}" >> $RAN; cat "\${{ item }}" > "out/\${{ item.stem }}.out"
     outputs: { film: "out/*.out" }
     publish: share:nas/converted
 `;
@@ -337,7 +338,7 @@ scenario('`publish` works in rounds if the results do not fit', {}, async (clust
   });
 
   await step('a collision with an earlier round fails the run, and stops its items', async () => {
-    const name = `$(case \${{ item.stem }} in 10|30) echo same;; *) echo \${{ item.stem }};; esac)`;
+    const name = `$(case \${{ item.stem }} in 10|38) echo same;; *) echo \${{ item.stem }};; esac)`;
     desk.write(
       'c.yaml',
       pipeline
