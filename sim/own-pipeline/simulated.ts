@@ -40,6 +40,7 @@ const UNSIMULATED_MODULE_FIELDS = [
   'hasFinalErrors',
   'sandbox',
   'temporaryHome',
+  'fixedPath',
   'invocation',
   'publishes',
 ] as const satisfies readonly (keyof ModuleSpec)[];

@@ -524,6 +524,8 @@ export interface ModuleDefinition extends PassthroughFields {
    * @default 'node'
    */
   readonly home?: 'node' | 'temporary';
+  /** Whether `run` or `steps` run in `/skein/work`, on every node and also beside other modules. */
+  readonly 'fixed-path'?: boolean;
   /**
    * Secrets to pass as environment variables of the same names. If one does not exist, the node's
    * own variable is used.
@@ -766,6 +768,7 @@ export interface PipelineDefinition<
   readonly defaults?: {
     readonly run?: Pick<ModuleDefinition, 'shell' | 'working-directory'>;
     readonly home?: ModuleDefinition['home'];
+    readonly 'fixed-path'?: boolean;
     readonly packages?: ModuleDefinition['packages'];
   };
   /**

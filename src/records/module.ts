@@ -600,6 +600,8 @@ export const moduleTemplate = struct({
   npmPackages: added(8, npmPackages, refuseByRule('an npm package that cannot be bundled')),
   /** Whether a task names errors in `retry.never`. Its `env` has the names, for its bundle. */
   hasFinalErrors: added(9, flag, refuse('the name of an error in `retry.never`')),
+  /** Whether the execution's directory appears at `/skein`, if its node can provide that path. */
+  fixedPath: added(10, flag, refuse('`fixed-path`')),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -90,6 +90,7 @@ export function checkPipeline(
     todo: draft.todo,
     run: draft.run,
     home: draft.home,
+    fixedPath: draft.fixedPath,
     packages: draft.packages,
     parts: reusable,
   };

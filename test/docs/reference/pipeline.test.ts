@@ -28,7 +28,7 @@ const moduleTopics: Topics = {
   ],
   environment: [
     'Module keys: environment',
-    'env env-file secrets container services packages sandbox home',
+    'env env-file secrets container services packages sandbox home fixed-path',
   ],
   files: [
     'Module keys: files and caching',

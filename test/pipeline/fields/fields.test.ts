@@ -42,6 +42,7 @@ type NotPassedOnByTasks =
   | 'packages'
   | 'sandbox'
   | 'home'
+  | 'fixed-path'
   | 'needs'
   | 'dependsOn'
   | 'after'

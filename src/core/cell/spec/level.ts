@@ -161,6 +161,7 @@
  *    - A held run does not restart an effectful module after its duplicate has failed.
  * 10: Version 0.7.0.
  *    - The `shareResults` of an `invocation` have `markers`.
+ *    - Modules have `fixedPath`, and nodes advertise the tool `skein:fixed-path`.
  *    - The command `outOfSpace`, and `filledBy` in the `shortage` of a keepalive.
  *    - The warnings `filesDoubtful` and `resultsMayNotFit` in a result's remark.
  *    - The only voter has the later branch of a fork if it lacks a term that it began itself.

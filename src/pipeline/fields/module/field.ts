@@ -112,6 +112,8 @@ export interface EnclosingPipeline {
   readonly run: RunSettings;
   /** The `home` of the pipeline's `defaults`. */
   readonly home?: string | undefined;
+  /** The `fixed-path` of the pipeline's `defaults`. */
+  readonly fixedPath?: boolean | undefined;
   /** The `packages` of the pipeline's `defaults`. */
   readonly packages?: ModuleSpec['packages'] | undefined;
   /** The reusable pipelines, by their path as written in `uses`. */

@@ -4,6 +4,7 @@ import { foreignModuleKeys, reservedModuleKeys } from '../unsupported-keys.ts';
 import { expressionKeysText, keysOf } from '../registry.ts';
 import { actionField, callField } from './action/action.ts';
 import { containerField } from './action/container.ts';
+import { fixedPathField } from './action/fixed-path.ts';
 import { homeField } from './action/home.ts';
 import { packagesField } from './action/packages.ts';
 import { sandboxField } from './action/sandbox.ts';
@@ -44,6 +45,7 @@ export const moduleFields = [
   packagesField,
   sandboxField,
   homeField,
+  fixedPathField,
   needsField,
   afterField,
   togetherField,

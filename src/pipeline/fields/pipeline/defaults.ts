@@ -6,6 +6,7 @@ import {
   runSettingKeys,
   type RunSettings,
 } from '../module/action/shell.ts';
+import { fixedPathKey } from '../module/action/fixed-path.ts';
 import { homeKey, readHome } from '../module/action/home.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
@@ -21,12 +22,14 @@ const defaultsType = types.map({
     description: 'The defaults for modules with `run` or `steps`.',
   },
   home: homeKey,
+  'fixed-path': fixedPathKey,
   packages: packagesKey,
 });
 
 export interface Defaults {
   readonly run: RunSettings;
   readonly home?: string | undefined;
+  readonly fixedPath?: boolean | undefined;
   readonly packages?: PackagesSpec | undefined;
 }
 
@@ -61,6 +64,7 @@ function checkDefaults(fields: Fields, files: EnvFiles, problems: Problems): Def
         ? {}
         : checkRunSettings(new Fields(run, '`defaults`: `run`', { known: runKeys }, problems)),
     home: readHome(defaults),
+    fixedPath: defaults.flag('fixed-path'),
     packages: readPackages(defaults, files, problems),
   };
 }
