@@ -1,23 +1,24 @@
 /**
  * Unpacks dependency caches before an execution starts, and packs them after it exits. A cache that
- * mentions the directory in which it was built is restored only at that path.
+ * mentions the directory in which it was built is restored at that path, or else relocated.
  */
 import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { errorMessage } from '../../errors.ts';
 import { clashText, findOverwrites, foldsNames } from '../../pipeline/files/name-clashes.ts';
 import type { HelperLimits } from '../process/cgroups/limited-program.ts';
 import type { JobHead } from '../shared/messages.ts';
 import { BuildInputs } from '../workdir/build-inputs.ts';
 import {
-  listCache,
   mentionsOldDirectory,
   packCache,
   unpackCache,
+  visitCache,
 } from '../workdir/cache-archive.ts';
 import { readOrigin, type CacheOrigin } from '../workdir/cache-origin.ts';
+import { Relocation } from '../workdir/cache-relocation.ts';
 import { copyFiles } from '../workdir/copy-files.ts';
-import type { TarNames } from '../workdir/tar-names.ts';
+import { TarNames } from '../workdir/tar-reader.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 import type { Hook, HookFactory, HookTools, Variables } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
@@ -29,8 +30,8 @@ export const cachesHook: HookFactory = (head, id, tools) =>
     : new CachesHook(head, id, tools);
 
 /**
- * Why a cache that was found is not restored: it is `broken`, its path is `busy` for the moment, or
- * it is `misplaced` because this execution can never have its path or its file names.
+ * Why a cache that was found is not restored: it is `broken`, it needs a path that is `busy` for
+ * the moment, or it is `misplaced` because this execution can never have its path or its file names.
  */
 type Refusal = 'broken' | 'busy' | 'misplaced';
 
@@ -45,6 +46,8 @@ class CachesHook implements Hook {
   readonly #hurry = new AbortController();
   /** The refusals by the index of the cache. */
   readonly #refused = new Map<number, Refusal>();
+  /** The caches that this execution needs at another path than they mention, by their index. */
+  readonly #relocations = new Map<number, Relocation>();
   #origins: readonly (CacheOrigin | undefined)[] = [];
   #built: BuildInputs | undefined;
   #print: ((line: string) => void) | undefined;
@@ -97,11 +100,12 @@ class CachesHook implements Hook {
         if (archive === '' || this.#refused.has(cache)) continue;
         if (!(await this.#checkPath(cache, folder.path, over))) continue;
         if (await foldsNames(folder.path)) {
-          const names = await listCache(archive, over);
+          const names = await visitCache(archive, new TarNames(), over);
           if (!(await this.#checkNames(cache, folder.path, [...unpacked, names]))) continue;
           unpacked.push(names);
         }
-        await unpackCache(folder.work, archive, over, helperLimitsOf(this.#tools));
+        const limits = helperLimitsOf(this.#tools);
+        await unpackCache(folder.work, archive, over, limits, this.#relocations.get(cache));
         restored.push(cache);
       }
       if (restored.length === 0) return true;
@@ -130,14 +134,23 @@ class CachesHook implements Hook {
     } else if (origin.prefix !== undefined && origin.prefix !== this.#prefix) {
       this.#refuse(cache, 'misplaced', `${NOT_RESTORED} another installation of the packages`);
     } else if (origin.isBound && origin.directory !== path) {
-      const isLocal = this.#tools.stablePaths?.offers(origin.directory) === true;
-      const isTaken = this.#origins.some((other) => other?.isBound && other.directory === path);
-      const where = `${NOT_RESTORED} ${origin.directory}`;
-      if (!isLocal) this.#refuse(cache, 'misplaced', `${where}, which this node does not have`);
-      else if (isTaken) this.#refuse(cache, 'misplaced', `${where}, unlike another cache's`);
-      else this.#refuse(cache, 'busy', `${where}, which another module is using`);
+      await this.#relocate(cache, origin.directory, path, over);
     }
     return !this.#refused.has(cache);
+  }
+
+  /** Prepares to move a cache between two directories, or refuses it if that is not safe. */
+  async #relocate(cache: number, from: string, to: string, over: AbortSignal): Promise<void> {
+    const where = `${NOT_RESTORED} ${from}`;
+    if (![from, to].every((path) => this.#tools.stablePaths?.offers(path) === true))
+      return this.#refuse(cache, 'misplaced', `${where}, which this node does not have`);
+    const relocation = new Relocation(basename(from), basename(to));
+    const unsafe = (await visitCache(this.#caches[cache]!.archive, relocation, over)).unsafeFile();
+    if (unsafe === undefined) return void this.#relocations.set(cache, relocation);
+    const why = `and changing that path could damage ${JSON.stringify(unsafe.slice(-200))}`;
+    const isTaken = this.#origins.some((other) => other?.isBound && other.directory === to);
+    if (isTaken) this.#refuse(cache, 'misplaced', `${where}, unlike another cache's, ${why}`);
+    else this.#refuse(cache, 'busy', `${where}, which another module is using, ${why}`);
   }
 
   /** Refuses a cache, and returns false, if it would overwrite a file of another spelling. */

@@ -19,8 +19,9 @@ import {
   type CacheOrigin,
   type OriginFile,
 } from './cache-origin.ts';
+import type { Relocation } from './cache-relocation.ts';
 import { namedPath } from './find-outputs.ts';
-import { TarNames } from './tar-names.ts';
+import { TarReader, type TarVisitor } from './tar-reader.ts';
 import type { ExecutionDirectory } from './working-directory.ts';
 import { grantAccess, handOver, takeBack } from './isolation/hand-over.ts';
 import { isolation } from './isolation/module-user.ts';
@@ -88,14 +89,19 @@ export async function packCache(
   }
 }
 
-/** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
+/**
+ * Unpacks the archive into `work`. If it throws, some files may already have been unpacked.
+ * @param relocation It must have visited the archive.
+ */
 export async function unpackCache(
   work: string,
   archive: string,
   over: AbortSignal,
   limits?: HelperLimits,
+  relocation?: Relocation,
 ): Promise<void> {
-  const undoing = await decompressing(archive);
+  const undoing: Transform[] = await decompressing(archive);
+  if (relocation !== undefined) undoing.push(relocation.patching());
   grantAccess(path.dirname(work), 'enter');
   await handOver(work);
   const content = readContent(archive);
@@ -111,12 +117,15 @@ export async function unpackCache(
   await takeBack(work);
 }
 
-/** Returns the paths in an archive. Throws if it is damaged. */
-export async function listCache(archive: string, over: AbortSignal): Promise<TarNames> {
+/** Shows the entries of an archive to `visitor`, and returns it. Throws if the archive is damaged. */
+export async function visitCache<Visitor extends TarVisitor>(
+  archive: string,
+  visitor: Visitor,
+  over: AbortSignal,
+): Promise<Visitor> {
   const undoing = await decompressing(archive);
-  const names = new TarNames();
-  await pipeline([readContent(archive), ...undoing, names], { signal: over });
-  return names;
+  await pipeline([readContent(archive), ...undoing, new TarReader(visitor)], { signal: over });
+  return visitor;
 }
 
 /** Whether an archive without a record of its origin mentions the directory that it was built in. */

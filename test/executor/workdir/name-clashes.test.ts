@@ -12,7 +12,7 @@ import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/files/source.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { Checkpoints } from '../../../src/executor/hooks/checkpoint.ts';
-import { TarNames } from '../../../src/executor/workdir/tar-names.ts';
+import { TarNames, TarReader } from '../../../src/executor/workdir/tar-reader.ts';
 import { clashText, findClashes, similarPaths } from '../../../src/pipeline/files/name-clashes.ts';
 import { findInCheckout } from '../../../src/pipeline/files/source/remote-source.ts';
 import { checkout, git, home, skip, write } from '../../pipeline/git/checkout.ts';
@@ -78,7 +78,7 @@ for (const tool of [
       const chunks = Array.from({ length: Math.ceil(stdout.length / size) }, (_, at) =>
         stdout.subarray(at * size, (at + 1) * size),
       );
-      await pipeline(Readable.from(chunks), names);
+      await pipeline(Readable.from(chunks), new TarReader(names));
       assert.deepEqual([names.files.toSorted(), names.folders], [Object.keys(files), [long]]);
     }
   });

@@ -59,6 +59,19 @@ class Project {
     return outcome.tail.slice(notice.length).trim().replaceAll('\n', ' ');
   }
 
+  /** Runs a script while another module has the path at which the cache was saved. */
+  async runBeside(script: string, source = {}): Promise<string> {
+    const flag = join(temporaryFolder(this.#t), 'flag');
+    const waiting = `touch ${flag}; until [ -e ${flag}.go ]; do sleep 0.05; done; echo $SKEIN_CACHE_HIT`;
+    const first = this.run(waiting, {}, { hit: true });
+    assert.ok(await until(() => existsSync(flag)));
+    const output = await this.run(script, source, { hit: true }).finally(() =>
+      writeFileSync(`${flag}.go`, ''),
+    );
+    assert.equal(await first, 'true');
+    return output;
+  }
+
   /** Replaces the cache by an archive of one file, without a record of its origin. */
   async saveAsEarlierVersion(name: string, text: string): Promise<void> {
     const folder = temporaryFolder(this.#t);
@@ -168,18 +181,50 @@ test('restores a path-dependent cache to its original path, or rebuilds it once 
   assert.equal(await run(), 'true');
 });
 
-test('a path-dependent cache is neither restored nor replaced while its path is in use [full]', async (t) => {
+test('relocates a cache whose path is in use, with its symlinks, names, modes and times [full]', async (t) => {
   const project = new Project(t);
-  await project.run(checkPath);
+  const long = 'x'.repeat(120);
+  await project.run(`${recordPath}; cd made; touch ../${long}
+    ln path hard; chmod 444 path; touch -t 200001010000 path
+    ln -s "$OLDPWD/shard" short; ln -s "$OLDPWD/${long}" long
+    mkdir -p "mirror$OLDPWD"; { yes "$OLDPWD" || true; } | head -n 100000 > large`);
   const { archive } = project;
-  const flag = join(temporaryFolder(t), 'flag');
-  const waiting = `touch ${flag}; until [ -e ${flag}.go ]; do sleep 0.05; done; ${checkPath}`;
-  const first = project.run(waiting, {}, { hit: true });
-  assert.ok(await until(() => existsSync(flag)));
-  assert.equal(await project.run(`${checkPath}; touch ${flag}.go`, {}, { hit: true }), 'false');
-  assert.match(project.problem, /which another module is using$/);
-  assert.deepEqual([await first, project.archive], ['true', archive]);
+  const script = `${checkPath}; echo 1 > shard; echo 2 > ${long}; cat made/short made/long
+    [ "$(sort -u made/large made/hard)" = "$PWD" ]; [ -d "made/mirror$PWD" ]
+    stat -c %a made/path; date -r made/path +%Y`;
+  assert.equal(await project.runBeside(script), 'true 1 2 444 2000');
+  assert.deepEqual([project.problem, project.archive], ['', archive]);
 });
+
+test(
+  'relocates a compiled program, a static library and Python bytecode [full]',
+  { skip: without('gcc', '--version') || without('python3', '--version') },
+  async (t) => {
+    const project = new Project(t);
+    await project.run(`mkdir made; echo "int puts(); int main() { puts(\\"$PWD\\"); }" > main.c
+      gcc -g -c main.c; ar rc made/main.a main.o; gcc main.o -o made/main
+      echo "print('$PWD')" > main.py; python3 -m compileall -q -b main.py; mv main.pyc made`);
+    const script = `gcc made/main.a; for program in made/main ./a.out "python3 made/main.pyc"
+      do [ "$($program)" = "$PWD" ]; done; echo $SKEIN_CACHE_HIT`;
+    assert.equal(await project.runBeside(script), 'true');
+  },
+);
+
+for (const [kind, file, script] of [
+  ['an unknown binary format', 'data', String.raw`printf 'PK\003\004\000%s' "$PWD" > made/data`],
+  ['UTF-16 text', 'wide', String.raw`pwd | sed 's/./&@/g' | tr @ '\000' > made/wide`],
+  ['a listed checksum', 'path', 'sha256sum made/path > made/sums'],
+  ['its own checksum', 'record', '{ pwd | sha1sum; pwd; } > made/record'],
+  ['a digest as its name', '[0-9a-f]{32}', 'pwd > made/$(pwd | md5sum | cut -c 1-32)'],
+] as const)
+  test(`neither relocates nor replaces a cache that has a file with ${kind} [full]`, async (t) => {
+    const project = new Project(t);
+    await project.run(`${recordPath}; ${script}`);
+    const { archive } = project;
+    assert.equal(await project.runBeside(checkPath), 'false');
+    assert.match(project.problem, new RegExp(`another module is using, .* damage "made/${file}"$`));
+    assert.equal(project.archive, archive);
+  });
 
 const noVenv = without('python3', '-c', 'import venv');
 test(
@@ -191,6 +236,8 @@ test(
     . made/bin/activate; echo "$SKEIN_CACHE_HIT"; python3 -c 'import sys; print(sys.prefix != sys.base_prefix)'`;
     assert.equal(await project.run(script, {}, { hit: true }), 'false True');
     assert.equal(await project.run(script, {}, { hit: true }), 'true True');
+    const own = `${script}; [ "$(command -v python3)" = "$PWD/made/bin/python3" ]`;
+    assert.equal(await project.runBeside(own), 'true True');
   },
 );
 
@@ -205,6 +252,7 @@ test('a cached CMake directory builds incrementally [full]', { skip: noCMake }, 
   const run = (text: string): Promise<string> =>
     project.run(script, { 'CMakeLists.txt': list, text });
   assert.deepEqual([await run('a'), await run('a'), await run('b')], ['1 a', '0 a', '1 b']);
+  assert.equal(await project.runBeside(script, { 'CMakeLists.txt': list, text: 'c' }), '1 c');
 });
 
 const functions = `import { mkdirSync, writeFileSync } from 'node:fs';
