@@ -129,7 +129,7 @@ interface CollectOptions {
   readonly originOf?: OriginOf | undefined;
   /** Whether files that have an origin are left out. */
   readonly omitsUnchanged?: boolean;
-  /** Receives a remark for each output whose wildcards passed over hidden files. */
+  /** Receives a remark for each output whose wildcards passed over hidden files or directories. */
   readonly report?: (remark: string) => void;
 }
 
@@ -167,14 +167,8 @@ export async function collectOutputs(
   const list = new TakenList();
   for (const [name, found] of all) list.add(name, found, sources);
   const kept = new Set(list.files.map((file) => file.path));
-  let isFirst = true;
-  for (const { name } of outputs) {
-    const notice = await finder.hiddenNotice(name, kept);
-    if (notice === '') continue;
-    // A module's note has room for only one list of names.
-    report?.(isFirst ? `output "${name}" ${notice}` : `so does "${name}"`);
-    isFirst = false;
-  }
+  await reportNotices(outputs, (name) => finder.directoryNotice(name, kept), report);
+  await reportNotices(outputs, (name) => finder.hiddenNotice(name, kept), report);
   try {
     if (isFew) for (const [real, source] of sources) await move(real, source, renameSync);
     else if (sources.size > 0) {
@@ -189,6 +183,21 @@ export async function collectOutputs(
     throw error;
   }
   return list.files;
+}
+
+async function reportNotices(
+  outputs: readonly { readonly name: string }[],
+  noticeOf: (output: string) => Promise<string>,
+  report: CollectOptions['report'],
+): Promise<void> {
+  let isFirst = true;
+  for (const { name } of outputs) {
+    const notice = await noticeOf(name);
+    if (notice === '') continue;
+    // A module's note has room for only one list of names of each kind.
+    report?.(isFirst ? `output "${name}" ${notice}` : `so does "${name}"`);
+    isFirst = false;
+  }
 }
 
 function realDirectory(work: string): string {

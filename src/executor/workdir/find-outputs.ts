@@ -18,6 +18,7 @@ import { localMetadata } from '../../pipeline/files/local-metadata.ts';
 import { STAMPS_PER_TURN } from './file-stamps.ts';
 import { listPinned, RefusedEntry, withPinned } from './isolation/pinned-files.ts';
 import { leadsToShare } from './share-links.ts';
+import { SkippedDirectories } from './skipped-directories.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
@@ -83,6 +84,8 @@ export class OutputFinder {
   readonly #search: GlobSearch;
   /** The globs that were tried for each output, by its name. */
   readonly #tried = new Map<string, readonly string[]>();
+  /** The matching directories that each output has passed over, by its name. */
+  readonly #skipped = new Map<string, SkippedDirectories>();
   /**
    * Caches the real path and metadata of each directory. A directory that resolves to a path
    * outside the working directory maps to undefined.
@@ -129,9 +132,11 @@ export class OutputFinder {
     const named = namedPath(pattern, pieces);
     const there = named === undefined ? undefined : this.#kindOf(named);
     try {
-      if (named === undefined || there === undefined)
-        this.#tried.set(output, await this.#match(found, pieces));
-      else if (there.isDirectory()) await this.#all(found, named);
+      if (named === undefined || there === undefined) {
+        const skipped = new SkippedDirectories(this.#search, pattern);
+        this.#skipped.set(output, skipped);
+        this.#tried.set(output, await this.#match(found, pieces, skipped));
+      } else if (there.isDirectory()) await this.#all(found, named);
       else await this.#add(found, named, there);
     } catch (error) {
       if (!(error instanceof RefusedEntry)) throw error;
@@ -140,8 +145,10 @@ export class OutputFinder {
     const ended = found.end(this.#skipsInvalid);
     if (found.hasFiles) return ended;
     if (isOptional) return { files: new Map(), folders: new Map() };
-    const hidden = await this.hiddenNotice(output, new Set());
-    const hint = hidden === '' ? await this.#nearest(pattern) : `; it ${hidden}`;
+    const none = new Set<string>();
+    const notice =
+      (await this.directoryNotice(output, none)) || (await this.hiddenNotice(output, none));
+    const hint = notice === '' ? await this.#nearest(pattern) : `; it ${notice}`;
     throw new NothingFound(`output "${output}": no file matches ${JSON.stringify(pattern)}${hint}`);
   }
 
@@ -156,6 +163,11 @@ export class OutputFinder {
     for (const glob of this.#tried.get(output) ?? [])
       notice ||= await this.#search.hiddenNotice(glob, isMissing);
     return notice;
+  }
+
+  /** Like `hiddenNotice`, but names the matching directories whose files are missing. */
+  async directoryNotice(output: string, kept: ReadonlySet<string>): Promise<string> {
+    return (await this.#skipped.get(output)?.notice(kept)) ?? '';
   }
 
   /** Returns a hint that names an existing file differing only in case or by a typo, or ''. */
@@ -197,13 +209,18 @@ export class OutputFinder {
    * Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`.
    * @returns The globs that were tried.
    */
-  async #match(found: Findings, pieces: readonly string[]): Promise<string[]> {
+  async #match(
+    found: Findings,
+    pieces: readonly string[],
+    skipped: SkippedDirectories,
+  ): Promise<string[]> {
     const globs = globsOf(pieces);
     const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
     for (const tried of globs) {
       for await (const [where, entry] of this.#search.find(tried)) {
         if (!entry.isDirectory()) await this.#add(found, where, entry).catch(this.#skip);
-        else if (isDeep && where !== '') await this.#addFolder(found, where).catch(this.#skip);
+        else if (!isDeep) skipped.add(where);
+        else if (where !== '') await this.#addFolder(found, where).catch(this.#skip);
       }
       if (found.hasFiles) return [tried];
     }

@@ -177,9 +177,37 @@ test('warns about hidden files that no output pattern includes', async (t) => {
   assert.match(await remarksOf('site/**'), /: "site\/.htaccess", "site\/.k\/b.txt" \(/);
   assert.match(await remarksOf('**/*.txt'), /: "site\/.k\/b.txt" \(/);
   assert.match(await remarksOf('site/*', '**/*.txt'), /\)\nso does "o1"$/);
-  for (const quiet of ['site', 'site/*.html', 'site/{*,.*}', 'site/[!.]*', 'site/* site/.h*'])
+  for (const quiet of ['site', 'site/*.html', 'site/[!.]*', 'site/* site/.h*'])
     assert.equal(await remarksOf(...quiet.split(' ')), '', quiet);
+  assert.doesNotMatch(await remarksOf('site/{*,.*}'), /hidden/);
   await assert.rejects(new OutputFinder(treeOf(t, site)).find('o', '**/*.txt'), /hidden.*b\.txt/);
+});
+
+test('names the directories that an output pattern skips, and a pattern that includes them', async (t) => {
+  const files = ['web/dist/index.html', 'web/dist/[id]/deep/app.js', 'api/dist/main.js'];
+  const collect = async (...patterns: string[]): Promise<[string, number]> => {
+    const remarks: string[] = [];
+    const outputs = patterns.map((pattern, at) => ({ name: `o${at}`, pattern }));
+    const found = await collectOutputs(treeOf(t, files), outputs, join(treeOf(t, []), 'taken'), {
+      report: (remark) => remarks.push(remark),
+    });
+    return [remarks.join('\n'), found.filter(({ path }) => files.includes(path)).length];
+  };
+  assert.deepEqual(await collect('web/dist/*'), [
+    'output "o0" leaves out directories: "web/dist/[id]" (to include them, write "web/dist/**")',
+    1,
+  ]);
+  await assert.rejects(
+    collect('*/dist'),
+    /no file matches "\*\/dist"; it leaves out directories: "api\/dist", "web\/dist" .*"\*\/dist\/\*\*"/,
+  );
+  assert.match((await collect('web/dist/*d*'))[0], /write "web\/dist\/\*d\*\{,\/\*\*\}"/);
+  assert.deepEqual(await collect('web/dist/*d*{,/**}'), ['', 2]);
+  assert.deepEqual(await collect('web/dist/**'), ['', 2]);
+  assert.deepEqual(await collect('*/dist/**'), ['', 3]);
+  assert.deepEqual(await collect('web/**/*'), ['', 2]);
+  assert.deepEqual(await collect('web/dist/*', '**/app.js'), ['', 2]);
+  assert.deepEqual(await collect('web/dist/*.html'), ['', 1]);
 });
 
 test('warns about hidden files that a file parameter omits', async (t) => {
