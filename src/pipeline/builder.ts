@@ -597,12 +597,12 @@ export interface ModuleDefinition extends PassthroughFields {
   /**
    * `true` reuses the result of an execution with the same code and inputs from any run in the
    * cluster, and is not allowed with `effectful`. `'strict'` also withholds the pipeline file, an
-   * item's position and the parameters that the module does not name.
-   * An object, or a list of objects, declares
-   * dependency caches: directories that are saved for later runs. Not allowed with `call`.
+   * item's position and the parameters that the module does not name. An object declares a
+   * dependency cache: directories that are saved for later runs. A list combines several objects,
+   * and `true` or `'strict'`. Not allowed with `call`.
    * @default false
    */
-  readonly cache?: boolean | 'strict' | CacheDefinition | readonly CacheDefinition[];
+  readonly cache?: OneOrList<boolean | 'strict' | CacheDefinition>;
   /**
    * Keeps the module's artifacts even if the module fails.
    * @default false
@@ -874,7 +874,7 @@ interface ModuleForms extends SharedForms {
     RequiresDefinition,
     { tools: Readonly<Record<string, string | number | null>> }
   >;
-  cache: OneOrList<Widened<CacheDefinition, { key: number }>>;
+  cache: OneOrList<boolean | 'strict' | Widened<CacheDefinition, { key: number }>>;
   source: readonly string[] | { readonly paths: OneOrList<string> };
 }
 type AcceptedModule = Widened<ModuleDefinition, ModuleForms>;

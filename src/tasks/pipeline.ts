@@ -146,7 +146,7 @@ function commonKeys(task: TaskDefinition, layout: Layout, mode: Mode | undefined
       ...(mode && { [MODE_VARIABLE]: mode }),
       ...(finalErrors.length > 0 && { [FINAL_ERRORS_VARIABLE]: finalErrors.join() }),
       // A strict cache withholds the parameters that no expression names.
-      ...(module.cache === 'strict' &&
+      ...([module.cache].flat().includes('strict') &&
         layout.form === 'text' && { [INPUT_FILE]: INPUT_EXPRESSION }),
     },
   } satisfies AcceptedModule;

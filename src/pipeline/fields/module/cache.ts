@@ -113,10 +113,13 @@ export const cacheField = defineField({
         types.boolean,
         types.choice(['strict']),
         cacheType,
-        types.list(cacheType, { minItems: 1, maxItems: CACHES_PER_MODULE_MAX }),
+        types.list(types.anyOf(types.boolean, types.choice(['strict']), cacheType), {
+          minItems: 1,
+          maxItems: CACHES_PER_MODULE_MAX + 1,
+        }),
       ),
       description:
-        '`true` reuses the result of an earlier execution with the same code and inputs, and is not allowed with `effectful`. `strict` also withholds the pipeline file, the position of an item and the parameters that the module does not name, so that changing them repeats nothing. A map, or a list of maps, declares dependency caches: directories that are saved for later runs. Not allowed with `call`.',
+        '`true` reuses the result of an earlier execution with the same code and inputs, and is not allowed with `effectful`. `strict` also withholds the pipeline file, the position of an item and the parameters that the module does not name, so that changing them repeats nothing. A map declares a dependency cache: directories that are saved for later runs. A list combines several maps, and `true` or `strict`. Not allowed with `call`.',
       reference: 'src/pipeline/fields/module/cache.md',
       default: '`false`',
     },
@@ -137,13 +140,16 @@ export const cacheField = defineField({
   }),
   templates: ({ caches }) => caches.flatMap(({ key, restoreKeys }) => [key, ...restoreKeys]),
   compile({ cache, strictCache, caches }, { numbers }) {
-    if (caches.length === 0) return cache ? { cache, ...(strictCache && { strictCache }) } : {};
+    const result = cache ? { cache, ...(strictCache && { strictCache }) } : {};
+    if (caches.length === 0) return result;
     const withNumbers = (key: string): string => withWrittenNumbers({ key }, numbers)['key']!;
-    return { caches: caches.map((each) => withKeys(each, withNumbers)) };
+    return { ...result, caches: caches.map((each) => withKeys(each, withNumbers)) };
   },
-  toJson: ({ cache, strictCache, caches }) => ({
-    cache: strictCache ? 'strict' : caches.length === 0 ? cache : caches.map(cacheToJson),
-  }),
+  toJson({ cache, strictCache, caches }) {
+    const result = strictCache ? 'strict' : cache;
+    if (caches.length === 0) return { cache: result };
+    return { cache: [...(cache ? [result] : []), ...caches.map(cacheToJson)] };
+  },
 });
 
 export function withKeys(cache: KeyedCache, change: (key: string) => string): KeyedCache {
@@ -160,19 +166,26 @@ function checkCache(fields: Fields, action: PipelineAction, problems: Problems):
   const node = fields.get('cache');
   const none = { caches: [], keys: [] };
   if (node === undefined) return { cache: false, ...none };
-  if (node.kind === 'scalar' && typeof node.value === 'boolean')
-    return { cache: checkSameWork(node.value, fields, action, problems), ...none };
-  if (node.kind === 'scalar' && node.value === 'strict')
-    return { cache: checkSameWork(true, fields, action, problems), strictCache: true, ...none };
   const entries = node.kind === 'list' ? node.items : [node];
-  const maps = entries.filter((entry) => entry.kind === 'map');
-  if (maps.length < entries.length || maps.length === 0) {
-    const wrong = entries.find((entry) => entry.kind !== 'map') ?? node;
-    fields.wrong(wrong, 'cache', 'must be a boolean, `strict`, a map or a list of maps', {
+  const wrong = entries.find((entry) => entry.kind !== 'map' && resultOf(entry) === undefined);
+  if (wrong !== undefined || entries.length === 0) {
+    fields.wrong(wrong ?? node, 'cache', 'must be a boolean, `strict`, a map or a list of those', {
       allowed: ALLOWED,
     });
     return { cache: false, ...none };
   }
+  const [first, second] = entries.filter((entry) => entry.kind !== 'map');
+  if (second !== undefined)
+    fields.wrong(second, 'cache', 'says twice whether the result is cached', {
+      allowed: 'one of true and strict, and any dependency caches',
+    });
+  const wanted = first && resultOf(first);
+  const result = {
+    cache: checkSameWork(Boolean(wanted), fields, action, problems),
+    ...(wanted === 'strict' && { strictCache: true as const }),
+  };
+  const maps = entries.filter((entry) => entry.kind === 'map');
+  if (maps.length === 0) return { ...result, ...none };
   if (maps.length > CACHES_PER_MODULE_MAX)
     fields.wrong(node, 'cache', `has ${maps.length} entries`, {
       allowed: `at most ${CACHES_PER_MODULE_MAX}`,
@@ -185,10 +198,16 @@ function checkCache(fields: Fields, action: PipelineAction, problems: Problems):
     );
   const drafts = maps.map((map) => checkKeyed(map, fields.label('cache'), problems));
   return {
-    cache: false,
+    ...result,
     caches: drafts.map(({ cache }) => cache),
     keys: drafts.flatMap(({ keys }) => keys),
   };
+}
+
+/** Returns what an entry says about the module's result, or undefined if it is not such an entry. */
+function resultOf(entry: InputNode): boolean | 'strict' | undefined {
+  if (entry.kind !== 'scalar') return undefined;
+  return typeof entry.value === 'boolean' || entry.value === 'strict' ? entry.value : undefined;
 }
 
 function checkSameWork(
