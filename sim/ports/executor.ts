@@ -461,7 +461,8 @@ export class SimExecutor implements Executor {
     const text = textOutput(Number(spec.env[TEXT_VARIABLE] ?? 0), sum);
     const values = { sum, ...listOutput(spec.env, sum), ...(text !== '' && { text }) };
     const content = spec.env[UNIQUE_FILES_VARIABLE] === undefined ? sum : this.#kernel.now;
-    const files = ok ? this.#storeOutputs(running.execution, content) : {};
+    const keepsFiles = ok || spec.outputsOnFailure === true;
+    const files = keepsFiles ? this.#storeOutputs(running.execution, content) : {};
     // If the node cannot store the outputs, the module is requeued for another node.
     if (files === undefined)
       return this.#tell(running, {

@@ -58,6 +58,7 @@ import { joinBrokenOff } from './membership/join-broken-off.ts';
 import { joinWithEmptyLog } from './membership/join-with-empty-log.ts';
 import { publishApart } from './merged-runs/shares/publish-apart.ts';
 import { groupsApart } from './merged-runs/foreach/groups-apart.ts';
+import { failedFilesApart } from './merged-runs/failed-files-apart.ts';
 import { rowsApart } from './merged-runs/foreach/rows-apart.ts';
 import { missingProgram } from './scheduling/missing-program.ts';
 import { editOnShare } from './merged-runs/shares/edit-on-share.ts';
@@ -298,6 +299,7 @@ export const scenarios: readonly Scenario[] = [
   editOnShare,
   missingProgram,
   rowsApart,
+  failedFilesApart,
   groupsApart,
   publishApart,
   rowsWithoutRuns,

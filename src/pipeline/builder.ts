@@ -638,6 +638,12 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly 'failed-values'?: 'include' | 'omit';
   /**
+   * Whether the module's `inputs` also have the artifacts that a failed dependency, or a failed item
+   * of one, has kept with `outputs-on-failure`.
+   * @default `omit`
+   */
+  readonly 'failed-files'?: 'include' | 'omit';
+  /**
    * `DIRECTORY` or `DIRECTORY every DURATION`. The directory is saved periodically, by default
    * every `30s`, and restored for the module's next execution.
    */

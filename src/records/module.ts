@@ -602,6 +602,8 @@ export const moduleTemplate = struct({
   hasFinalErrors: added(9, flag, refuse('the name of an error in `retry.never`')),
   /** Whether the execution's directory appears at `/skein`, if its node can provide that path. */
   fixedPath: added(10, flag, refuse('`fixed-path`')),
+  /** Set if the module's inputs also have the artifacts that failed modules have kept. */
+  failedFiles: added(10, choice('include'), refuse('`failed-files`')),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -331,11 +331,26 @@ test('GitLab artifact settings without an exact equivalent are marked as TODOs',
     'artifacts: { paths: [out], exclude: ["out/{a,b}"] }',
     'artifacts: { paths: [out], exclude: [out/*.o] }, cache: { paths: [out] }',
     'artifacts: { paths: [out], exclude: [out/*.xml], reports: { junit: out/a.xml } }',
-    'artifacts: { paths: [out], when: always }, retry: 1',
+    'artifacts: { paths: [out], when: on_failure }, cache: { paths: [out] }',
   ]) {
     const { modules } = imported(`a: { stage: build, script: ls, ${keys} }
 b: { script: ls out, when: always }`);
     assert.ok('todo' in modules['a']! || 'todo' in modules['b']!, keys);
+  }
+});
+
+test('a GitLab job asks for failed files only if it can follow a failure that leaves some', () => {
+  for (const [source, receiver, expected] of [
+    ['artifacts: { paths: [out], when: always }, retry: 1', 'when: always', 'include'],
+    ['artifacts: { paths: [out], when: on_failure }', 'when: on_failure', 'include'],
+    ['artifacts: { reports: { dotenv: a.env } }, allow_failure: true', '', 'include'],
+    ['artifacts: { paths: [out], when: always }', '', undefined],
+    ['artifacts: { paths: [out], reports: { junit: a.xml } }', 'when: always', undefined],
+  ]) {
+    const { modules } = imported(`a: { stage: build, script: ls, ${source} }
+b: { script: ls, ${receiver} }`);
+    assert.deepEqual(Object.keys(modules), ['a', 'b']);
+    assert.equal(modules['b']!['failed-files'], expected, source);
   }
 });
 

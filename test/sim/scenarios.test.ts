@@ -16,6 +16,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'edit-on-share',
   'missing-program',
   'rows-apart',
+  'failed-files-apart',
   'restored-after-lost-contacts',
   'replaced-after-lost-contacts',
   'restored-splits-once',

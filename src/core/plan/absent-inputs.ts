@@ -13,6 +13,7 @@ import { worksInRounds } from '../cell/streams/receivers.ts';
 import { hasReachableWork } from '../cell/streams/round-plan.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';
 import { producersFor } from '../cell/state/lists/same-row.ts';
+import { getsFilesOf, givesFiles } from '../cell/state/failed-files/rule.ts';
 
 /**
  * Yields the producers of a module's unavailable inputs. Files submitted with the run and results
@@ -23,7 +24,7 @@ export function* absentSources(state: CellState, module: ModuleRecord): Generato
   for (const input of filesOf(specOf(module)).inputs) {
     if ('param' in input) continue;
     for (const source of producersFor(module, input.module))
-      if (isAbsent(state, source)) yield source;
+      if (getsFilesOf(specOf(module), source) && isAbsent(state, source)) yield source;
   }
   const producer = module.item === -1 ? undefined : listedFile(module)?.producer;
   if (producer !== undefined && isAbsent(state, producer)) yield producer;
@@ -47,7 +48,7 @@ export function waitsForInputs(state: CellState, module: ModuleRecord, now: numb
 
 export function isAbsent(state: CellState, source: ModuleRecord): boolean {
   return (
-    source.phase === 'succeeded' &&
+    givesFiles(source) &&
     hasStoredFiles(source.outcome) &&
     !isDelivered(source) &&
     presentHolders(state, source).length === 0

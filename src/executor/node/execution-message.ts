@@ -19,6 +19,8 @@ import { driverTypeOf } from '../../records/actions.ts';
 import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Needs } from '../drivers/driver.ts';
+import { takesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
+import { sentence } from '../../core/cell/spec/sentences.ts';
 
 /** Where an execution runs. */
 export interface ExecutionSite {
@@ -182,10 +184,22 @@ export function lostFilesOf({ needEnds = {} }: Execution): string[] {
   );
 }
 
-/** @throws SkeinError MODULE_INPUT if a publisher, or a row that is no cleanup, lacks lost files. */
+/** Returns the remarks about lost files. They are a warning if the module asked for all files. */
+export function lostFilesRemarks(execution: Execution): string[] {
+  const lost = lostFilesOf(execution);
+  if (lost.length === 0 || !takesFailedFiles(execution.spec)) return lost;
+  const warning = sentence('inputsIncomplete', { losses: lost.join(', ') });
+  return [sentence('warning', { warning })];
+}
+
+/** @throws SkeinError MODULE_INPUT if a publisher, or a row that expects no failure, lacks lost files. */
 export function refuseLostFiles(execution: Execution): void {
   const { spec, publication } = execution;
-  if (publication === undefined && (spec.rows === undefined || isCleanup(spec))) return;
+  if (
+    publication === undefined &&
+    (spec.rows === undefined || isCleanup(spec) || takesFailedFiles(spec))
+  )
+    return;
   const [lost] = lostFilesOf(execution);
   if (lost !== undefined)
     throw new SkeinError(

@@ -39,7 +39,7 @@ import {
   environmentOf,
   evaluateText,
   expressionContextOf,
-  lostFilesOf,
+  lostFilesRemarks,
   needsOf,
   outputsOf,
   variablesOf,
@@ -199,7 +199,7 @@ class NodeExecutor implements ProcessExecutor {
       active.outputs = outputsOf(execution, this.#init.evaluate, nodeName);
       active.remark = [
         untypedRemark(execution.untyped),
-        ...lostFilesOf(execution),
+        ...lostFilesRemarks(execution),
         ...(execution.caches ?? []).flatMap(({ remarks = [] }) => remarks),
         overriddenRemark(written, env),
         unexpandedRemark(execution.spec),

@@ -23,6 +23,7 @@ export class ModuleAdditions {
   /** The `depth` of the `.git` that the job needs among its source files, if it needs one. */
   gitDepth: number | undefined;
   keepsOutputsOnFailure = false;
+  takesFailedFiles = false;
 }
 
 export interface ActionUse {

@@ -4,9 +4,9 @@ import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
 import { needOf } from '../expression-text.ts';
-import { at, has, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
-import { hiddenFailure, useAfterFailure, type Kept } from './after-failure.ts';
-import type { Job, ModuleNames } from './jobs.ts';
+import { at, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
+import { hiddenFailure } from './after-failure.ts';
+import type { Job } from './jobs.ts';
 import { flattened } from './reader.ts';
 import { discardStep, excludeStep } from './removals.ts';
 import type { Variables } from './variables.ts';
@@ -15,15 +15,20 @@ const EXPRESSION = /\$\{\{.*?\}\}/g;
 const FILE_EXTENSION =
   /\.(?:apk|bin|csv|deb|env|exe|gz|html|jar|json|log|pdf|png|rpm|tgz|txt|war|whl|xml|xz|zip)$/;
 
-export interface Artifacts extends Kept {
-  /** The module that runs the script. It is not the job's own if it must succeed after a failure. */
-  readonly module: string;
-  /** The last steps of that module, which remove what is not an artifact. */
+type When = 'on_success' | 'on_failure' | 'always';
+
+/** Whether later jobs receive a job's artifacts, and whether some also do after it has failed. */
+export type Reception = 'none' | 'afterSuccess' | 'afterFailure';
+
+export interface Artifacts {
+  /** The last steps of the module, which remove what is not an artifact. */
   readonly removals: readonly Draft[];
   readonly outputs: YamlMap;
   /** The outputs that later jobs find in their working directory. */
   readonly files: readonly string[];
-  /** The paths of those that may be one file in a subdirectory. Such a file arrives without it. */
+  /** The outputs whose lines become environment variables of later jobs. */
+  readonly dotenv: readonly string[];
+  /** The paths of the `files` that may be one file in a subdirectory. Such a file arrives without it. */
   readonly nested: ReadonlyMap<string, string>;
   readonly isKeptOnFailure: boolean;
 }
@@ -46,10 +51,9 @@ export function relativePath(
   return path === '' ? '.' : path;
 }
 
-/** @param receivers The later jobs that receive the artifacts. */
-export function artifactsOf(owner: Job, receivers: readonly Job[], names: ModuleNames): Artifacts {
+export function artifactsOf(owner: Job, reception: Reception): Artifacts {
   const { node: job, variables } = owner;
-  const isReceived = receivers.length > 0;
+  const isReceived = reception !== 'none';
   const { read } = variables;
   const node = read.map(at(job, 'artifacts'));
   const outputs: Record<string, YamlMap> = {};
@@ -91,36 +95,33 @@ export function artifactsOf(owner: Job, receivers: readonly Job[], names: Module
     return [key, add(key, itemsOf(at(value, 'path') ?? value).flatMap(flattened))] as const;
   });
   const when = read.oneOf(at(node, 'when'), ['on_success', 'on_failure', 'always']) ?? 'on_success';
-  const kept = {
-    when,
-    paths: paths.map(subtreeText),
-    dotenv: new Map(reports).get('dotenv') ?? [],
-  };
-  // A module that always succeeds would never be retried.
-  const isWanted =
-    !has(job, 'retry') && receivers.some((each) => useAfterFailure(each, owner, kept) === 'reads');
-  const discard = isReceived ? discardOf(owner, paths, when, isWanted) : [];
-  const isSplit = isWanted && discard !== undefined;
-  if (isSplit)
-    read.notes.info(
-      node!,
-      `${quote(owner.key)} became two modules, so that later jobs get its artifacts after a failure`,
-      'the first runs the script and succeeds, and the second has its result',
-    );
-  if (when === 'on_failure' && !isSplit)
-    read.notes.info(
+  const isKeptOnFailure = Object.keys(outputs).length > (when === 'on_success' ? files.length : 0);
+  const passesFailure = reception === 'afterFailure' && isKeptOnFailure;
+  const discard = isReceived ? discardOf(owner, paths, when, passesFailure) : [];
+  const isWithheld = when === 'on_failure' && !(passesFailure && discard !== undefined);
+  if (isWithheld)
+    read.notes[passesFailure ? 'attention' : 'info'](
       node!,
       'the artifacts are also kept after a success',
-      'no module receives them',
+      passesFailure
+        ? 'no module receives them; set `when: always`, and import again'
+        : 'no module receives them',
     );
+  else if (passesFailure && discard === undefined)
+    read.notes.check(
+      node!,
+      `later jobs also receive the files of ${quote(owner.key)} if it fails`,
+      'delete them in a last step with `if: failure()`, if that matters',
+    );
+  const exclusion = exclusionOf(owner, at(node, 'exclude'), isReceived);
+  if (passesFailure) for (const step of exclusion) step.set('if', 'always()');
   return {
-    ...kept,
-    module: isSplit ? names.take(`${owner.module}-script`) : owner.module,
-    removals: [...exclusionOf(owner, at(node, 'exclude'), isReceived), ...(discard ?? [])],
+    removals: [...exclusion, ...(discard ?? [])],
     outputs,
-    files,
+    files: isWithheld ? [] : files,
+    dotenv: new Map(reports).get('dotenv') ?? [],
     nested,
-    isKeptOnFailure: Object.keys(outputs).length > (when === 'on_success' ? files.length : 0),
+    isKeptOnFailure,
   };
 }
 
@@ -139,17 +140,19 @@ function exclusionOf(job: Job, exclude: InputNode | undefined, isReceived: boole
 }
 
 /**
- * Returns the steps that apply `artifacts:when` in a module that succeeds after its script has failed,
- * or undefined if the files cannot be removed.
+ * Returns the steps that apply `artifacts:when`, or undefined if the files cannot be removed.
+ * @param passesFailure Whether later modules receive the outputs even if this one fails.
  */
 function discardOf(
   job: Job,
   paths: readonly InputNode[],
-  when: Artifacts['when'],
-  isSplit: boolean,
+  when: When,
+  passesFailure: boolean,
 ): Draft[] | undefined {
-  const failed = hiddenFailure(job, isSplit);
-  const isKept = when === 'always' || (when === 'on_failure' && !isSplit);
+  const failed = [passesFailure ? 'failure()' : '', hiddenFailure(job)]
+    .filter(Boolean)
+    .join(' || ');
+  const isKept = when === 'always' || (when === 'on_failure' && !passesFailure);
   if (failed === '' || paths.length === 0 || isKept) return [];
   const condition = when === 'on_success' ? failed : `!(${failed})`;
   const step = discardStep(pathsOf(job, paths), keptBy(job), condition);
@@ -200,7 +203,6 @@ export interface Received {
 
 interface Input {
   readonly source: Job;
-  readonly module: string;
   readonly reference: string;
   /** See `Artifacts.nested`. */
   readonly path: string | undefined;
@@ -208,22 +210,15 @@ interface Input {
 
 /** Returns what a job receives from the jobs before it. Of the reports, that is only `dotenv`. */
 export function receivedBy(job: Job, sources: readonly (readonly [Job, Artifacts])[]): Received {
-  const inputsOf = (
-    outputs: (artifacts: Artifacts, isSplit: boolean) => readonly string[],
-  ): Input[] =>
+  const inputsOf = (kind: 'files' | 'dotenv'): Input[] =>
     sources.flatMap(([source, artifacts]) =>
-      outputs(artifacts, artifacts.module !== source.module).map((name) => ({
+      artifacts[kind].map((name) => ({
         source,
-        module: artifacts.module,
-        reference: `\${{ ${needOf(artifacts.module)}.outputs.${name} }}`,
+        reference: `\${{ ${needOf(source.module)}.outputs.${name} }}`,
         path: artifacts.nested.get(name),
       })),
     );
-  const files = inputsOf(({ when, files: all }, isSplit) =>
-    when === 'on_failure' && !isSplit ? [] : all,
-  );
-  const dotenv = inputsOf((artifacts) => artifacts.dotenv);
-  for (const [source, artifacts] of sources) reportLostOnFailure(job, source, artifacts);
+  const [files, dotenv] = [inputsOf('files'), inputsOf('dotenv')];
   if (files.length + dotenv.length > FILES_PER_MODULE_MAX) {
     const what = `${quote(job.key)} receives more than ${FILES_PER_MODULE_MAX} artifacts`;
     job.variables.read.notes.attention(job.node, what, 'list those that it uses under `inputs`');
@@ -251,7 +246,7 @@ export function receivedBy(job: Job, sources: readonly (readonly [Job, Artifacts
     const run = `${find} | while read -r file; do tr -d '\\r' < "$file"; echo; done >> "$SKEIN_ENV"`;
     steps.push(new Draft().set('name', 'Load dotenv reports').set('run', run));
   }
-  return { modules: [...files, ...dotenv].map(({ module }) => module), inputs, steps };
+  return { modules: [...files, ...dotenv].map(({ source }) => source.module), inputs, steps };
 }
 
 /** Copies inputs into the working directory. The variable is empty if their job has not run. */
@@ -271,14 +266,4 @@ function copyCommand(variable: string, group: readonly Input[]): string {
   const whole =
     path === undefined ? 'if' : `if [ -d "$from/${quoted(path)}" ]; then cp -Rfp "$from/." .; elif`;
   return `for from in "\${${variable}:-/dev/null}"/*; do ${whole} [ -d "$from" ]; then ${copy('$from/.')}; fi; done`;
-}
-
-function reportLostOnFailure(job: Job, source: Job, artifacts: Artifacts): void {
-  const use = useAfterFailure(job, source, artifacts);
-  if (use === undefined || artifacts.module !== source.module) return;
-  job.variables.read.notes[use === 'reads' ? 'attention' : 'info'](
-    job.node,
-    `${quote(job.key)} does not receive the artifacts of ${quote(source.key)} if that job fails`,
-    'to pass them on, set `continue-on-error` on the step that may fail',
-  );
 }

@@ -5,8 +5,8 @@ import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
 import { oneLine } from '../notes.ts';
 import { at, entriesOf, has, peek, subtreeText, without, type YamlMap } from '../yaml-access.ts';
-import { resultModule } from './after-failure.ts';
-import { artifactsOf, type Artifacts } from './artifacts.ts';
+import { mayFollowFailure, needsFailedFiles } from './after-failure.ts';
+import { artifactsOf, type Artifacts, type Reception } from './artifacts.ts';
 import { reportSharedSettings } from './environments.ts';
 import { FileTests } from './file-tests.ts';
 import { DEFAULTS, GitlabFile, isJob } from './file.ts';
@@ -43,8 +43,6 @@ export function readGitlab(root: InputNode, context: ImportContext): Draft {
 
 interface Module {
   readonly job: Job;
-  /** The module that does the job's work. */
-  readonly name: string;
   readonly body: Body;
 }
 
@@ -54,7 +52,7 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
   const { comments } = context.sources;
   const jobs = readJobs(globals);
   const dependencies = dependenciesOf(jobs, base.read);
-  const translated = modulesOf(dependencies, names, context, parent);
+  const translated = modulesOf(dependencies, context, parent);
   reportSharedSettings(jobs);
   const first = workflowModule(root, dependencies, globals);
   const workflow = first && names.take('workflow');
@@ -64,17 +62,14 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
   if (workflow !== undefined)
     modules.comment(...comments.of(peek(root, 'workflow'))).set(workflow, first);
   for (const module of translated) {
-    const { job, name, body } = module;
+    const { job } = module;
     const [start] = context.notes.during(
       () => schedule.startOf(job, dependencies.get(job)!),
       job.reasons,
     );
     modules.comment(...comments.of({ span: job.keySpan }));
     for (const [key, wait] of start.waits) modules.set(key, wait);
-    modules.set(name, draftOf(module, start, shared).lead(...comments.labelled(job.node)));
-    if (name === job.module) continue;
-    schedule.markResultModule(job);
-    modules.set(job.module, resultModule(name, body.head));
+    modules.set(job.module, draftOf(module, start, shared).lead(...comments.labelled(job.node)));
   }
   modules.share(SHARED_KEYS);
   const usesGit = translated.some(({ body }) => body.usesGit);
@@ -155,14 +150,10 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
 
 function modulesOf(
   dependencies: ReadonlyMap<Job, Dependencies>,
-  names: ModuleNames,
   context: ImportContext,
   parent: Parent | undefined,
 ): Module[] {
-  const deliveries = Array.from(dependencies, ([job, { sources }]) =>
-    sources.map((source) => ({ source, job })),
-  );
-  const received = Map.groupBy(deliveries.flat(), ({ source }) => source);
+  const receptions = receptionsOf(dependencies);
   const artifacts = new Map<Job, Artifacts>();
   return Array.from(dependencies, ([job, own]) => {
     const [module] = context.notes.during((): Module => {
@@ -170,19 +161,31 @@ function modulesOf(
         const body = triggerOf(job, context, parent?.path ?? [], translate);
         const ignored = DEFAULTS.filter((key) => key !== 'interruptible');
         context.notes.unread(without(job.node, ...ignored), jobHints);
-        return { job, name: job.module, body };
+        return { job, body };
       }
-      const kept = artifactsOf(job, received.get(job)?.map((each) => each.job) ?? [], names);
+      const kept = artifactsOf(job, receptions.get(job) ?? 'none');
       artifacts.set(job, kept);
       const sources = own.sources.flatMap((source) =>
         artifacts.has(source) ? [[source, artifacts.get(source)!] as const] : [],
       );
       const body = bodyOf(job, kept, sources, context);
       context.notes.unread(job.node, jobHints);
-      return { job, name: kept.module, body };
+      return { job, body };
     }, job.reasons);
     return module;
   });
+}
+
+function receptionsOf(dependencies: ReadonlyMap<Job, Dependencies>): ReadonlyMap<Job, Reception> {
+  const receptions = new Map<Job, Reception>();
+  for (const [job, { sources }] of dependencies) {
+    // A module that asks for the files of one failed dependency gets those of all.
+    const asks = needsFailedFiles(job, sources);
+    for (const source of sources)
+      if (asks && mayFollowFailure(job, source)) receptions.set(source, 'afterFailure');
+      else if (!receptions.has(source)) receptions.set(source, 'afterSuccess');
+  }
+  return receptions;
 }
 
 /** Returns the global variables that can be written once, in the pipeline's `env`. */

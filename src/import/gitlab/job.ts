@@ -7,7 +7,7 @@ import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
 import { harmless, info, unless, type Hints } from '../notes.ts';
 import { at, itemsOf, markRead, subtreeText, type YamlValue } from '../yaml-access.ts';
-import { hiddenFailure } from './after-failure.ts';
+import { hiddenFailure, needsFailedFiles } from './after-failure.ts';
 import { receivedBy, type Artifacts } from './artifacts.ts';
 import { cachesOf } from './caches.ts';
 import { isDeployment } from './environments.ts';
@@ -116,8 +116,9 @@ export function bodyOf(
     .set('source', /^(?:none|empty)$/.test(env['GIT_STRATEGY'] ?? '') ? false : undefined);
   const declared = declaredSecretsOf(job);
   const secrets = secretsOf(job, texts.join('\n'), new Set([...reported, ...declared]));
-  const isSplit = artifacts.module !== job.module;
-  const caches = cachesOf(job, project, hiddenFailure(job, isSplit));
+  const caches = cachesOf(job, project, hiddenFailure(job));
+  const givers = new Set(received.modules);
+  const passing = sources.flatMap(([source]) => (givers.has(source.module) ? source : []));
   const tail = new Draft()
     .set('secrets', [...new Set([...declared, ...secrets])])
     .set(
@@ -125,13 +126,13 @@ export function bodyOf(
       caches.map(({ draft }) => draft),
     )
     .set('inputs', received.inputs)
+    .set('failed-files', needsFailedFiles(job, passing) ? 'include' : undefined)
     .append(
       commandOf(scriptsOf(node, read, comments), {
         before: received.steps,
         last: [...artifacts.removals, ...caches.flatMap(({ discard }) => discard ?? [])],
         env: stepEnv,
         allowed,
-        neverFails: isSplit,
       }),
     )
     .set('outputs', artifacts.outputs)

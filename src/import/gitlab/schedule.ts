@@ -129,11 +129,6 @@ export class Schedule {
     return { ...start, waits };
   }
 
-  /** Records that the job's module only has the result of another one, which it follows unconditionally. */
-  markResultModule(job: Job): void {
-    this.#kinds.set(job, 'other');
-  }
-
   #start(direct: readonly string[], given: Condition): Omit<Start, 'waits'> {
     const workflow = this.#workflow;
     const rest = withoutSuccess(given);

@@ -146,19 +146,16 @@ interface Surroundings {
   /** The steps that follow `after_script`. */
   readonly last: readonly Draft[];
   readonly allowed: AllowedCodes | undefined;
-  /** Whether the script's result becomes the output value `outcome` instead of the module's result. */
-  readonly neverFails: boolean;
 }
 
 /** Returns `run`, or `steps` if more than one command is needed. */
 export function commandOf(
   { main, after }: Scripts,
-  { before, env, last, allowed, neverFails }: Surroundings,
+  { before, env, last, allowed }: Surroundings,
 ): Draft {
   const run = allowing(allowed, asTemplate(main.trim() === '' ? 'true' : withInertShebang(main)));
-  if (before.length + last.length === 0 && after.trim() === '' && !neverFails)
-    return new Draft().set('run', run);
-  const script = new Draft().set('id', 'script').set('continue-on-error', neverFails || undefined);
+  if (before.length + last.length === 0 && after.trim() === '') return new Draft().set('run', run);
+  const script = new Draft().set('id', 'script');
   const steps = [...before, script.set('env', env).set('run', run)];
   const status = allowed === undefined ? JOB_STATUS.replace(/ && !\S+,/, ',') : JOB_STATUS;
   if (after.trim() !== '')
@@ -174,9 +171,7 @@ export function commandOf(
         .set('env', { ...env, CI_JOB_STATUS: status })
         .set('run', asTemplate(withInertShebang(after))),
     );
-  return new Draft()
-    .set('steps', [...steps, ...last])
-    .set('output-values', neverFails ? { outcome: '${{ steps.script.outcome }}' } : undefined);
+  return new Draft().set('steps', [...steps, ...last]);
 }
 
 /** No key allows only some exit codes, so the script runs in a subshell whose code is checked. */

@@ -10,6 +10,8 @@ import { scriptOf } from '../../records/actions.ts';
 import { decodeServices } from '../../records/stored-services.ts';
 import { scanShell } from '../shell/scanner.ts';
 import { quote } from '../text/problems.ts';
+import { failedFilesNeeds, takesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
+import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';
 
 const DOUBTS_MAX = 10;
 /** Matches `docker run` or `podman run` at the start of a command. */
@@ -55,12 +57,30 @@ function* doubtsOfModule(module: ModuleSpec, modules: RunSpec['modules']): Gener
   if (engine !== undefined)
     yield `a container started with \`${engine} run\` keeps running if the module or its node is killed; use \`container: IMAGE\``;
   yield* changedMeanings(module);
+  yield* unusedFailedFiles(module, modules);
   const { attempts, only, never } = module.retry;
   if (attempts === 1 && (only ?? never) !== undefined)
     yield '`retry` sets `only` or `never` but allows just one attempt; add `attempts: 3`';
   for (const field of fieldsOfItems(module.foreach))
     if (field === 'includes' || field === 'excludes')
       yield `${quote(field)} is treated as an ordinary matrix key; did you mean ${quote(field.slice(0, -1))}?`;
+}
+
+/** Finds the reason why `failed-files: include` cannot give a module any further file. */
+function* unusedFailedFiles(module: ModuleSpec, modules: RunSpec['modules']): Generator<string> {
+  if (!takesFailedFiles(module)) return;
+  const keeping = failedFilesNeeds(module)
+    .map((need) => modules[need]!)
+    .filter(({ outputsOnFailure }) => outputsOnFailure === true);
+  const isExcused = ({ continueOnError, excusedItems }: ModuleSpec): boolean =>
+    continueOnError === true || excusedItems !== undefined;
+  // A condition that the parameters have made false may be true in another run.
+  const mayFollowFailure = isCleanup(module) || module.condition?.under === 0;
+  const subject = '`failed-files: include` has no effect, because';
+  if (keeping.length === 0)
+    yield `${subject} none of its inputs comes from a module with \`outputs-on-failure: true\``;
+  else if (!mayFollowFailure && !keeping.some(isExcused))
+    yield `${subject} the module is skipped if ${quote(keeping[0]!.name)} fails; add \`if: "!cancelled()"\``;
 }
 
 /** Finds commands that releases up to level 4 ran differently from later ones. */

@@ -110,7 +110,7 @@ export class Deliveries {
     const group = [...this.#group.values()];
     this.#endGroup();
     for (const { item, copies, origin, readerNode } of group) {
-      if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies, origin, readerNode);
+      if (copies > 0) this.#awaitingCopies.add(item, copies, origin, readerNode);
       else this.#outbox.add(item);
     }
   }

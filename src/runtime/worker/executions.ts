@@ -43,6 +43,7 @@ import { SHARE_LOST } from './share-guard.ts';
 import { SPACE_TAKEN, type SpaceAdmission } from './space-admission.ts';
 import { FullDiskWitness, type FullDiskHooks } from './full-disk-witness.ts';
 import { PROGRAM_MISSING } from './preparation/programs.ts';
+import { passesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
 
 const ROUND_SLOT_REST_MS = 2000;
 /** An execution that uses less disk space than this is never blamed for a full disk. */
@@ -75,6 +76,8 @@ interface Running {
    * no file outputs.
    */
   readonly copies: number;
+  /** Whether the files of a failure need those copies too, because another module gets them. */
+  readonly copiesFailure: boolean;
   /** Names the module and its run, if it has file outputs. */
   readonly origin: string;
   readonly readerNode: string | undefined;
@@ -360,7 +363,8 @@ export class Executions {
       this.#carried.note(place.run, runId, () => this.claims());
       // Require only this node's copy of the files at first. The leader requests more copies if it
       // needs them.
-      const copies = result?.outcome.files === undefined ? 0 : 1;
+      const isCopied = result?.outcome.ok === true || result?.holders !== undefined;
+      const copies = isCopied && result.outcome.files !== undefined ? 1 : 0;
       if (result !== undefined)
         this.#init.results.add({ ...result, ...place }, copies, `a module in run ${runId}`);
       if (running === undefined) continue;
@@ -553,6 +557,7 @@ export class Executions {
       graceMs: graceMsOf(module),
       stoppedAt: Infinity,
       copies,
+      copiesFailure: passesFailedFiles(spec, templateOf(item)),
       origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
       readerNode: isIntermediate ? undefined : spec.readerNode,
       publisherOf: module.publishes && runId,
@@ -703,7 +708,9 @@ export class Executions {
     }
     // A result may wait for others only while the queue has more work than has been done meanwhile.
     const groupMax = item.isAhead === true ? this.queue.size : 1;
-    const { copies, origin, readerNode } = running;
+    const { origin, readerNode } = running;
+    const isCopied = outcome.ok || (running.copiesFailure && outcome.files !== undefined);
+    const copies = isCopied ? running.copies : 0;
     this.#init.results.add(resultOf(item, outcome), copies, origin, groupMax, readerNode);
     // The node may lack the disk space to offer the free slot.
     if ((this.#init.hooks.space?.itemSlots ?? Infinity) < Infinity) this.#init.changed();

@@ -44,7 +44,7 @@ const moduleTopics: Topics = {
   ],
   failures: [
     'Module keys: timeouts and failures',
-    'timeout timeout-minutes grace retry effectful continue-on-error failed-values',
+    'timeout timeout-minutes grace retry effectful continue-on-error failed-values failed-files',
   ],
 };
 

@@ -65,13 +65,22 @@ strict:
   script: exit 3
   allow_failure: { exit_codes: 3 }
   rules: [{ if: $MODE == "fast", allow_failure: false }, { when: on_success }]
+evidence:
+  stage: build
+  parallel: 2
+  script: [mkdir out, touch out/evidence-$CI_NODE_INDEX, test $CI_NODE_INDEX = 1]
+  artifacts: { when: on_failure, paths: [out] }
+reported:
+  stage: build
+  script: [mkdir out, touch out/reported junit.xml, exit 1]
+  artifacts: { paths: [out], reports: { junit: junit.xml } }
 behind-kept: { needs: [kept], script: echo ran behind-kept }
 behind-strict: { needs: [strict], script: echo ran behind-strict }
 tidy:
   when: on_failure
   inherit: { variables: false }
   rules: [{ if: $MODE == null }]
-  script: echo "tidy $STACK [$MODE]" $(find out -type f)
+  script: echo "tidy $STACK [$MODE]" $(find out -type f | sort)
 `;
 
 const REFUSED = `build: { rules: [{ if: $MODE != "broken" }], script: echo ran build }
@@ -152,12 +161,13 @@ scenario(
       async () => {
         const { code, stdout } = await run('failed', '--logs');
         assert.deepEqual([code, ran(stdout)], [1, []]);
-        assert.ok(stdout.includes('| tidy s1 [] out/kept\n'), stdout);
+        assert.ok(stdout.includes('| tidy s1 [] out/evidence-2 out/kept\n'), stdout);
         // The script would stop early if its cache had been saved.
-        const again = await user.run(
-          `${/skein runs rerun \S+ --module \S+/.exec(stdout)![0]} --logs`,
+        const again = await user.run(`${/skein runs rerun \S+ --failed/.exec(stdout)![0]} --logs`);
+        assert.ok(
+          again.stdout.includes('| tidy s1 [] out/evidence-2 out/kept\n'),
+          again.stdout + again.stderr,
         );
-        assert.ok(again.stdout.includes('| tidy s1 [] out/kept\n'), again.stdout + again.stderr);
       },
     );
 

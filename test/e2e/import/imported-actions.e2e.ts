@@ -110,14 +110,17 @@ jobs:
       - uses: actions/upload-artifact@v4
         with: { name: app, path: 'dist/*', if-no-files-found: error }
       - if: failure()
-        run: echo upload failed >> "$TRACE"
+        run: echo upload failed | tee log >> "$TRACE"
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with: { name: logs, path: log }
   report:
     needs: build
     if: always()
     runs-on: self-hosted
     steps:
       - uses: actions/download-artifact@v4
-      - run: echo reported >> "$TRACE"
+      - run: grep -r . * >> "$TRACE"
 `;
 
 const cached = `on: push
@@ -193,7 +196,10 @@ scenario('imported GitHub actions run with the expected results', IMPORT_NODE, a
     'named/app:amd64',
     'only/app:arm64',
   ]);
-  assert.deepEqual(await traceOf(cluster, missing, { code: 1 }), ['upload failed']);
+  assert.deepEqual(await traceOf(cluster, missing, { code: 1 }), [
+    'upload failed',
+    'logs/log:upload failed',
+  ]);
 
   if (process.platform === 'linux' && process.arch === 'x64') {
     const files = { lock: 'one\n' };

@@ -52,6 +52,7 @@ type NotPassedOnByTasks =
   | 'if'
   | 'continue-on-error'
   | 'failed-values'
+  | 'failed-files'
   | 'foreach'
   | 'group-by'
   | 'strategy'

@@ -46,6 +46,7 @@ import { own } from '../../lib/own.ts';
 import { appliedConversions } from '../spec/lists/cell-conversions.ts';
 import { hasSameGroups } from '../spec/lists/groups.ts';
 import { booleanColumnsOf } from '../state/lists/boolean-columns.ts';
+import { getsFilesOf } from '../state/failed-files/rule.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -136,7 +137,7 @@ function artifactParts(record: ModuleRecord): CachePart[] {
   const { run } = record;
   return filesOf(specOf(record)).inputs.flatMap((input) => {
     if ('param' in input || isRowNeed(record, input.module)) return [];
-    const refs = filesOfNeed(run, input.module, input.output);
+    const refs = filesOfNeed(run, specOf(record), input);
     // The files of a `foreach` module are laid out differently, even if it has only one item.
     const isGathered = run.spec.modules[input.module]!.foreach !== undefined;
     const hasher = new Hasher().word(isGathered ? 1 : 0).text(input.output);
@@ -201,7 +202,7 @@ function rowParts(row: ModuleRecord): CachePart[] {
     if ('param' in input || !needs.includes(input.module)) return [];
     if (gathersNeed(row, input.module)) {
       const refs = sameRows(row, input.module)
-        .filter(({ phase }) => phase === 'succeeded')
+        .filter((other) => getsFilesOf(specOf(row), other))
         .flatMap(({ outcome }) => own(outcome?.files, input.output) ?? []);
       return newPart('input', input.variable, jsonText([at, input.output, refs.map(filesText)]));
     }

@@ -34,6 +34,7 @@ import { isNeverRebuilt, presentHolders } from '../state/files/copies.ts';
 import { keyToStore, mustExecute } from './replacing.ts';
 import { resumedResult } from './resumed.ts';
 import { producersFor } from '../state/lists/same-row.ts';
+import { getsFilesOf } from '../state/failed-files/rule.ts';
 
 /** The number of claims that are looked up for one log entry. Later ones are planned again. */
 const LOOKUPS_PER_ENTRY_MAX = 2048;
@@ -149,7 +150,8 @@ function lookUpResult(
 function mayLackInputs(state: CellState, module: ModuleRecord): boolean {
   const { run } = module;
   const isLost = (source: ModuleRecord): boolean =>
-    source.phase === 'succeeded' &&
+    (source.phase === 'succeeded' ||
+      (getsFilesOf(specOf(module), source) && source.outcome?.files !== undefined)) &&
     isNeverRebuilt(source) &&
     presentHolders(state, source).length === 0;
   return (

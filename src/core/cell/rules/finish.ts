@@ -71,6 +71,7 @@ import { sentence } from '../spec/sentences.ts';
 import { awaitsCondition, nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
 import { recordResult } from '../../../features/triggers/core/occasions/results.ts';
+import { withFailedFilesWarning } from '../state/failed-files/warning.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
 import { coded, NOTE_CODES, type Note } from '../state/notes/note-codes.ts';
 import { runsOnEveryNode } from '../spec/lists/foreach-spec.ts';
@@ -139,7 +140,8 @@ function closeModule(
   assert(isFinal(phase) && !isFinal(module.phase), 'a module must end exactly once');
   assert(module.session === 0, 'a final module must not have a live claim');
   const warned = withFailedValuesWarning(state, module, phase, coded(note));
-  setPhase(state, module, phase, withLeftOutWarning(module, warned));
+  const whole = withFailedFilesWarning(state, module, phase, warned);
+  setPhase(state, module, phase, withLeftOutWarning(module, whole));
   const writable = editModule(state, module);
   writable.finishedAt = state.now;
   writable.notBefore = 0;

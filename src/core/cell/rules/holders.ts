@@ -8,6 +8,7 @@ import type { CellEvent, HolderItem } from '../spec/types.ts';
 import { isRecorded, keepHolders } from '../state/files/copies.ts';
 import { editRun } from '../state/mutate.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
+import { givesFiles } from '../state/failed-files/rule.ts';
 
 export function holders(state: CellState, { items }: CommandOf<'holders'>): Applied {
   if (items.length > ITEMS_PER_ENTRY_MAX)
@@ -17,7 +18,7 @@ export function holders(state: CellState, { items }: CommandOf<'holders'>): Appl
     const module = moduleAt(state, item.run, item.module);
     if (
       module?.outcome?.files === undefined ||
-      module.phase !== 'succeeded' ||
+      !givesFiles(module) ||
       module.generation !== item.generation
     )
       continue;

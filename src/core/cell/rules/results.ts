@@ -51,6 +51,7 @@ import { getsTypes } from '../spec/python-number-types.ts';
 import { NUMBER_TYPES_TOOL, sharesInstalls } from '../spec/builtin-tools.ts';
 import { recordStart } from './start-ahead.ts';
 import { isPackagePin, requestText } from '../images/package-pins.ts';
+import { passesFailedFiles } from '../state/failed-files/rule.ts';
 
 /** A result with the leader's lookup for it, if it has one. */
 type KeyedResult = ResultItem & { readonly lookup?: Lookup };
@@ -177,6 +178,7 @@ function underLastFence(
   // An execution that the leader already counted as timed out may still succeed, but cannot fail a
   // second time.
   if (!kept.outcome.ok && counted) return 'duplicate';
+  if (isCopiedFailure(module, item, kept) && lacksCopies(state, module, item)) return 'needCopies';
   if (isOneOfTwo(module, item.fence)) {
     if (
       !kept.outcome.ok &&
@@ -203,6 +205,19 @@ function underLastFence(
     succeed(state, module, item, kept, events);
   } else failed(state, module, item, kept, jitter, events);
   return 'accepted';
+}
+
+/**
+ * Whether a result is a failure whose files another module may get. A node below level 10 names no
+ * holders for it, and cannot be asked for a copy.
+ */
+function isCopiedFailure(
+  { run, template }: ModuleRecord,
+  { holders = [] }: ResultItem,
+  { outcome }: KeptOutcome,
+): boolean {
+  if (outcome.ok || outcome.files === undefined) return false;
+  return holders.length > 0 && passesFailedFiles(run.spec, template);
 }
 
 /**
@@ -290,9 +305,11 @@ function failed(
     return missedInput(state, module, item.fence, kept.outcome, events);
   // The values of a success that was rejected are invalid or outdated.
   const reported = item.outcome.ok ? undefined : item.outcome;
+  const isCopied = isCopiedFailure(module, item, kept);
   failAttempt(state, module, item.fence, kept.outcome, jitter, false, events, reported);
   // The files of a worker's failure are on the node that received them.
-  if (isForWorkers(module) && module.phase === 'failed' && module.outcome?.files !== undefined)
+  const hasHolders = isForWorkers(module) || isCopied;
+  if (hasHolders && module.phase === 'failed' && module.outcome?.files !== undefined)
     keepHolders(state, module, item.holders ?? []);
 }
 

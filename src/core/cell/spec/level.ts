@@ -165,6 +165,7 @@
  *    - The command `outOfSpace`, and `filledBy` in the `shortage` of a keepalive.
  *    - The warnings `filesDoubtful` and `resultsMayNotFit` in a result's remark.
  *    - The only voter has the later branch of a fork if it lacks a term that it began itself.
+ *    - Modules have `failedFiles`, for which the failures of their dependencies have `holders`.
  */
 export const LEVEL = 10;
 

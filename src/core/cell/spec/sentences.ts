@@ -171,6 +171,8 @@ export function shownError(error: ModuleError | null | undefined): ModuleError |
 
 const warnings: readonly SentenceCode[] = [
   'failedValuesUnset',
+  'noFilesKept',
+  'inputsIncomplete',
   'itemsDiscarded',
   'nodeFailedElsewhere',
   'nodesLeftOut',

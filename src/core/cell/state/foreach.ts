@@ -31,6 +31,7 @@ import {
 import type { FilesRef, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
 import { ownKey } from '../spec/policy.ts';
 import { sentence } from '../spec/sentences.ts';
+import { getsFilesOf, takesFailedFiles } from './failed-files/rule.ts';
 import { omitsFailedValues } from './failed-values/rule.ts';
 import { getsTypes } from '../spec/python-number-types.ts';
 import { typedNumbersText, typesName, withoutTypes, rowsName } from '../../lib/value-types.ts';
@@ -134,11 +135,18 @@ function settersOf(
 }
 
 /**
- * Returns the files of a dependency's output, with one entry for each module or item that produced
- * it.
+ * Returns the files that `reader` gets of a dependency's output, with one entry for each module or
+ * item that produced it.
  */
-export function filesOfNeed(run: RunRecord, position: number, output: string): FilesRef[] {
-  return contributorsOf(run, position).flatMap(({ outcome }) => own(outcome?.files, output) ?? []);
+export function filesOfNeed(
+  run: RunRecord,
+  reader: ModuleSpec,
+  { module, output }: Pick<ValueSource, 'module' | 'output'>,
+): FilesRef[] {
+  const givers = takesFailedFiles(reader)
+    ? producersOf(run, module).filter((one) => getsFilesOf(reader, one))
+    : contributorsOf(run, module);
+  return givers.flatMap(({ outcome }) => own(outcome?.files, output) ?? []);
 }
 
 /**

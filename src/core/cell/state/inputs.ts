@@ -15,6 +15,7 @@ import { isFinal, moduleAt, type CellState, type ModuleRecord, type RunRecord } 
 import type { ModuleSpec, Outcome } from '../spec/types.ts';
 import { hasherOfValues } from '../../lib/values/output-values.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
+import { givesFiles } from './failed-files/rule.ts';
 
 /** The digest of one item's outputs costs this many `Slice` steps. */
 const DIGEST_STEPS = 40;
@@ -66,12 +67,14 @@ function isWithoutResult({ run, phase }: ModuleRecord): boolean {
 
 /**
  * Returns the digest of a dependency that did not succeed. Its phase, error code and output values
- * can affect the dependants that still run.
+ * can affect the dependants that still run, and so can the files that one of them has asked for.
  */
-function withoutResult({ phase, outcome }: ModuleRecord): readonly number[] {
+function withoutResult(module: ModuleRecord): readonly number[] {
+  const { phase, outcome } = module;
   const hasher = new Hasher().text(phase).text(outcome?.error?.code ?? '');
   const values = outcome?.values ?? {};
   if (Object.keys(values).length > 0) hasher.text(jsonText(values));
+  if (outcome?.files !== undefined && givesFiles(module)) hasher.text(digestsText(outcome.files));
   return hasher.digest();
 }
 

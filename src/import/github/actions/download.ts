@@ -20,6 +20,9 @@ const BY_HAND = 'take the files with `inputs`, and copy them in a step';
 /** The wildcards of `pattern`, for `shellWord`. */
 const NAME_GLOB = /([*?]+|\[[\w.-]+\]|\{[\w.*-]*(?:,[\w.*-]*)+\})/;
 
+/** Matches a condition that is false unless all dependencies have succeeded. */
+const NEEDS_SUCCESS = /^(?:\$\{\{)?\s*success\(\)\s*(?:&&[^|]*|\}\}\s*)?$/i;
+
 /** A job that may upload a wanted artifact. */
 interface Producer {
   readonly id: string;
@@ -36,7 +39,6 @@ export function translateDownload(call: ActionCall): ActionTranslation {
   const wanted = call.template(key, name ?? pattern);
   if (name === undefined) checkPattern(call, pattern);
   const producers = findProducers(call, key, name ?? pattern);
-  const guards = producers.flatMap((producer) => guardOf(call, producer));
   const glob = shellWord(wanted, name === undefined ? NAME_GLOB : undefined);
   const sources = producers.map((producer) => `${directoryOf(call, producer)}/${glob}`);
   const to = shellWord(path);
@@ -56,7 +58,7 @@ export function translateDownload(call: ActionCall): ActionTranslation {
   call.finish('github-token', {
     'run-id': 'artifacts of other runs are not available; pass the files as a parameter',
   });
-  const run = [...guards, ...(path === '.' ? [] : [`mkdir -p ${to}`]), ...copy];
+  const run = [...(path === '.' ? [] : [`mkdir -p ${to}`]), ...copy];
   const isPlain = /^\w[\w./-]*$/.test(path);
   return {
     commands: [{ name: `Download ${wanted === '*' ? 'artifacts' : wanted}`, run: run.join('\n') }],
@@ -164,25 +166,11 @@ function mayMatch(a: string, b: string): boolean {
   return names.some((name) => fits(name, left!) && fits(name, right!));
 }
 
-/** Whether the job can run although a dependency failed or was skipped. */
-function runsRegardless({ use }: ActionCall): boolean {
-  return STATUS.test(textAt(use.job.job, 'if') ?? '');
-}
-
-/** Modules do not receive the artifacts of a failed module, so the step must not succeed then. */
-function guardOf(call: ActionCall, { id, job }: Producer): string[] {
-  if (id === call.use.job.id || !(runsRegardless(call) || has(job, 'continue-on-error'))) return [];
-  call.mention(
-    'uses',
-    `fails if ${id} has failed`,
-    'artifacts of a failed module are not passed on',
-  );
-  const complaint = shellWord(
-    `The artifacts of ${id} are not available, because it did not succeed`,
-  );
-  return [
-    `case "\${{ ${needOf(id)}.outcome }}" in failure | cancelled) echo ${complaint} >&2; exit 1; esac`,
-  ];
+/** Whether the job can run although a producer failed or was skipped. */
+function mayFollowFailure({ use }: ActionCall, producer: InputNode): boolean {
+  const isExcused = !/^false$/i.test(textAt(producer, 'continue-on-error') ?? 'false');
+  const condition = textAt(use.job.job, 'if') ?? '';
+  return isExcused || (STATUS.test(condition) && !NEEDS_SUCCESS.test(condition));
 }
 
 /** Adds the producer's artifacts to the module's inputs, and returns where the step finds them. */
@@ -197,7 +185,9 @@ function directoryOf(call: ActionCall, { id, job }: Producer): string {
   while ((module.inputs.get(variable) ?? input) !== input) variable += '_';
   module.needs.add(id);
   module.inputs.set(variable, input);
-  // The variable is empty if the producer was skipped.
-  const directory = runsRegardless(call) ? `"\${${variable}:-/dev/null}"` : `"$${variable}"`;
+  const mayFail = mayFollowFailure(call, job);
+  module.takesFailedFiles ||= mayFail;
+  // The variable is empty if the producer was skipped, or has failed without an artifact.
+  const directory = mayFail ? `"\${${variable}:-/dev/null}"` : `"$${variable}"`;
   return `${directory}${has(at(job, 'strategy'), 'matrix') ? '/*' : ''}/${ARTIFACTS_DIRECTORY}`;
 }

@@ -176,7 +176,7 @@ export const outputsOnFailureField = defineField({
     'outputs-on-failure': {
       type: types.boolean,
       description:
-        'Keeps the artifacts even if the module fails, for example test reports. They can be downloaded, but other modules do not receive them.',
+        'Keeps the artifacts even if the module fails, for example test reports. They can be downloaded, and other modules receive them only with `failed-files: include`.',
       default: '`false`',
     },
   },

@@ -21,6 +21,7 @@ import { effectfulField } from './effectful.ts';
 import { envField } from './env.ts';
 import { filesField, outputsOnFailureField } from './files.ts';
 import { graceField } from './grace.ts';
+import { failedFilesField } from './items/failed-files.ts';
 import { failedValuesField } from './items/failed-values.ts';
 import { itemsField } from './items/items.ts';
 import { nameField } from './name.ts';
@@ -69,6 +70,7 @@ export const moduleFields = [
   conditionField,
   continueOnErrorField,
   failedValuesField,
+  failedFilesField,
   itemsField,
   declaredField,
   deferredField,

@@ -58,6 +58,7 @@ import {
   executedConversions,
 } from '../../../core/cell/spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../../core/cell/state/lists/boolean-columns.ts';
+import { getsFilesOf } from '../../../core/cell/state/failed-files/rule.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -355,7 +356,7 @@ export function assignItemOf(
 }
 
 /**
- * Returns the module's input files. Its dependencies have succeeded, so their outputs are recorded;
+ * Returns the module's input files. Its dependencies have ended, so their outputs are recorded;
  * submitted files were validated with the run.
  */
 function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesRef[][] {
@@ -363,9 +364,9 @@ function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesR
   return filesOf(specOf(module)).inputs.map((input) => {
     if ('param' in input) return [filesOfParam(run.spec.params, input.param) ?? []].flat();
     if (lost.size === 0 && !isRowNeed(module, input.module))
-      return filesOfNeed(run, input.module, input.output);
+      return filesOfNeed(run, specOf(module), input);
     return producersFor(module, input.module)
-      .filter((source) => source.phase === 'succeeded' && !lost.has(source))
+      .filter((source) => getsFilesOf(specOf(module), source) && !lost.has(source))
       .flatMap(({ outcome }) => own(outcome?.files, input.output) ?? []);
   });
 }

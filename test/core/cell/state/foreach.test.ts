@@ -367,7 +367,9 @@ test("changing one file in a foreach list affects only that item's inputs", () =
       files: { parts: { kind: 'file', cid: cids[at % 2]!, name: `${at}`, size: 1, count: 1 } },
     });
   assert.deepEqual(
-    filesOfNeed(cell.state.runs.get(run)!, 1, 'parts').map(({ name }) => name),
+    filesOfNeed(cell.state.runs.get(run)!, module('reader'), { module: 1, output: 'parts' }).map(
+      ({ name }) => name,
+    ),
     ['3', '4', '5'],
   );
 });

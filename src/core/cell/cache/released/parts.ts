@@ -121,7 +121,7 @@ function inputParts(run: RunRecord, module: ModuleSpec, scope: Level5Scope): Lev
     const refs =
       'param' in input
         ? [filesOfParam(params, input.param) ?? []].flat()
-        : filesOfNeed(run, input.module, input.output);
+        : filesOfNeed(run, module, input);
     const files = refs.length === 1 ? refs[0] : undefined;
     if (input.variable === SOURCE_VARIABLE && files !== undefined)
       return sourceParts(module, scope, files);

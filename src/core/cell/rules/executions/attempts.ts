@@ -239,7 +239,7 @@ export function failAttempt(
     const kept = withFailedValues(state, module, outcome, reported);
     setOutcome(state, module, kept.outcome, kept.valuesBytes);
     writable.acceptedFence = fence;
-    // The files of a failed module are only for inspection, so no second copy is required.
+    // The caller knows of any further copies.
     if (outcome.files !== undefined) writable.holders = [module.nodeId as NodeId];
     const note = isOver
       ? code

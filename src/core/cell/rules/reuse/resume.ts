@@ -33,6 +33,7 @@ import { gathersNeed, isRowNeed, matchingItems } from '../../state/lists/same-ro
 import { gathersRows, matchingIndexes, rowsOfGroups } from '../../spec/lists/groups.ts';
 import { executedConversions } from '../../spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../state/lists/boolean-columns.ts';
+import { failedFilesNeeds } from '../../state/failed-files/rule.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -299,6 +300,9 @@ function isSameDependency(
   if (then.some(({ outcome }) => outcome?.valuesCut === true)) return false;
   if (!haveSameOutputs(compared(now), compared(then), isWanted)) return false;
   if (isList) {
+    // The files of failures are not compared, because a failed module always runs again.
+    const hasFailures = [...now, ...then].some(({ phase }) => phase === 'failed');
+    if (hasFailures && failedFilesNeeds(spec).includes(need)) return false;
     // Another row can change whether an unchanged TRUE or FALSE is tested as a boolean.
     const booleansNow = booleanColumnsOf(level, run, spec);
     const booleansThen = booleanColumnsOf(level, before, spec, earlier);

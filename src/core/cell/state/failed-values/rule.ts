@@ -3,6 +3,7 @@ import { filesOf } from '../../spec/files/files.ts';
 import { supports } from '../../spec/level.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { SUCCESS } from '../conditions.ts';
+import { takesFailedFiles } from '../failed-files/rule.ts';
 
 /**
  * Returns the spec of a run that starts at `level`. The rule is recorded in the run, so that an
@@ -25,7 +26,7 @@ export function isCleanup({ condition }: ModuleSpec): boolean {
 /** Whether `reader` gets only the values of successes from the dependency at position `need`. */
 export function omitsFailedValues(run: RunSpec, reader: ModuleSpec, need: number): boolean {
   if (reader.failedValues !== undefined) return reader.failedValues === 'omit';
-  if (run.alignsValues !== true || isCleanup(reader)) return false;
+  if (run.alignsValues !== true || isCleanup(reader) || takesFailedFiles(reader)) return false;
   const list = reader.foreach?.source;
   if (list?.type === 'files' && list.module === need) return true;
   // A list that a single module has set has no failed items to leave out.

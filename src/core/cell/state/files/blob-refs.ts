@@ -54,7 +54,7 @@ export function rootsOf(run: RunRecord, index: number): BlobRoot[] {
   const leftNothing = outcome?.files === undefined && outcome?.log === undefined;
   if (leftNothing && checkpoint === null && executions.length === 0) return [];
   const executor = nodeId === '' ? [] : isWorkerHolder(nodeId) ? holders : [nodeId];
-  const nodes = phase === 'succeeded' ? holders : executor;
+  const nodes = phase === 'succeeded' || holders.length > 1 ? holders : executor;
   const artifacts = Object.entries(outcome?.files ?? {}).flatMap(([output, ref]) =>
     isSpent(outcome!, output) ? ofList(ref, nodes) : ofFiles(ref, nodes),
   );

@@ -14,6 +14,7 @@ import { editModule } from '../mutate.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord } from '../state.ts';
 import type { LostItem, ModuleSpec, ResultItem, RunSpec } from '../../spec/types.ts';
 import { isDelivered } from './delivery.ts';
+import { givesFiles, passesFailedFiles } from '../failed-files/rule.ts';
 
 /**
  * The number of copies required for a run's final artifacts and for the outputs of effectful
@@ -72,6 +73,8 @@ export function copiesWanted(spec: RunSpec, index: number): number {
   if (filesOf(module).outputs.length === 0) return 0;
   // The outputs of an effectful module cannot be made again, so `oneCopy` does not apply to them.
   if (module.effectful) return SAFE_COPIES;
+  // Neither can those of a failed module, or of the other items of its `foreach`.
+  if (passesFailedFiles(spec, index)) return SAFE_COPIES;
   return spec.oneCopy !== true && makesFinalArtifacts(spec, index) ? SAFE_COPIES : 1;
 }
 
@@ -89,9 +92,10 @@ export function hasStoredFiles(outcome: Outcome | null): boolean {
   return outcome.delivery === undefined || blobsOfOutcome(outcome).length > 0;
 }
 
-/** Whether a module has succeeded with file outputs, and its run is still in the state. */
-export function isRecorded({ runs }: CellState, { run, phase, outcome }: ModuleRecord): boolean {
-  return hasStoredFiles(outcome) && phase === 'succeeded' && runs.get(run.number) === run;
+/** Whether a module has file outputs that others can use, and its run is still in the state. */
+export function isRecorded({ runs }: CellState, module: ModuleRecord): boolean {
+  const { run, outcome } = module;
+  return hasStoredFiles(outcome) && givesFiles(module) && runs.get(run.number) === run;
 }
 
 /**
@@ -148,8 +152,8 @@ function hasConsumers({ run, template }: ModuleRecord, idle: boolean): boolean {
 
 /** Whether a module produced files that its live run could still use. */
 function mayBeOfUse(module: ModuleRecord): boolean {
-  const { run, phase, outcome } = module;
-  if (outcome?.files === undefined || phase !== 'succeeded' || isRunFinal(run.phase)) return false;
+  const { run, outcome } = module;
+  if (outcome?.files === undefined || !givesFiles(module) || isRunFinal(run.phase)) return false;
   if (isDelivered(module)) return false;
   // In a run with conditions, a dependant may use the outputs of a partly failed `foreach`.
   return run.flow !== null || !isLeftOver(module);
@@ -186,7 +190,9 @@ export function areFilesWanted(module: ModuleRecord): boolean {
  * after a failure run with the files that remain.
  */
 export function isNeverRebuilt(module: ModuleRecord): boolean {
-  return isLeftOver(module) || (module.run.flow?.ending ?? null) !== null;
+  return (
+    module.phase === 'failed' || isLeftOver(module) || (module.run.flow?.ending ?? null) !== null
+  );
 }
 
 /**

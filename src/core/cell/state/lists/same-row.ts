@@ -15,6 +15,7 @@ import { producersOf, valuesFor, valuesOfItems } from '../foreach.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
 import { hasNoteCode } from '../notes/note-codes.ts';
 import { gathersRows, matchingIndexes } from '../../spec/lists/groups.ts';
+import { takesFailedFiles } from '../failed-files/rule.ts';
 
 /** An item, which need not have been created yet. */
 type Row = Pick<ModuleRecord, 'run' | 'template' | 'item'>;
@@ -109,13 +110,14 @@ export function lackingItems(row: Row, need: number): (ModuleRecord | undefined)
   const items = matchingItems(row, need);
   if (items.every((item) => item?.phase === 'succeeded')) return [];
   if (items.every((item) => item?.phase === 'skipped')) return items;
-  const { inputs } = filesOf(row.run.spec.modules[row.template]!);
+  const reader = row.run.spec.modules[row.template]!;
+  const { inputs } = filesOf(reader);
   const takesArtifact = inputs.some((input) => 'module' in input && input.module === need);
   const isIncomplete = causesOfSkips(items).length > 0;
   return items.filter((item) => {
     if (item === undefined) return true;
     if (item.phase === 'skipped') return isIncomplete;
-    if (item.phase === 'failed') return takesArtifact;
+    if (item.phase === 'failed') return takesArtifact && !takesFailedFiles(reader);
     return item.phase === 'cancelled';
   });
 }

@@ -49,6 +49,7 @@ const workerKeys: readonly string[] = [
   'priority',
   'duration',
   'inputs',
+  'failed-files',
   'outputs',
   'outputs-on-failure',
   'publish',
