@@ -9,6 +9,7 @@ import { readPythonClient } from '../../../src/http/client/client-route.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import type { ModuleJson, RunJson } from '../../../src/http/views/runs.ts';
 import type { Cluster } from '../support/cluster.ts';
+import { micromambaEnvironment, withoutMicromamba } from '../support/micromamba.ts';
 import { programsWithoutTools } from '../support/programs.ts';
 import { scenario } from '../support/scenario.ts';
 import type { TestNode } from '../support/test-node.ts';
@@ -189,6 +190,14 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
     assert.equal(requests.length, 2);
   });
 });
+
+scenario(
+  'SkeinExecutor installs its packages on a node without Python',
+  { skip: skip ?? withoutMicromamba, profile: 'default', size: 1, env: micromambaEnvironment },
+  async (cluster) => {
+    await runScript(cluster, [join(import.meta.dirname, 'python-executor/packages.py')]);
+  },
+);
 
 scenario(
   'SkeinExecutor with older Dask',

@@ -71,6 +71,19 @@ def missing_blobs(transport: Transport, cids: list[str]) -> list[str]:
             return list(answer["cids"])
 
 
+def upload_bytes(transport: Transport, contents: Sequence[bytes]) -> list[str]:
+    """Returns the CIDs of the contents, after sending those that the node does not have."""
+    cids: list[str] = []
+    for content in contents:
+        hasher = _CidHasher()
+        hasher.update(content)
+        cids.append(hasher.cid())
+    by_cid = dict(zip(cids, contents))
+    for cid in missing_blobs(transport, list(by_cid)) if cids else []:
+        transport.request("POST", "/api/v1/blobs", by_cid[cid])
+    return cids
+
+
 def upload_files(transport: Transport, files: Sequence[Path]) -> list[str]:
     """Returns the CIDs of the files, after sending those that the node does not have."""
     cids: list[str] = []

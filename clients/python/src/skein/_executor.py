@@ -100,6 +100,8 @@ class SkeinExecutor(concurrent.futures.Executor):
         max_workers: The most calls that run at once. With 1, they run in order in one process.
         max_tasks_per_child: The number of calls, or chunks of `map`, after which a process ends.
         env: Environment variables that each process starts with.
+        packages: The conda packages that the nodes install for the calls, such as ["numpy=2.1"].
+            This interpreter's minor version of Python is added, so the nodes need only micromamba.
         name: The name of the runs in `skein runs list`.
         cpu: The slots that each call reserves.
         memory: The memory that each call reserves, in bytes or as a size such as "4GiB".
@@ -122,6 +124,7 @@ class SkeinExecutor(concurrent.futures.Executor):
         max_workers: int | None = None,
         max_tasks_per_child: int | None = None,
         env: Mapping[str, str] | None = None,
+        packages: Sequence[str] = (),
         name: str = "python",
         cpu: float = 1,
         memory: int | str = 0,
@@ -162,6 +165,7 @@ class SkeinExecutor(concurrent.futures.Executor):
             retries=retries,
             timeout=timeout,
             env=env or {},
+            packages=packages,
             max_tasks_per_child=max_tasks_per_child,
             pickler=self._pickler.name,
         )

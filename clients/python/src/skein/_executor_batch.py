@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeVar
 
 from ._errors import ConfigurationError
+from ._executor_packages import executor_packages
 from ._executor_payloads import Payload
 from ._executor_pickling import WORKER_FILE, Envelope
 from ._executor_worker import PYTHON_VERSION, payload_variable
@@ -33,6 +34,8 @@ _INLINE_OUTCOMES_BYTES_MAX = 190_000
 BATCH_GROUPS_MAX = _INLINE_OUTCOMES_BYTES_MAX // _INLINE_OUTCOME_BYTES_MAX
 #: A process ends after this many tasks.
 TASKS_MAX_VARIABLE = "SKEIN_EXECUTOR_TASKS_MAX"
+#: The nodes that have this tool can install packages.
+PACKAGES_TOOL = "micromamba-packages"
 _SIZE_UNITS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 
 
@@ -210,6 +213,7 @@ def run_template(
     retries: int,
     timeout: float | None,
     env: Mapping[str, str],
+    packages: Sequence[str],
     max_tasks_per_child: int | None,
     pickler: str,
 ) -> Template:
@@ -221,11 +225,13 @@ def run_template(
         raise ConfigurationError(f"timeout must be a positive number of seconds, not {timeout!r}")
     if isinstance(labels, Mapping):
         labels = [f"{key}={value}" for key, value in labels.items()]
+    specs = executor_packages(packages)
+    python = {PACKAGES_TOOL: "*"} if specs else {"python3": PYTHON_VERSION}
     requires: dict[str, Any] = {
         "cpu": cpu,
         "memory": _memory_bytes(memory, "memory"),
         "labels": [labels] if isinstance(labels, str) else list(labels),
-        "tools": {"skein:python": "*", "python3": PYTHON_VERSION},
+        "tools": {"skein:python": "*", **python},
         "os": [],
         "arch": [],
     }
@@ -246,6 +252,8 @@ def run_template(
         "durationMs": 0,
         "outputsOnFailure": True,
     }
+    if specs:
+        module["packages"] = {"specs": specs, "channels": []}
     params = {"python": sys.implementation.cache_tag, "pickler": pickler, "retries": retries}
     return Template(module, {**params, "timeout": float(timeout or 0)})
 

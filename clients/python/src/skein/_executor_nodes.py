@@ -6,7 +6,7 @@ import contextlib
 from typing import Any
 
 from ._errors import ConfigurationError, NotFoundError
-from ._executor_batch import TASKS_MAX_VARIABLE, Template
+from ._executor_batch import PACKAGES_TOOL, TASKS_MAX_VARIABLE, Template
 from ._transport import Transport, api_path
 
 #: A tool whose version identifies the node. The nodes that have it also obey TASKS_MAX_VARIABLE.
@@ -64,14 +64,20 @@ class ExecutorNodes:
         return [node["capabilities"] for node in nodes if node["state"] in ("alive", "suspect")]
 
 
+def _has_python(capabilities: Any, requires: Any) -> bool:
+    if PACKAGES_TOOL in requires["tools"]:
+        return PACKAGES_TOOL in capabilities["tools"]
+    wanted = requires["tools"]["python3"]
+    # A node may not have looked for Python yet.
+    python = capabilities["tools"].get("python3", wanted)
+    return f"{python}.".startswith(f"{wanted}.")
+
+
 def _calls_at_once(capabilities: Any, requires: Any) -> int:
     labels = {*capabilities["labels"], *map("=".join, capabilities["labels"].items())}
     if capabilities["gpus"]:
         labels.add("gpu")
-    wanted = requires["tools"]["python3"]
-    # A node may not have looked for Python yet.
-    python = capabilities["tools"].get("python3", wanted)
-    if not labels.issuperset(requires["labels"]) or not f"{python}.".startswith(f"{wanted}."):
+    if not labels.issuperset(requires["labels"]) or not _has_python(capabilities, requires):
         return 0
     counts = [capabilities["slots"] * 1000 // (round(requires["cpu"] * 1000) or 1000)]
     if requires["memory"]:

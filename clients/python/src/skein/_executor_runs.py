@@ -9,12 +9,11 @@ import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from ._blobs import missing_blobs, wait_for_blob
+from ._blobs import missing_blobs, upload_bytes, wait_for_blob
 from ._errors import ApiError, NotFoundError, SkeinError
 from ._events import _parse_events, _stream_lines
 from ._executor_batch import Batch, Template, batch_spec
 from ._executor_groups import NOTICE_SEARCH_BYTES, outcomes_in_notice
-from ._executor_payloads import Payload
 from ._transport import (
     RETRY_SECONDS,
     BrokenConnection,
@@ -65,9 +64,8 @@ class BatchRuns:
         key = new_request_key()
         uploads = 0
         while True:
-            for digest, payload in files.items():
-                if digest not in self._cids:
-                    self._cids[digest] = self._upload(payload)
+            new = {digest: each.data for digest, each in files.items() if digest not in self._cids}
+            self._cids.update(zip(new, upload_bytes(self.transport, list(new.values()))))
             batch.files = {self._cids[digest]: payload for digest, payload in files.items()}
             spec = batch_spec(self.name, self._template, modules, batch.groups.values(), self._cids)
             body = {"spec": spec}
@@ -84,10 +82,7 @@ class BatchRuns:
         """Uploads the files that the current node lacks, since a lost node may have had them."""
         files = batch.files
         for cid in missing_blobs(self.transport, list(files)):
-            self._upload(files[cid])
-
-    def _upload(self, payload: Payload) -> str:
-        return str(self.transport.request("POST", api_path("blobs"), payload.data)["cid"])
+            self.transport.request("POST", api_path("blobs"), files[cid].data)
 
     def module_events(self, stop: threading.Event) -> Iterator[Any]:
         """Yields the events of all modules, and None whenever some may have been missed.
