@@ -280,8 +280,29 @@ test(
       /succeeded .*warning: the results of all items may take 120 MiB, but the nodes have 20 MiB/,
     );
     assert.equal(text.match(/encode \(\d+\) succeeded/g)?.length, calls().length);
+    assert.doesNotMatch(text, /steps of one module/);
   },
 );
+
+test('points a chain that runs out of space to the steps of one module', options, async (t) => {
+  const { desk } = await smallNode(t, 96, '--slots 2 --blob-quota 20MiB');
+  const modules = {
+    encode: {
+      foreach: Array.from({ length: 40 }, (_, at) => at),
+      run: 'head -c 3M /dev/urandom > film',
+      outputs: { film: 'film' },
+    },
+    check: {
+      needs: ['encode'],
+      foreach: '${{ needs.encode.outputs.film }}',
+      run: 'test -s "${{ item }}"',
+    },
+  };
+  desk.write('pipeline.json', JSON.stringify({ modules }));
+  const { code, text } = await desk.attempt('skein run pipeline.json');
+  assert.equal(code, 1, text);
+  assert.match(text, /make encode and check steps of one module: see .*large-batches\.md/);
+});
 
 test('starts as many items as there are slots if space is ample', options, async (t) => {
   const { desk } = await smallNode(t, 200, '--slots 6');

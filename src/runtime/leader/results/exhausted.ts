@@ -28,7 +28,7 @@ import { UPGRADE_TO_STREAM } from '../../../core/text/streaming.ts';
 import { OVERSIZED_ITEM, spaceShortageOf } from '../../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
 import { blamingFullDisk } from '../../blobs/full-disk.ts';
-import { capacityOf, holderText, type NodeSpace } from './out-of-space.ts';
+import { capacityOf, chainAdvice, holderText, type NodeSpace } from './out-of-space.ts';
 
 /** Returns what a node has last reported about its disk space. */
 type SpaceOf = (node: NodeId) => Partial<NodeSpace> | undefined;
@@ -71,7 +71,8 @@ export function attributeExhaustion(
     spaceShortageOf(cause) === undefined || cause.includes(UPGRADE_TO_STREAM)
       ? ''
       : upgradeAdvice(state, module!);
-  const message = `${isSpace && !cause.includes(OVERSIZED_ITEM) ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)${advice}`;
+  const isFilled = isSpace && !cause.includes(OVERSIZED_ITEM);
+  const message = `${isFilled ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)${advice}${isFilled ? chainAdvice(module!) : ''}`;
   // Use the code that the module would get if its command had failed, or if its outputs could not
   // be stored.
   const ownCode = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';

@@ -53,18 +53,33 @@ export function stuckList(
   if (able.length === 0 || !able.every(isFilled)) return undefined;
   const left = formatCount(items.filter((other) => other.template === template).length, 'item');
   const space = sizeText(able.reduce((sum, session) => sum + capacityOf(session), 0));
-  const reason = `${holderText(item)}this run has filled the ${space} that its nodes have for files, with ${left} to go. Free disk space, raise --blob-quota, or add a node`;
+  const reason = `${holderText(item)}this run has filled the ${space} that its nodes have for files, with ${left} to go. Free disk space, raise --blob-quota, or add a node${chainAdvice(item)}`;
   return { module: template, reason };
 }
 
 /** Names what keeps the results of a `foreach` module's items on the nodes, if anything does. */
 export function holderText(item: ModuleRecord): string {
-  const { run, template } = item;
   if (item.item === -1 || filesOf(specOf(item)).outputs.length === 0) return '';
-  const consumer = childrenOf(run, template).find((child) =>
-    intermediateFiles(specOf(child)).some(({ module }) => module === template),
-  );
+  const [consumer] = consumersOf(item);
   if (consumer === undefined && hasReceiver(item)) return '';
   const until = consumer === undefined ? 'the run ends' : `${moduleName(consumer)} has read them`;
   return `the results of all items of ${specOf(item).name} must fit on the nodes until ${until}: `;
+}
+
+/**
+ * Returns a sentence to append if an item's results are kept only for another `foreach` module that
+ * takes them one by one. As steps of one module, the two would need no space between them.
+ */
+export function chainAdvice(item: ModuleRecord): string {
+  const [consumer, ...others] = item.item === -1 ? [] : consumersOf(item);
+  if (consumer === undefined || others.length > 0) return '';
+  const { name, foreach, groups } = specOf(consumer);
+  if (foreach === undefined || groups !== undefined) return '';
+  return `. To stream instead, make ${specOf(item).name} and ${name} steps of one module: see "Chain two commands" in docs/guides/large-batches.md`;
+}
+
+function consumersOf({ run, template }: ModuleRecord): ModuleRecord[] {
+  return childrenOf(run, template).filter((child) =>
+    intermediateFiles(specOf(child)).some(({ module }) => module === template),
+  );
 }
