@@ -785,7 +785,7 @@ export interface PipelineDefinition<
   /**
    * The files that are copied into each module's working directory, as paths and patterns relative
    * to the pipeline file. `.` selects its whole directory. `git: true` adds a `.git` directory, with
-   * `depth` commits of history or all of it.
+   * `depth` commits of history or all of it. `base: true` adds the default branch to it.
    * @default none
    */
   readonly source?:
@@ -797,6 +797,7 @@ export interface PipelineDefinition<
         readonly ref?: string;
         readonly secret?: string;
         readonly depth?: number;
+        readonly base?: boolean;
       };
   /**
    * The priority of the run, from 1 to 10. Higher priorities start first.

@@ -295,7 +295,7 @@ async function compiledWithCalled(t: TestContext, text: string) {
     Object.fromEntries(files.map(({ name, yaml }) => [name || 'ci.yaml', yaml])),
   );
   const pipeline = await loadPipeline(path.join(folder, 'ci.yaml'));
-  assert.match(files[0]!.yaml, /^source: \{ git: true \}$/m);
+  assert.match(files[0]!.yaml, /^source: \{ git: true, base: true \}$/m);
   return compileRun(pipeline, { github_ref: 'refs/heads/main' }, { isOnlySeen: true });
 }
 

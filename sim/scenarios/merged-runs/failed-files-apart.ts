@@ -38,7 +38,7 @@ function submit(scene: Scene, pauseMs: number): string {
 export const failedFilesApart: Scenario = {
   name: 'failed-files-apart',
   description: "a failed module's files reach their reader after a merge and the loss of a node",
-  proof: { argument: 'Without `givesFiles`, the files stay on the node that is lost.' },
+  proof: { argument: 'Without `givesFiles`, nothing tracks the copies of a failure.' },
   scenery: TWO_NODES,
   play(scene) {
     const [, second] = pairOf(scene);

@@ -177,7 +177,7 @@ export function needsOf({ needs, needEnds }: Pick<Execution, 'needs' | 'needEnds
  * Returns the leader's notes about dependencies whose artifacts are lost. Lost artifacts are not
  * rebuilt for a cleanup module; the module runs without them.
  */
-export function lostFilesOf({ needEnds = {} }: Execution): string[] {
+export function lostFilesOf({ needEnds = {} }: Pick<Execution, 'needEnds'>): string[] {
   const { prefix, suffix } = LOST_FILES_TEXT;
   return Object.values(needEnds).flatMap(({ failures }) =>
     failures.filter((text) => text.startsWith(prefix) && text.endsWith(suffix)),
@@ -185,7 +185,7 @@ export function lostFilesOf({ needEnds = {} }: Execution): string[] {
 }
 
 /** Returns the remarks about lost files. They are a warning if the module asked for all files. */
-export function lostFilesRemarks(execution: Execution): string[] {
+export function lostFilesRemarks(execution: Pick<Execution, 'spec' | 'needEnds'>): string[] {
   const lost = lostFilesOf(execution);
   if (lost.length === 0 || !takesFailedFiles(execution.spec)) return lost;
   const warning = sentence('inputsIncomplete', { losses: lost.join(', ') });

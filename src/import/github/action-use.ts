@@ -22,6 +22,10 @@ export class ModuleAdditions {
   hasSource = false;
   /** The `depth` of the `.git` that the job needs among its source files, if it needs one. */
   gitDepth: number | undefined;
+  /** Whether that `.git` needs the default branch too. */
+  gitBase = false;
+  /** The matrix jobs among `needs`. */
+  readonly shards = new Set<string>();
   keepsOutputsOnFailure = false;
   takesFailedFiles = false;
 }

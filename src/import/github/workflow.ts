@@ -3,6 +3,7 @@ import { isModuleName } from '../../pipeline/fields/module/name.ts';
 import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { Draft } from '../draft.ts';
+import { jobsWithFixedPath, type SharingJob } from '../fixed-paths.ts';
 import type { ImportContext } from '../import-context.ts';
 import { harmless, oneLine, type Notes } from '../notes.ts';
 import {
@@ -16,6 +17,7 @@ import {
   type YamlMap,
   type YamlValue,
 } from '../yaml-access.ts';
+import { scriptsOf, stepsOf } from './actions/action-call.ts';
 import { reportMissingGit } from './actions/checkout.ts';
 import { inlineLocalActions } from './actions/local-actions.ts';
 import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
@@ -61,9 +63,20 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   const modules = new Draft();
   const requests = entriesOf(at(root, 'jobs')).flatMap(({ key, keySpan }) => {
     modules.comment(...sources.comments.at(keySpan));
-    return jobs.has(key) ? addJob(scope.job(key, jobs.get(key)!), context, modules) : [];
+    if (!jobs.has(key)) return [];
+    return { id: key, ...addJob(scope.job(key, jobs.get(key)!), context, modules) };
   });
-  const { hasSource, gitDepth } = sourceOf(requests);
+  const sharing = (name: string): SharingJob => {
+    const node = jobs.get(name)!;
+    return { name, node, scripts: () => commandsOf(node) };
+  };
+  const pairs = requests.flatMap(({ id, shards = [] }) =>
+    Array.from(shards, (shard) => [sharing(shard), sharing(id)] as const),
+  );
+  for (const id of jobsWithFixedPath(pairs, notes))
+    (modules.get(id) as Draft).set('fixed-path', true);
+  const source = sourceOf(requests);
+  const { hasSource, gitDepth } = source;
   // Without source files, no module has to decline them.
   if (!hasSource && !isCalled)
     for (const module of modules.values) if (module instanceof Draft) module.take('source');
@@ -94,7 +107,7 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
     sources.comments.of(entriesOf(root).find(({ key }) => key === name));
   const draft = new Draft()
     .set('name', nameOf(root, notes))
-    .set('source', hasSource && !isCalled ? sourceKey(gitDepth) : undefined)
+    .set('source', hasSource && !isCalled ? sourceKey(source) : undefined)
     .comment(...commentsOf('on'))
     .set('on', isIdle ? NO_COMMITS : on)
     .comment(...commentsOf('concurrency'))
@@ -111,7 +124,7 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   leaveOut(root, 'run-name', "runs are named after the pipeline's `name`", notes);
   leaveOut(root, 'description', 'a pipeline has no description', notes);
   notes.unread(without(root, 'jobs'), { deprecationMessage: harmless });
-  if (isCalled) calledWorkflows.set(draft, { inputs: events.inputs, params, hasSource, gitDepth });
+  if (isCalled) calledWorkflows.set(draft, { inputs: events.inputs, params, ...source });
   return draft;
 }
 
@@ -149,11 +162,21 @@ function takeDefaults(modules: Draft): YamlMap {
 function sourceOf(requests: readonly Requests[]): Omit<Requests, 'params'> {
   const depths = requests.flatMap(({ gitDepth }) => gitDepth ?? []).toSorted((a, b) => a - b);
   const gitDepth = depths.includes(0) ? 0 : depths.at(-1);
-  return { hasSource: requests.some(({ hasSource }) => hasSource), gitDepth };
+  const gitBase = requests.some((request) => request.gitBase);
+  return { hasSource: requests.some(({ hasSource }) => hasSource), gitDepth, gitBase };
 }
 
-function sourceKey(depth: number | undefined): YamlValue {
-  return depth === undefined ? '.' : { git: true, ...(depth > 0 && { depth }) };
+function sourceKey({ gitDepth: depth, gitBase: base }: Omit<Requests, 'params'>): YamlValue {
+  return depth === undefined
+    ? '.'
+    : { git: true, ...(depth > 0 && { depth }), ...(base && { base }) };
+}
+
+/** Returns a job's scripts. An action of Docker's, or one that is an image, counts as a call of it. */
+function commandsOf(job: InputNode): string {
+  const steps = stepsOf(job);
+  const usesDocker = steps.some((step) => /^docker[/:]/.test(textOf(peek(step, 'uses')) ?? ''));
+  return `${scriptsOf(steps)}\n${usesDocker ? 'docker' : ''}`;
 }
 
 /** Returns the parameters for the values that GitHub sets, here or in a called workflow. */

@@ -2,8 +2,9 @@
 import type { InputMap, InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
+import { jobsWithFixedPath, type SharingJob } from '../fixed-paths.ts';
 import type { ImportContext } from '../import-context.ts';
-import { oneLine } from '../notes.ts';
+import { oneLine, type Notes } from '../notes.ts';
 import { at, entriesOf, has, peek, subtreeText, without, type YamlMap } from '../yaml-access.ts';
 import { mayFollowFailure, needsFailedFiles } from './after-failure.ts';
 import { artifactsOf, type Artifacts, type Reception } from './artifacts.ts';
@@ -44,6 +45,8 @@ export function readGitlab(root: InputNode, context: ImportContext): Draft {
 interface Module {
   readonly job: Job;
   readonly body: Body;
+  /** Whether later jobs receive its files. */
+  readonly hasFiles?: boolean;
 }
 
 function translate(root: InputNode, context: ImportContext, parent?: Parent): Translated {
@@ -53,6 +56,7 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
   const jobs = readJobs(globals);
   const dependencies = dependenciesOf(jobs, base.read);
   const translated = modulesOf(dependencies, context, parent);
+  setFixedPaths(translated, dependencies, context.notes);
   reportSharedSettings(jobs);
   const first = workflowModule(root, dependencies, globals);
   const workflow = first && names.take('workflow');
@@ -73,16 +77,17 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
   }
   modules.share(SHARED_KEYS);
   const usesGit = translated.some(({ body }) => body.usesGit);
+  const usesBase = translated.some(({ body }) => body.usesBase);
   const draft = new Draft()
     .set('todo', todo)
     .set('name', globals.name)
     .append(eventsOf(jobs, globals))
     .set('params', Object.fromEntries(base.parameters.declared))
-    .set('source', usesGit ? { paths: '.', git: true } : '.')
+    .set('source', usesGit ? { paths: '.', git: true, ...(usesBase && { base: true }) } : '.')
     .set('defaults', { home: 'temporary' })
     .set('modules', modules)
     .set('env', envOf(shared, globals, context));
-  return { draft, parameters: base.parameters.declared, usesGit };
+  return { draft, parameters: base.parameters.declared, usesGit, usesBase };
 }
 
 function globalsOf(root: InputMap, context: ImportContext, parent: Parent | undefined): Globals {
@@ -170,10 +175,37 @@ function modulesOf(
       );
       const body = bodyOf(job, kept, sources, context);
       context.notes.unread(job.node, jobHints);
-      return { job, body };
+      return { job, body, hasFiles: kept.files.length > 0 };
     }, job.reasons);
     return module;
   });
+}
+
+function setFixedPaths(
+  modules: readonly Module[],
+  dependencies: ReadonlyMap<Job, Dependencies>,
+  notes: Notes,
+): void {
+  const sharing = ({ job, body }: Module): SharingJob => ({
+    name: job.module,
+    node: job.node,
+    scripts: () => body.scripts ?? '',
+  });
+  const shards = new Map(
+    modules.flatMap((one) =>
+      one.hasFiles === true && has(one.job.node, 'parallel')
+        ? [[one.job, sharing(one)] as const]
+        : [],
+    ),
+  );
+  const pairs = modules.flatMap((merge) => {
+    const sources = merge.body.scripts === undefined ? [] : dependencies.get(merge.job)!.sources;
+    return sources.flatMap((source) =>
+      shards.has(source) ? [[shards.get(source)!, sharing(merge)] as const] : [],
+    );
+  });
+  const names = jobsWithFixedPath(pairs, notes);
+  for (const { job, body } of modules) if (names.has(job.module)) body.head.set('fixed-path', true);
 }
 
 function receptionsOf(dependencies: ReadonlyMap<Job, Dependencies>): ReadonlyMap<Job, Reception> {

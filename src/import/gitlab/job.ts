@@ -17,6 +17,7 @@ import { isPredefined, isSecret } from './predefined.ts';
 import { CANCEL_HINT, whenRule, type Rule } from './rules.ts';
 import { assignedIn, commandOf, scriptsOf, secretsOf, type AllowedCodes } from './scripts.ts';
 import { booleanText, type Variables } from './variables.ts';
+import { fetchesHistory } from '../git-commands.ts';
 
 const ENVIRONMENT_HINT = info('Skein does not track environments');
 
@@ -68,6 +69,10 @@ export interface Body {
   readonly env: Readonly<Record<string, string>> | undefined;
   readonly tail: Draft;
   readonly usesGit: boolean;
+  /** Whether the job asks for the history, and so needs the default branch. */
+  readonly usesBase: boolean;
+  /** The job's scripts, unless it has none. */
+  readonly scripts?: string;
 }
 
 export function bodyOf(
@@ -142,7 +147,18 @@ export function bodyOf(
   const usesGit = /(?:^|[\s;&|(`])git +(?!clone|config|init|lfs|--version)[a-z-]/.test(
     texts.join('\n'),
   );
-  return { needs: received.modules, head, env, tail, usesGit };
+  const all = texts.join('\n');
+  const isWhole = /^0*$/.test(env['GIT_DEPTH'] ?? '1');
+  const usesBase = head.get('source') !== false && (isWhole || fetchesHistory(all));
+  return {
+    needs: received.modules,
+    head,
+    env,
+    tail,
+    usesGit: usesGit || usesBase,
+    usesBase,
+    scripts: all,
+  };
 }
 
 function withReported(variables: Variables, names: readonly string[]): Variables {

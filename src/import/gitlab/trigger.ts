@@ -21,6 +21,7 @@ export interface Translated {
   readonly draft: Draft;
   readonly parameters: ReadonlyMap<string, YamlMap>;
   readonly usesGit: boolean;
+  readonly usesBase: boolean;
 }
 
 export type Translate = (root: InputNode, context: ImportContext, parent: Parent) => Translated;
@@ -49,7 +50,14 @@ export function triggerOf(
           name: `${[...parent.path, 'child'].join('-').replaceAll(/[^\w-]/g, '-')}.yaml`,
           read: (root, own) => (child = translate(root, own, parent)).draft,
         });
-  const body = { needs: [], head: new Draft(), env: undefined, tail: new Draft(), usesGit: false };
+  const body = {
+    needs: [],
+    head: new Draft(),
+    env: undefined,
+    tail: new Draft(),
+    usesGit: false,
+    usesBase: false,
+  };
   if (part === undefined || child === undefined) {
     read.notes.attention(
       markRead(node),
@@ -78,5 +86,5 @@ export function triggerOf(
       : `\${{ ${isRef(name) ? parameters.variable(name, node, true) : parameters.declare(name, declaration)} }}`,
   ]);
   const tail = new Draft().set('uses', `./${part.name}`).set('with', Object.fromEntries(given));
-  return { ...body, tail, usesGit: child.usesGit };
+  return { ...body, tail, usesGit: child.usesGit, usesBase: child.usesBase };
 }

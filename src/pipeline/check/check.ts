@@ -146,6 +146,10 @@ export function checkPipeline(
       problems.add(span, `module ${quote(name)}: ${quote(file)} needs \`.git\``, {
         hint: 'set `git: true` in the `source` of this pipeline; all modules of a run share the same source files',
       });
+    else if (part.gitBase === true && pipeline.gitBase === undefined)
+      problems.add(span, `module ${quote(name)}: ${quote(file)} needs the base branch`, {
+        hint: 'set `base: true` in the `source` of this pipeline; all modules of a run share the same source files',
+      });
   for (const [name, { pipeline: part, file, span }] of parts)
     if (part.notify !== undefined && pipeline.notify === undefined)
       problems.warn(

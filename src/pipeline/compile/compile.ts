@@ -30,6 +30,7 @@ import {
   type ParamFiles,
 } from '../files/params/submit-files.ts';
 import { foundSource, putSource } from '../files/source/submit-source.ts';
+import type { BaseBranches } from '../git/base-branches.ts';
 import { GitReader } from '../git/reader.ts';
 import type { Checkout } from '../git/remote-checkout.ts';
 import { withComputedDefaults } from './params/computed-defaults.ts';
@@ -109,6 +110,11 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
    * @default fetch the pipeline's `ref`, unless the run is a preview or has `beside`
    */
   readonly fetch?: FetchOptions;
+  /**
+   * The branches for `source.base`, whose commits the checkout must have.
+   * @default the default branch that the checkout records
+   */
+  readonly bases?: BaseBranches | undefined;
   /**
    * The modules or items to run, together with their dependencies.
    * @default all
@@ -273,6 +279,7 @@ async function compileWith(
     warn: onDoubt,
   });
   const { trigger = beside?.trigger } = files;
+  const base = { branches: checkout?.bases ?? files.bases, warn: onDoubt ?? warnProcess };
   const numbers = writtenNumbers(pipeline.params, given);
   const { pipeline: expanded, ...shared } = await withShareParams(
     trigger === undefined ? withEmptyTrigger(withGit) : withGit,
@@ -297,7 +304,7 @@ async function compileWith(
       ? taken!.sources
       : isUnfetched
         ? await unfetchedSources(expanded, files.place)
-        : (sent?.sources ?? (await putSource(expanded, source, files.place, files.onSource)));
+        : (sent?.sources ?? (await putSource(expanded, source, files.place, files.onSource, base)));
   const paths = await pathsOfLists(expanded, wanted, files.place);
   const { rowFiles, ...tables } = await tablesOf(expanded, {
     params,

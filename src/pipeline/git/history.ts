@@ -15,6 +15,13 @@ export interface History {
   readonly tags: ReadonlyMap<string, string>;
 }
 
+/** The commits of other branches, which are sent beside HEAD. */
+export interface OtherHeads {
+  readonly all: readonly string[];
+  /** Those whose merge base with HEAD is sent whatever the depth. */
+  readonly related: readonly string[];
+}
+
 /**
  * @param depth The number of generations, as in `git clone --depth`, or 0 for all.
  * @throws GitFailure
@@ -24,8 +31,10 @@ export async function historyOf(
   directory: string,
   head: string,
   depth: number,
+  others: OtherHeads = { all: [], related: [] },
 ): Promise<History> {
-  const log = await git(['rev-list', '--format=%H %T %P', head, '--']);
+  const heads = [head, ...others.all];
+  const log = await git(['rev-list', '--topo-order', '--format=%H %T %P', ...heads, '--']);
   const commits = new Map(
     recordsOf(log, '\n')
       .filter((line) => !line.startsWith('commit '))
@@ -35,14 +44,17 @@ export async function historyOf(
       }),
   );
   const missingParents = await shallowCommits(git, directory);
-  const generations = new Map([[head, 1]]);
+  const uncut = new Set<string>();
+  for (const base of depth === 0 ? [] : others.related)
+    for (const commit of await pathsToMergeBase(git, commits, head, base)) uncut.add(commit);
+  const generations = new Map(heads.map((commit) => [commit, 1]));
   const trees = new Map<string, string>();
   const shallow: string[] = [];
   for (const [commit, generation] of generations) {
     const { tree, parents } = commits.get(commit)!;
     trees.set(commit, tree);
-    if (missingParents.has(commit) || (generation === depth && parents.length > 0))
-      shallow.push(commit);
+    const isLast = depth > 0 && generation >= depth && !uncut.has(commit);
+    if (missingParents.has(commit) || (isLast && parents.length > 0)) shallow.push(commit);
     else
       for (const parent of parents)
         if (!generations.has(parent)) generations.set(parent, generation + 1);
@@ -54,6 +66,26 @@ export async function historyOf(
     if (trees.has(target || object)) tags.set(name, object);
   }
   return { trees, shallow, tags };
+}
+
+/**
+ * Returns the commits whose parents git needs to find the merge base of two commits.
+ * @param commits Their whole history, with children before their parents.
+ */
+async function pathsToMergeBase(
+  git: Git,
+  commits: ReadonlyMap<string, { readonly parents: readonly string[] }>,
+  head: string,
+  base: string,
+): Promise<Set<string>> {
+  const found = new Set(recordsOf(await git(['rev-list', `${head}...${base}`, '--']), '\n'));
+  const parents = [...found].flatMap((commit) => commits.get(commit)!.parents);
+  // A merged branch may begin at an older common commit. If that were cut off from the merge base,
+  // git would take it for a second one.
+  const common = new Set(parents.filter((parent) => !found.has(parent)));
+  for (const [commit, { parents: own }] of [...commits].toReversed())
+    if (own.some((parent) => common.has(parent) || found.has(parent))) found.add(commit);
+  return found;
 }
 
 /** Returns the commits at which the history of a shallow clone ends. */

@@ -1,17 +1,25 @@
 /**
  * Builds the `.git` directory that `source: { git: true }` sends. It is written from scratch, so it
- * has none of the user's remotes, credentials, hooks, stashes or other branches. The same checkout
- * gives the same bytes, so an unchanged repository is not uploaded again.
+ * has none of the user's remotes, credentials, hooks, stashes or other branches but the base. The
+ * same checkout gives the same bytes, so an unchanged repository is not uploaded again.
  */
 import { closeSync, lstatSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { tryOr } from '../../errors.ts';
+import { basesToSend, type BaseBranches } from './base-branches.ts';
 import { historyOf, subdirectoryAsRoot, type Git, type History } from './history.ts';
 import { GitFailure, recordsOf, runGit } from './run-git.ts';
 import { SUBMODULE_MODE } from './visible-files.ts';
 
 /** The settings that decide whether a file counts as modified. No others are copied. */
 const COPIED_SETTING = /^core\.(autocrlf|eol|filemode|symlinks)\n(\w+)$/;
+
+/** Asks for the base branches too. */
+export interface BaseRequest {
+  /** @default those that the checkout records */
+  readonly branches?: BaseBranches | undefined;
+  readonly warn: (warning: string) => void;
+}
 
 export interface RepositoryRequest {
   /** The directory in the checkout that becomes the working directory. */
@@ -22,6 +30,7 @@ export interface RepositoryRequest {
   readonly isSent: (where: string) => boolean;
   /** Whether a node made the checkout, so that the result should not depend on its packs. */
   readonly isFetched?: boolean;
+  readonly base?: BaseRequest | undefined;
 }
 
 /**
@@ -29,7 +38,7 @@ export interface RepositoryRequest {
  * @throws GitFailure
  */
 export async function writeRepository(target: string, request: RepositoryRequest): Promise<void> {
-  const { root, depth } = request;
+  const { root, depth, base } = request;
   const git: Git = (args, input = '') =>
     runGit(root, ['--no-replace-objects', ...args], { input, encoding: 'latin1' });
   const write = (name: string, lines: readonly string[]): void => {
@@ -40,8 +49,17 @@ export async function writeRepository(target: string, request: RepositoryRequest
   if (head === '') throw new GitFailure(`the checkout of ${root} has no commits`);
   const branch = (await git(['branch', '--show-current'])).slice(0, -1);
   const prefix = (await git(['rev-parse', '--show-prefix'])).slice(0, -1);
-  const history = await historyOf(git, root, head, depth);
+  const bases = base && (await basesToSend(git, head, base.branches, base.warn));
+  const others = bases?.commits.map(([, commit]) => commit) ?? [];
+  const history = await historyOf(git, root, head, depth, {
+    all: others,
+    related: bases?.related ?? [],
+  });
   const refs = new Map(history.tags);
+  for (const [name, commit] of bases?.commits ?? [])
+    refs.set(`refs/remotes/origin/${name}`, commit).set(`refs/heads/${name}`, commit);
+  if (bases !== undefined && bases.defaultBranch !== '')
+    write('refs/remotes/origin/HEAD', [`ref: refs/remotes/origin/${bases.defaultBranch}`]);
   if (branch !== '') refs.set(`refs/heads/${branch}`, head);
   if (prefix !== '') {
     const emptyTree = (await git(['hash-object', '-t', 'tree', '--stdin'])).trim();
@@ -58,7 +76,7 @@ export async function writeRepository(target: string, request: RepositoryRequest
   write('refs/.keep', []);
   if (history.shallow.length > 0) write('shallow', history.shallow);
   const index = recordsOf(await git(['ls-files', '-z', '--stage', '-t']), '\0').map(indexEntryOf);
-  await writePacks(git, request, target, head, history, index);
+  await writePacks(git, request, target, [head, ...others], history, index);
   await writeIndex(target, index, request);
 }
 
@@ -105,7 +123,7 @@ async function writePacks(
   git: Git,
   { root, depth, isFetched }: RepositoryRequest,
   target: string,
-  head: string,
+  [head, ...others]: readonly [string, ...string[]],
   { shallow, tags }: History,
   index: readonly IndexEntry[],
 ): Promise<void> {
@@ -125,7 +143,7 @@ async function writePacks(
     await git(['index-pack', file]);
   };
   const revisions = [...shallow.map((commit) => `--shallow ${commit}`), head, ...tags.values()];
-  await pack('history', revisions, '--revs');
+  await pack('history', [...revisions, ...others], '--revs');
   const committed = new Set(
     recordsOf(await git(['ls-tree', '-rz', head]), '\0').map((entry) => entry.split(/[ \t]/)[2]),
   );

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { GitFacts } from '../../records/run.ts';
 import { isObjectId, isRefName, splitRef } from '../text/ref-names.ts';
+import type { BaseBranches } from './base-branches.ts';
 import { messageOf, repositoryOf, type ReadDetail } from './details.ts';
 import { fetchObjects } from './fetch-objects.ts';
 import {
@@ -25,6 +26,8 @@ export interface CheckoutRequest {
   readonly commit?: string | undefined;
   /** The number of generations of history, or 0 for all. */
   readonly depth: number;
+  /** Whether to fetch the default branch too. All history is then fetched, to find the merge base. */
+  readonly hasBase?: boolean | undefined;
   /** `USER:PASSWORD` or an access token, for an HTTP URL. */
   readonly credentials?: string | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -34,6 +37,7 @@ export interface Checkout {
   readonly directory: string;
   readonly git: GitFacts;
   readonly readDetail: ReadDetail;
+  readonly bases?: BaseBranches | undefined;
 }
 
 type Server = Pick<CheckoutRequest, 'url' | 'credentials' | 'signal'>;
@@ -67,7 +71,8 @@ export async function withCheckout<T>(
       const head = await git('ls-remote', '--symref', '--', request.url, 'HEAD');
       return /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(head)?.[1] ?? '';
     };
-    return await use({ directory, git: facts, readDetail });
+    const bases = request.hasBase ? await fetchDefaultBranch(git, request, facts) : undefined;
+    return await use({ directory, git: facts, readDetail, bases });
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
@@ -126,7 +131,7 @@ export async function redirectOf(server: Server, directory: string): Promise<str
 }
 
 async function checkOut(git: Git, request: CheckoutRequest): Promise<GitFacts> {
-  const { url, depth } = request;
+  const { url, depth, hasBase } = request;
   const { ref, object } =
     request.commit === undefined
       ? await lookUp(git, request)
@@ -134,7 +139,7 @@ async function checkOut(git: Git, request: CheckoutRequest): Promise<GitFacts> {
   const format = object.length === 64 ? 'sha256' : 'sha1';
   await git('init', '--quiet', '--template=', `--object-format=${format}`);
   const tags = depth === 0 ? ['+refs/tags/*:refs/tags/*'] : [];
-  await fetchObjects(git, { url, refspecs: [object, ...tags], depth });
+  await fetchObjects(git, { url, refspecs: [object, ...tags], depth: hasBase ? 0 : depth });
   const commit = (await git('rev-parse', '--verify', `${object}^{commit}`)).trim();
   const { branch, tag } = splitRef(ref);
   if (tag !== '') await git('update-ref', ref, object);
@@ -144,6 +149,21 @@ async function checkOut(git: Git, request: CheckoutRequest): Promise<GitFacts> {
     await git('symbolic-ref', 'HEAD', ref);
   }
   return { branch, tag, commit, dirty: false };
+}
+
+async function fetchDefaultBranch(
+  git: Git,
+  { url }: CheckoutRequest,
+  { branch, commit }: GitFacts,
+): Promise<BaseBranches> {
+  const listed = await git('ls-remote', '--symref', '--', url, 'HEAD');
+  const name = /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(listed)?.[1];
+  const tip = /^([\da-f]+)\tHEAD$/m.exec(listed)?.[1];
+  if (name === undefined || tip === undefined) return { defaultBranch: '', commits: [] };
+  // A later push to the fetched branch must not change the result.
+  if (name === branch) return { defaultBranch: name, commits: [[name, commit]] };
+  await fetchObjects(git, { url, refspecs: [tip], depth: 0 });
+  return { defaultBranch: name, commits: [[name, tip]] };
 }
 
 /** Asks the remote for the full name of a ref and for the object that it points to. */

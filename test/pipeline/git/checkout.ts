@@ -1,6 +1,6 @@
 /** Creates real git checkouts for the tests in this directory, apart from the user's settings. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { repositoryVariables } from '../../../src/core/lib/git-variables.ts';
@@ -62,4 +62,10 @@ export function checkout(
   git(parent, 'init', '-qb', 'main', '--template=', name);
   commit(path.join(parent, name), files);
   return path.join(parent, name);
+}
+
+/** Copies an uploaded file into the `.git` of `work`, if it is one of the `.git` that a run sends. */
+export function copyGitFile(file: string, work: string): void {
+  const where = /skein-git-[^/]+\/(.+)$/.exec(file)?.[1];
+  if (where !== undefined) cpSync(file, path.join(work, '.git', where));
 }

@@ -14,7 +14,7 @@ import { checkout, commit, git, home, skip, write } from './checkout.ts';
 /** Copies the files that a run would send to a new directory, as a node does. */
 async function received(directory: string, depth = 0, patterns = ['.']): Promise<string> {
   const work = mkdtempSync(path.join(process.env['HOME']!, 'work-'));
-  await withRepository(await findSource(patterns, directory), depth, async ({ files }) => {
+  await withRepository(await findSource(patterns, directory), { depth }, async ({ files }) => {
     for (const [where, { file }] of files) cpSync(file, path.join(work, where));
   });
   return work;

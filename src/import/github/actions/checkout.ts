@@ -4,6 +4,7 @@ import { info, unless, type Notes } from '../../notes.ts';
 import type { ActionCommand, ActionTranslation } from '../action-use.ts';
 import { actionNameOf, scriptsOf, stepsOf, type ActionCall } from './action-call.ts';
 import { pathOf, segmentsOf, shellWord } from './paths.ts';
+import { fetchesHistory } from '../../git-commands.ts';
 
 export const CHECKOUT = 'actions/checkout';
 
@@ -15,6 +16,9 @@ const OWN_REPOSITORY =
 
 const RUNS_GIT = /(?<![\w./-])(?:git|pre-commit)[\s/]/;
 const USES_REMOTE = /(?<![\w./-])git\s(?:[^\n;&|]{0,200}\s)?(?:fetch|pull|push|origin)\b/;
+
+/** Matches the remote's branches that `base: true` provides. A variable usually names the base. */
+const BASE_REF = /\borigin\/(?:(?:main|master|HEAD)(?![\w/-])|(?=["']?\$))/g;
 
 export function translateCheckout(call: ActionCall): ActionTranslation {
   const { module, condition, index } = call.use;
@@ -56,9 +60,11 @@ function readHistory(call: ActionCall): void {
   const written = call.resolved('fetch-depth') ?? '1';
   const isNumber = /^\d{1,6}$/.test(written);
   if (!isNumber) call.mention('fetch-depth', 'is not a number', 'the whole history is sent');
-  const depth = call.flag('fetch-tags') || !isNumber ? 0 : Number(written);
   const scripts = [scriptsOf(call.steps), ...call.steps.map(actionNameOf)].join('\n');
-  if (USES_REMOTE.test(scripts))
+  const hasBase = !isNumber || Number(written) === 0 || fetchesHistory(scripts);
+  const depth = call.flag('fetch-tags') || hasBase ? 0 : Number(written);
+  module.gitBase ||= hasBase;
+  if (USES_REMOTE.test(hasBase ? scripts.replaceAll(BASE_REF, '') : scripts))
     call.refuse(
       'uses',
       'has no remote here, but the job uses one',

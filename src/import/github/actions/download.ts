@@ -184,10 +184,12 @@ function directoryOf(call: ActionCall, { id, job }: Producer): string {
   let variable = `ARTIFACTS_${id.toUpperCase().replaceAll(/\W/g, '_')}`;
   while ((module.inputs.get(variable) ?? input) !== input) variable += '_';
   module.needs.add(id);
+  const isMatrix = has(at(job, 'strategy'), 'matrix');
+  if (isMatrix) module.shards.add(id);
   module.inputs.set(variable, input);
   const mayFail = mayFollowFailure(call, job);
   module.takesFailedFiles ||= mayFail;
   // The variable is empty if the producer was skipped, or has failed without an artifact.
   const directory = mayFail ? `"\${${variable}:-/dev/null}"` : `"$${variable}"`;
-  return `${directory}${has(at(job, 'strategy'), 'matrix') ? '/*' : ''}/${ARTIFACTS_DIRECTORY}`;
+  return `${directory}${isMatrix ? '/*' : ''}/${ARTIFACTS_DIRECTORY}`;
 }

@@ -47,7 +47,12 @@ export interface WorkflowContext extends ActionWorkflow {
   readonly behindCalls: JobsBehindCalls;
 }
 
-interface Body extends Requests {
+export interface JobRequests extends Requests {
+  /** The matrix jobs whose artifacts the job takes. */
+  readonly shards?: Iterable<string>;
+}
+
+interface Body extends JobRequests {
   readonly keys: Draft;
   /** Further dependencies, whose artifacts the job takes. */
   readonly needs: Iterable<string>;
@@ -56,7 +61,7 @@ interface Body extends Requests {
 }
 
 /** Adds the modules of a job to `modules`. */
-export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft): Requests {
+export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft): JobRequests {
   const { id, job, notes } = scope;
   const [approval, unfinished] = [
     freeName(`approve-${id}`, context),
@@ -167,7 +172,15 @@ function readCall(scope: JobScope, context: WorkflowContext): Body {
   const call = readWorkflowCall(scope, context);
   reportCallConcurrency(scope.job, scope.notes);
   const keys = new Draft().set('strategy', strategy?.value).append(call?.keys ?? new Draft());
-  return { hasSource: false, gitDepth: undefined, params: {}, ...call, keys, needs: [] };
+  return {
+    hasSource: false,
+    gitDepth: undefined,
+    gitBase: false,
+    params: {},
+    ...call,
+    keys,
+    needs: [],
+  };
 }
 
 function readCommands(scope: JobScope, context: WorkflowContext, approval: string): Body {
@@ -210,8 +223,8 @@ function readCommands(scope: JobScope, context: WorkflowContext, approval: strin
     .set('output-values', outputValues)
     .set('outputs', Object.fromEntries(module.outputs))
     .set('outputs-on-failure', module.keepsOutputsOnFailure ? true : undefined);
-  const { needs, hasSource, gitDepth } = module;
-  return { keys, needs, hasSource, gitDepth, params: {}, approvalMessage, todo };
+  const { needs, hasSource, gitDepth, gitBase, shards } = module;
+  return { keys, needs, hasSource, gitDepth, gitBase, shards, params: {}, approvalMessage, todo };
 }
 
 function toolsOf({ tools, packages }: ModuleAdditions): YamlMap {

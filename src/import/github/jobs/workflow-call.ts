@@ -19,6 +19,7 @@ export interface Requests {
   readonly hasSource: boolean;
   /** The depth of the `.git` among the source files, where 0 is the whole history. */
   readonly gitDepth: number | undefined;
+  readonly gitBase: boolean;
   /** The parameters for `github.*` and `vars.*`, which a caller passes on. */
   readonly params: Readonly<Record<string, YamlMap>>;
 }
@@ -60,7 +61,7 @@ export function readWorkflowCall(
     );
     return undefined;
   }
-  const { inputs, params, hasSource, gitDepth } = workflow;
+  const { inputs, params, hasSource, gitDepth, gitBase } = workflow;
   // The defaults of these two depend on the caller's events, so the caller declares them itself.
   for (const name of ['ref', 'event_name'])
     if (Object.hasOwn(params, `github_${name}`)) scope.github(name, node);
@@ -71,6 +72,7 @@ export function readWorkflowCall(
     }),
     hasSource,
     gitDepth,
+    gitBase,
     params,
   };
 }

@@ -16,6 +16,8 @@ export interface SourcePatterns {
   readonly source: readonly string[];
   /** The generations of history in the modules' `.git`, or 0 for all. Absent if they get none. */
   readonly gitDepth?: number;
+  /** Set if `.git` also has the default branch, and the base of a pull request. */
+  readonly gitBase?: true;
   /** The repository that the files come from. Absent if they are next to the pipeline file. */
   readonly remote?: RemoteSource;
 }
@@ -43,6 +45,12 @@ const optionsType = types.map({
     description: 'Limits the history in `.git`, like `git clone --depth`. 0 means no limit.',
     default: '`0`, or `1` with a URL',
   },
+  base: {
+    type: types.boolean,
+    description:
+      'Adds the default branch to `.git`, and the base of a pull request, for tools that compare with them, such as `turbo --affected`.',
+    default: '`false`',
+  },
 });
 
 export const pipelineSourceField = definePipelineField({
@@ -59,12 +67,14 @@ export const pipelineSourceField = definePipelineField({
     if (common === undefined) return own;
     return { ...own, source: commonSource(fields, own.source, directory, common, problems) };
   },
-  toJson({ source, gitDepth, remote }) {
+  toJson({ source, gitDepth, gitBase, remote }) {
+    const base = gitBase && { base: true };
     if (remote !== undefined) {
       const { url, ...rest } = remote;
-      return { source: { paths: source, git: url, ...rest, depth: gitDepth ?? 1 } };
+      return { source: { paths: source, git: url, ...rest, depth: gitDepth ?? 1, ...base } };
     }
-    if (gitDepth !== undefined) return { source: { paths: source, git: true, depth: gitDepth } };
+    if (gitDepth !== undefined)
+      return { source: { paths: source, git: true, depth: gitDepth, ...base } };
     return source.length === 0 ? {} : { source };
   },
 });
@@ -75,13 +85,15 @@ function readSource(fields: Fields, problems: Problems): SourcePatterns {
   const map = new Fields(node, '`source`', { known: types.keyNames(optionsType) }, problems);
   const source = map.get('paths') === undefined ? ['.'] : checkPatterns(map, 'paths', problems);
   const depth = map.integer('depth', { min: 0, max: DEPTH_MAX });
+  const base = map.flag('base') === true ? ({ gitBase: true } as const) : undefined;
   const remote = readRemote(map, problems);
   if (remote !== undefined) {
     if (source.some((pattern) => pattern.replace(/^!/, '').split('/').includes('..')))
       problems.add(map.keySpan('paths'), '`source`: `paths` points outside the repository');
-    return { source, gitDepth: depth ?? 1, remote };
+    return { source, gitDepth: depth ?? 1, ...base, remote };
   }
-  if (map.flag('git') === true) return { source, gitDepth: depth ?? 0 };
+  if (map.flag('git') === true) return { source, gitDepth: depth ?? 0, ...base };
+  if (base !== undefined) problems.add(map.keySpan('base'), '`source`: `base` needs `git: true`');
   if (depth !== undefined)
     problems.add(map.keySpan('depth'), '`source`: `depth` needs `git: true`');
   return { source };

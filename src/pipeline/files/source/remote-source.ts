@@ -14,19 +14,19 @@ import { putTree } from '../params/submit-files.ts';
 import { selectionsOf } from '../../fields/module/source.ts';
 
 /** What to fetch instead of the pipeline's `ref`, and how. The URL is always the pipeline's. */
-export type FetchOptions = Partial<Omit<CheckoutRequest, 'url' | 'depth'>>;
+export type FetchOptions = Partial<Omit<CheckoutRequest, 'url' | 'depth' | 'hasBase'>>;
 
 /**
  * Calls `use` with a checkout of the pipeline's remote repository.
  * @throws SkeinError SOURCE_FETCH_FAILED
  */
 export async function withRemoteSource<T>(
-  { remote, gitDepth = 1 }: Pipeline,
+  { remote, gitDepth = 1, gitBase }: Pipeline,
   options: FetchOptions,
   use: (checkout: Checkout) => Promise<T>,
 ): Promise<T> {
   const { url, ref } = remote!;
-  const request = { ref, ...options, url, depth: gitDepth };
+  const request = { ref, ...options, url, depth: gitDepth, hasBase: gitBase };
   try {
     return await withCheckout(request, use);
   } catch (error) {

@@ -3,7 +3,7 @@ import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { sizeText } from '../../../core/text/size.ts';
-import { writeRepository } from '../../git/portable-repository.ts';
+import { writeRepository, type RepositoryRequest } from '../../git/portable-repository.ts';
 import { checkoutOf, GitFailure } from '../../git/run-git.ts';
 import { SOURCE_BYTES_MAX } from '../../limits.ts';
 import { currentBoundary } from '../../disk.ts';
@@ -16,12 +16,11 @@ const marks = { mode: 0o644, changedUs: 1e15 };
 
 /**
  * Calls `use` with the source files plus `.git`, which exists on disk until `use` has finished.
- * @param depth The number of generations of history, or 0 for all.
  * @throws SourceProblem
  */
 export async function withRepository<T>(
   found: FoundSource,
-  depth: number,
+  history: Pick<RepositoryRequest, 'depth' | 'base'>,
   use: (found: FoundSource) => Promise<T>,
 ): Promise<T> {
   const { root, files, links, folders } = found;
@@ -35,7 +34,7 @@ export async function withRepository<T>(
   const parent = checkout === undefined ? tmpdir() : path.join(checkout, '.git');
   const target = mkdtempSync(path.join(parent, 'skein-git-'));
   try {
-    await writeRepository(target, { root, depth, isSent, isFetched: checkout !== undefined });
+    await writeRepository(target, { ...history, root, isSent, isFetched: checkout !== undefined });
     return await use(withFilesOf(target, found));
   } catch (error) {
     if (error instanceof GitFailure)

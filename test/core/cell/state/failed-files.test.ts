@@ -8,6 +8,7 @@ import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.t
 import { areFilesWanted } from '../../../../src/core/cell/state/files/copies.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
+import { lostFilesRemarks } from '../../../../src/executor/node/execution-message.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/claims/assigner.ts';
 import { failed, module, succeeded, TestCell, type ModuleSketch } from '../support/cells.ts';
 import { cids, list, over } from '../support/foreach-cells.ts';
@@ -108,13 +109,15 @@ test('the files of a failure are in the inputs hash and in the cache key', () =>
   assert.equal(new Set(seen.map(({ key }) => key)).size, 2);
 });
 
-test('a module runs without lost files, is told so, and is not cached', () => {
+test('a module runs without lost files, warns, and is not cached', () => {
   const { cell, run, end, given, assigned } = started({}, { ...always, ...include, cache: true });
   end(0, withReport(failed(), 'bad'));
   const items = [a, b].map((node) => ({ run, module: 0, generation: 1, node, on: false }));
   cell.apply({ type: 'holders', items });
   assert.deepEqual(given(), []);
-  assert.equal(assigned().needEnds![0]!.failures.at(-1), 'the files of test are lost');
+  const spec = cell.state.runs.get(run)!.spec.modules[1]!;
+  const [remark] = lostFilesRemarks({ spec, needEnds: { test: assigned().needEnds![0]! } });
+  assert.equal(warningIn(remark!), 'its inputs are incomplete: the files of test are lost');
   end(1, succeeded());
   assert.equal(cell.state.cache.size, 0);
 });

@@ -20,6 +20,7 @@ import { allowedPath, confinedTo } from '../../../../pipeline/disk.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
 import type { BlobPlace } from '../../../../pipeline/files/params/param-files.ts';
 import { isLfsPointer } from '../../../../pipeline/files/source/source-warnings.ts';
+import type { BaseBranches } from '../../../../pipeline/git/base-branches.ts';
 import { loadPipeline } from '../../../../pipeline/load.ts';
 import type { Pipeline } from '../../../../pipeline/model.ts';
 import { namesOf } from '../../../../pipeline/expressions/renaming.ts';
@@ -44,6 +45,8 @@ export interface CommitTask extends Required<
   readonly tagMarker: string | undefined;
   /** For a pull request, the head of its base. */
   readonly base: string | undefined;
+  /** The branches for `source.base`. */
+  readonly bases?: BaseBranches;
   readonly lfsFiles: readonly string[];
   readonly passFiltered?: boolean | undefined;
   readonly expectMs?: number | undefined;
@@ -90,6 +93,7 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
     directory: root,
     git,
     readGitDetail: async (detail) => task.details[detail],
+    bases: task.bases,
     repositoryUrl: task.settings.url,
     trigger: 'deferred',
     onDoubt: (doubt) => void warnings.add(doubt),

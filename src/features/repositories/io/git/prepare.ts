@@ -21,6 +21,7 @@ import { readRanges } from './history.ts';
 import { problemText, relativeTo } from './messages.ts';
 import type { Mirrors } from './mirrors.ts';
 import { gitFor, listRefs, localGit, type Remote, type RemoteRefs } from './remote.ts';
+import type { BaseBranches } from '../../../../pipeline/git/base-branches.ts';
 
 export interface Preparation {
   readonly remote: Remote;
@@ -106,6 +107,19 @@ function rangesOfRequest(
   return rangesOf(request, base === revision.ref ? undefined : commits.get(base));
 }
 
+/** The commit of a branch that the server no longer has is ''. */
+function baseBranchesOf(
+  { ref, commit, pullRequest }: Revision,
+  { commits, defaultBranch }: RemoteRefs,
+): BaseBranches {
+  const names = [...new Set([defaultBranch, pullRequest?.base ?? ''])].filter(
+    (name) => name !== '',
+  );
+  // A later push to the branch that is built must not change the result.
+  const tipOf = (branch: string): string => (branch === ref ? commit : (commits.get(branch) ?? ''));
+  return { defaultBranch, commits: names.map((name) => [name, tipOf(`refs/heads/${name}`)]) };
+}
+
 async function judge(
   request: BuildRequest,
   git: Git,
@@ -156,6 +170,8 @@ async function build(
   const ranges = rangesOfRequest(request, refs);
   const compared = new Set(ranges && [...ranges.pushed.excluded, ...ranges.untested.excluded]);
   const checkout = new CommitCheckout(mirrors, signal);
+  const bases = baseBranchesOf(revision, refs);
+  for (const [, tip] of bases.commits) if (tip !== commit) compared.add(tip);
   const wanted = { commit, others: [...compared].filter(isObjectId), hasTags: true };
   const submodules = await mirrors.clone(remote, wanted, root, signal, async () => {
     const type = (await git('cat-file', '-t', commit)).trim();
@@ -182,6 +198,7 @@ async function build(
       changedFiles: judgement.files,
       tagMarker,
       base: pullRequest && refs.commits.get(`refs/heads/${pullRequest.base}`),
+      bases,
       settings,
       passFiltered: settings.passFiltered,
       expectMs: request.expectMs,

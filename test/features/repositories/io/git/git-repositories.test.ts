@@ -19,7 +19,15 @@ import { GitRepositories } from '../../../../../src/features/repositories/io/git
 import { problemText } from '../../../../../src/features/repositories/io/git/messages.ts';
 import { SubmissionThreads } from '../../../../../src/http/submissions/threads.ts';
 import type { BuildRequest, PreparedBuild } from '../../../../../src/ports/repositories.ts';
-import { checkout, commit, git, home, skip, write } from '../../../../pipeline/git/checkout.ts';
+import {
+  checkout,
+  commit,
+  copyGitFile,
+  git,
+  home,
+  skip,
+  write,
+} from '../../../../pipeline/git/checkout.ts';
 import { serve } from '../../../../pipeline/git/server.ts';
 
 const MODULES = 'modules: { a: { run: "true" } }\n';
@@ -381,5 +389,40 @@ test(
       await said(follow(t, `${folder}/node`, app).prepare()),
       /^invalid: skein\.yaml:3:5 unknown key `rnu`.*did you mean `run`.*has nothing to run/s,
     );
+  },
+);
+
+test(
+  '`base` adds the default branch and the base of a pull request [full]',
+  { skip },
+  async (t) => {
+    const folder = await home(t);
+    const app = checkout(folder, 'app', {
+      'skein.yaml': `source: { git: true, base: true, depth: 1 }\n${MODULES}`,
+    });
+    git(app, 'checkout', '-qb', 'release');
+    commit(app, { released: '' });
+    git(app, 'checkout', '-qb', 'fix');
+    for (const fixed of '12') commit(app, { fixed });
+    const { revision } = pull(app, false);
+    for (const branch of ['release', 'main']) {
+      git(app, 'checkout', '-q', branch);
+      commit(app, { later: branch });
+    }
+    const work = path.join(folder, 'work');
+    const put = place.putFiles.bind(place);
+    t.mock.method(place, 'putFiles', (names: string[]) => {
+      for (const name of names) copyGitFile(name, work);
+      return put(names);
+    });
+    const { outcome, warnings } = await follow(t, `${folder}/node`, app).prepare('HEAD', {
+      event: 'pull-request',
+      revision: { ...revision!, pullRequest: { ...revision!.pullRequest!, base: 'release' } },
+    });
+    assert.deepEqual([outcome.type, warnings], ['run', []]);
+    const changes = ['origin/release', 'release', 'origin/main', 'main', 'origin/HEAD'].map(
+      (base) => git(work, 'diff', '--name-only', `${base}...HEAD`),
+    );
+    assert.deepEqual(changes, ['fixed', 'fixed', ...Array<string>(3).fill('fixed\nreleased')]);
   },
 );
