@@ -7,8 +7,8 @@ import { specOf } from '../accessors.ts';
 import { producersOf } from '../foreach.ts';
 import { clip } from '../mutate.ts';
 import { titleInLog } from '../names/item-names.ts';
-import type { CodedNote } from '../notes/note-codes.ts';
-import { appendWarning, NAME_SHOWN_MAX } from '../notes/note-warnings.ts';
+import { hasNoteCode, type CodedNote } from '../notes/note-codes.ts';
+import { NAME_SHOWN_MAX, withWarning } from '../notes/note-warnings.ts';
 import type { CellState, ModuleRecord } from '../state.ts';
 import { failedFilesNeeds } from './rule.ts';
 
@@ -21,14 +21,14 @@ export function withFailedFilesWarning(
 ): CodedNote {
   if (module.item !== -1 || module.run.flow === null) return note;
   if (phase !== 'succeeded' && phase !== 'failed') return note;
+  // A note that a merge brings may have the warning already.
+  if (hasNoteCode(note, 'noFilesKept')) return note;
   const empty = failedFilesNeeds(specOf(module)).flatMap((need) => withoutFiles(module, need));
   if (empty.length === 0) return note;
   const first = clip(titleInLog(state, empty[0]!), NAME_SHOWN_MAX);
   const modules =
     empty.length === 1 ? first : sentence('firstAndOthers', { first, count: empty.length - 1 });
-  const warning = sentence('noFilesKept', { modules });
-  // A note that a merge brings may have the warning already.
-  return note.note.includes(warning) ? note : { ...note, note: appendWarning(note.note, warning) };
+  return withWarning(note, sentence('noFilesKept', { modules }), 'noFilesKept');
 }
 
 /** Returns the failed or cancelled producers of a dependency that have no file for `reader`. */

@@ -11,6 +11,7 @@ export const NOTE_CODES = {
   conditionFalse: 2,
   effectNotRepeated: 4,
   failedValuesUnset: 8,
+  noFilesKept: 4096,
   untypedResult: 16,
   itemsDiscarded: 32,
   usedResultDiscarded: 64,
