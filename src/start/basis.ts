@@ -1,6 +1,7 @@
 /** Validates a node's settings and determines everything else that it needs before it opens a port. */
 import { hostname } from 'node:os';
 import {
+  FIXED_PATH_TOOL,
   nameTool,
   NODE_TOOL,
   nodeToolVersion,
@@ -8,6 +9,8 @@ import {
 } from '../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
+import { probeFixedPath } from '../executor/capabilities/fixed-path.ts';
+import type { FixedPathSupport } from '../executor/shared/fixed-path.ts';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
 import { slotsAllowed } from '../executor/capabilities/slots.ts';
 import { cgroupsOf, confinementOf } from '../executor/isolation/confinement.ts';
@@ -116,6 +119,8 @@ export interface Basis {
   /** Why there are no `cgroups`, or ''. */
   readonly cgroupsProblem: string;
   /** The executor's directory. */
+  /** It is undefined on a node that runs no modules. */
+  readonly fixedPath: FixedPathSupport | undefined;
   readonly workDir: string;
   /** The cleanup functions for everything opened so far, in opening order. */
   readonly opened: Array<() => unknown>;
@@ -175,6 +180,8 @@ export async function settle(
   const offered = offeredResources(options.slots, options.reserve, options.memory);
   const { slots, why } = slotsAllowed(offered.slots);
   if (why !== '') troubles.report('slots-limited', why);
+  const isProbed = slots > 0 && extras.capabilities === undefined;
+  const probingFixedPath = isProbed ? probeFixedPath(workDir, confinement.user) : undefined;
   const probed =
     extras.capabilities ??
     (await probeCapabilities({
@@ -193,6 +200,16 @@ export async function settle(
     const level = probe === GPU_PROBE || options.tools.includes(probe) ? 'warn' : 'debug';
     observer.notify({ level, event: 'probe-failed', message, data: { probe } });
   }
+  const fixedPath = await probingFixedPath;
+  if (fixedPath !== undefined && 'problem' in fixedPath) {
+    const message = `this node cannot provide \`fixed-path\`: ${fixedPath.problem}`;
+    observer.notify({
+      level: 'debug',
+      event: 'probe-failed',
+      message,
+      data: { probe: FIXED_PATH_TOOL },
+    });
+  }
   const groupKill = slots > 0 ? detectGroupKill() : undefined;
   if (groupKill !== undefined && extras.isPrivate !== true)
     observer.notify({ level: 'warn', event: 'oom-group', message: groupKill.warning });
@@ -202,6 +219,7 @@ export async function settle(
       ...probed.tools,
       [NODE_TOOL]: nodeToolVersion(identity.nodeId),
       [nameTool(name)]: '',
+      ...(fixedPath !== undefined && 'kind' in fixedPath && { [FIXED_PATH_TOOL]: '' }),
       ...(elastic?.settings?.onBacklog && { [ON_BACKLOG_TOOL]: '' }),
     },
     functions: Object.keys(extras.modules ?? {}).sort(),
@@ -239,6 +257,7 @@ export async function settle(
     shares,
     cgroups: cgroups.tree,
     cgroupsProblem: cgroups.problem,
+    fixedPath,
     workDir,
     opened,
   };

@@ -49,6 +49,7 @@ export async function openPorts(
     confinement,
     nice,
     cgroups,
+    fixedPath,
     workDir,
     opened,
     troubles,
@@ -98,6 +99,7 @@ export async function openPorts(
     confinement,
     nice,
     cgroups,
+    fixedPath,
     evaluate: evaluateEnv,
     remarkOn: describeUnsetOutputs,
     withRows: async (...given) =>

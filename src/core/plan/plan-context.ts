@@ -1,6 +1,6 @@
 /** The nodes and predictions that all placements of one planner call share. */
 import type { PlacementPolicy } from '../../records/placement.ts';
-import { sessionFits } from '../cell/state/scheduling/node-capacity.ts';
+import { currentRequirement, sessionFits } from '../cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';
 import type { Backlog } from './backlog.ts';
@@ -77,10 +77,11 @@ export function totalMilliCpuOf(context: PlanContext): number {
  * requirements.
  */
 export function onlyAvoided(
-  { capacities, failing, now }: PlanContext,
+  { state, capacities, failing, now }: PlanContext,
   { requirement, run }: ModuleRecord,
 ): readonly string[] {
-  const fitting = capacities.filter(({ record }) => sessionFits(record, requirement));
+  const current = currentRequirement(state, requirement);
+  const fitting = capacities.filter(({ record }) => sessionFits(record, current));
   const isAvoided = (capacity: NodeCapacity): boolean =>
     capacity.isAvoided || failing.avoids(capacity.record.nodeId, run.spec.name, now);
   const open = fitting.filter((capacity) => hasCapacity(capacity, requirement));
@@ -94,13 +95,13 @@ export function onlyAvoided(
  * unless no other node can run the module.
  */
 export function choicesFor(
-  { capacities, failing, now }: PlanContext,
+  { state, capacities, failing, now }: PlanContext,
   module: ModuleRecord,
 ): Choices {
   const { name } = module.run.spec;
   return new Choices(
     capacities,
-    module.requirement,
+    currentRequirement(state, module.requirement),
     (capacity) => capacity.isAvoided || failing.avoids(capacity.record.nodeId, name, now),
   );
 }

@@ -4,7 +4,8 @@ import { assert } from '../../core/lib/assert.ts';
 import type { Hook, HookTools, Variables } from '../hooks/hook.ts';
 import { hookFactories } from '../hooks/registry.ts';
 import type { OutputLog } from '../process/output-log.ts';
-import type { EndHead, JobHead, StagedFile } from '../shared/messages.ts';
+import { asModuleSees } from '../shared/fixed-path.ts';
+import { hasFixedPath, type EndHead, type JobHead, type StagedFile } from '../shared/messages.ts';
 import type { DirectoryPool } from '../workdir/directory-pool.ts';
 import {
   executionDirectoryPath,
@@ -31,6 +32,7 @@ export class JobFiles {
   readonly #tools: HookTools;
   readonly #keepAs: string | undefined;
   readonly #isProgram: boolean;
+  readonly #hasFixedPath: boolean;
   readonly #hooks: Hook[] = [];
   readonly #fullDisk: FullDiskCheck;
   #folder: ExecutionDirectory | undefined;
@@ -50,6 +52,7 @@ export class JobFiles {
     this.#keepAs = head.keepAs;
     this.#fullDisk = new FullDiskCheck(id, head, tools);
     this.#isProgram = head.program !== undefined;
+    this.#hasFixedPath = hasFixedPath(head);
     for (const create of factories) {
       const hook = create(head, id, tools);
       if (hook !== undefined) this.#hooks.push(hook);
@@ -62,7 +65,7 @@ export class JobFiles {
 
   /** Whether a hook has work to do before the start. */
   get hasBeforeStart(): boolean {
-    return this.#hooks.some((hook) => hook.beforeStart !== undefined);
+    return this.#hooks.some((hook) => 'beforeStart' in hook || 'afterHandOver' in hook);
   }
 
   /** Whether the directory cannot be used until `beforeStart` has resolved. */
@@ -90,9 +93,9 @@ export class JobFiles {
     return this.#made.work;
   }
 
-  /** Path of the file that holds a command with a `#!` line. */
+  /** The module's path of the file that holds a command with a `#!` line. */
   get script(): string {
-    return join(this.#made.path, 'script');
+    return asModuleSees(join(this.#made.path, 'script'), this.#made.fixedRoot);
   }
 
   get #made(): ExecutionDirectory {
@@ -107,12 +110,14 @@ export class JobFiles {
   make(params: string): ExecutionDirectory {
     this.#fullDisk.begin();
     const preferred = this.#hooks.find((hook) => 'preferredPaths' in hook)?.preferredPaths?.();
-    this.#stablePath = preferred && this.#tools.stablePaths?.claim(preferred, this.#id);
-    this.#folder = makeExecutionDirectory(
+    if (preferred !== undefined && !this.#hasFixedPath)
+      this.#stablePath = this.#tools.stablePaths?.claim(preferred, this.#id);
+    const made = makeExecutionDirectory(
       this.#stablePath ?? executionDirectoryPath(this.#tools.folder, this.#id),
       params,
       this.#isProgram,
     );
+    this.#folder = this.#hasFixedPath ? { ...made, fixedRoot: made.path } : made;
     return this.#folder;
   }
 
@@ -143,6 +148,11 @@ export class JobFiles {
         Object.assign(variables, await hook.beforeStart?.(folder, over, print));
       }
       await handOverExecution(folder.path);
+      for (const hook of this.#hooks) {
+        if (hook.afterHandOver === undefined) continue;
+        over.throwIfAborted();
+        Object.assign(variables, await hook.afterHandOver(folder));
+      }
       return variables;
     });
   }

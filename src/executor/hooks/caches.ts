@@ -7,6 +7,7 @@ import { basename, join } from 'node:path';
 import { errorMessage } from '../../errors.ts';
 import { clashText, findOverwrites, foldsNames } from '../../pipeline/files/name-clashes.ts';
 import type { HelperLimits } from '../process/cgroups/limited-program.ts';
+import { asModuleSees } from '../shared/fixed-path.ts';
 import type { JobHead } from '../shared/messages.ts';
 import { BuildInputs } from '../workdir/build-inputs.ts';
 import {
@@ -98,7 +99,8 @@ class CachesHook implements Hook {
       for (const [cache, { archive }] of this.#caches.entries()) {
         suspects = [cache];
         if (archive === '' || this.#refused.has(cache)) continue;
-        if (!(await this.#checkPath(cache, folder.path, over))) continue;
+        if (!(await this.#checkPath(cache, asModuleSees(folder.path, folder.fixedRoot), over)))
+          continue;
         if (await foldsNames(folder.path)) {
           const names = await visitCache(archive, new TarNames(), over);
           if (!(await this.#checkNames(cache, folder.path, [...unpacked, names]))) continue;
@@ -184,7 +186,7 @@ class CachesHook implements Hook {
       files ??= await this.#built.describe();
       const archive = join(this.#tools.folder, `c${this.#id}-${cache}`);
       const problem = await packCache(
-        { path: folder.path, work: folder.work, prefix: this.#prefix },
+        { ...folder, prefix: this.#prefix },
         paths,
         files,
         archive,

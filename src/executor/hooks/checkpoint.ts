@@ -14,6 +14,7 @@ import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
 import { localMetadata } from '../../pipeline/files/local-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
+import { followFixedLinks } from '../workdir/fixed-links.ts';
 import { checkNames } from '../workdir/check-names.ts';
 import { makeDirectories, placeOf, Placer } from '../workdir/place-files.ts';
 import type { CheckpointHead, CheckpointTaken, StagedFile } from '../shared/messages.ts';
@@ -243,10 +244,12 @@ class Changed extends Error {}
  * outside the directory.
  */
 async function list(folder: string, read: Read): Promise<Found[]> {
-  const root = await realpath(folder);
+  const root = await realpath(followFixedLinks(folder));
   const found = new Map<string, Found>();
   for await (const [file, entry] of entriesBelow(folder, root, read)) {
-    const behind = entry.isSymbolicLink() ? await realpath(file).catch(() => '') : file;
+    const behind = entry.isSymbolicLink()
+      ? await realpath(followFixedLinks(file)).catch(() => '')
+      : file;
     const where = below(root, file);
     if (!isWithin(root, behind) || !isSafePath(where)) continue;
     const stats = await stat(behind, { bigint: true });

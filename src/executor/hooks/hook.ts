@@ -41,6 +41,8 @@ export interface Hook {
     over: AbortSignal,
     print: (line: string) => void,
   ): Promise<Variables | undefined>;
+  /** Like `beforeStart`, once all hooks have placed their files and the module user has them. */
+  afterHandOver?(folder: ExecutionDirectory): Promise<Variables | undefined>;
   /**
    * Checks an execution that exited successfully. Returning an error fails the execution. It runs
    * before `afterExit`.

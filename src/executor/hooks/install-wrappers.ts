@@ -123,7 +123,7 @@ def run(name, starter):
 `;
 
 interface Place {
-  /** A directory of the execution that no module can reach yet. */
+  /** The path under which the module sees the directory with the wrappers' files. */
   readonly directory: string;
   readonly home: string;
   /** The PATH on which the real programs are found. */
@@ -131,17 +131,21 @@ interface Place {
   readonly wrapsPython: boolean;
 }
 
-/** Returns the directory with the wrappers, or '' on Windows. Throws file-system errors. */
-export async function writeWrappers(place: Place): Promise<string> {
+/**
+ * Returns the directory with the wrappers, or '' on Windows. Throws file-system errors.
+ * @param directory A directory of the execution that no module can reach yet.
+ */
+export async function writeWrappers(directory: string, place: Place): Promise<string> {
   if (process.platform === 'win32') return '';
-  const { directory, path, wrapsPython } = place;
+  const { path, wrapsPython } = place;
   const bin = join(directory, 'bin');
   const write = (name: string, script: string): Promise<void> =>
     writeFile(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   const wrap = async (name: string, python: string, options: string): Promise<void> => {
     const starter = `../python-of-${name}`;
-    await write(starter, pythonWrapper(python, '', join(bin, starter), place));
-    await write(name, pythonWrapper(python, options, join(bin, starter), place));
+    const seen = join(place.directory, 'bin', starter);
+    await write(starter, pythonWrapper(python, '', seen, place));
+    await write(name, pythonWrapper(python, options, seen, place));
   };
   await mkdir(bin);
   await writeFile(join(directory, 'relocate.py'), RELOCATE);

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
+import { asModuleSees } from '../shared/fixed-path.ts';
 import type { JobHead } from '../shared/messages.ts';
 import { temporaryHomeOf, type ExecutionDirectory } from '../workdir/working-directory.ts';
 import type { HookFactory, Variables } from './hook.ts';
@@ -57,7 +58,8 @@ export const installsHook: HookFactory = (head, _id, { init }) => {
   if (temporaryHome !== true || container !== undefined) return undefined;
   return {
     async beforeStart(folder) {
-      const home = temporaryHomeOf(folder);
+      const seen = (text: string): string => asModuleSees(text, folder.fixedRoot);
+      const home = seen(temporaryHomeOf(folder));
       const inherited = { ...init?.env, ...activation(head, folder.path, init?.env ?? {}) };
       const path = inherited['PATH'] ?? '';
       const directory = join(folder.path, 'installs');
@@ -70,7 +72,12 @@ export const installsHook: HookFactory = (head, _id, { init }) => {
       const composer = await composerHome(directory, inherited);
       // The Python of `packages` already installs into a directory of the execution.
       const wrapsPython = head.environment?.hasPython !== true;
-      const wrappers = await writeWrappers({ directory, home, path, wrapsPython });
+      const wrappers = await writeWrappers(directory, {
+        directory: seen(directory),
+        home,
+        path,
+        wrapsPython,
+      });
       const first = PROGRAM_DIRECTORIES.map((each) => join(home, each));
       if (composer) first.push(join(composer.COMPOSER_HOME, 'vendor/bin'));
       const added = {
@@ -88,7 +95,7 @@ export const installsHook: HookFactory = (head, _id, { init }) => {
 
 /** Whether a value leads into the temporary home directory, and so must not replace an image's own. */
 export function isInstallVariable(value: string, folder: ExecutionDirectory): boolean {
-  return value.startsWith(temporaryHomeOf(folder));
+  return value.startsWith(asModuleSees(temporaryHomeOf(folder), folder.fixedRoot));
 }
 
 function yarnSettings(home: string): string {

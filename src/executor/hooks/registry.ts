@@ -1,5 +1,6 @@
 import { cachesHook } from './caches.ts';
 import { checkpointHook } from './checkpoint.ts';
+import { fixedPathHook } from './fixed-path.ts';
 import type { HookFactory } from './hook.ts';
 import { inputsHook } from './inputs.ts';
 import { installsHook } from './installs.ts';
@@ -26,5 +27,6 @@ export const hookFactories: readonly HookFactory[] = [
   sharedEnvironmentHook,
   installsHook,
   programHook,
+  fixedPathHook,
   outputsHook,
 ];

@@ -5,31 +5,41 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sentence } from '../../core/cell/spec/sentences.ts';
-import type { OverlayKind } from '../../ports/packages.ts';
 import { holdOverlay, type HeldOverlay } from '../process/overlay/held-overlay.ts';
+import type { OverlayPlan } from '../process/overlay/program.ts';
+import { hasFixedPath, type JobHead } from '../shared/messages.ts';
 import type { Hook, HookFactory } from './hook.ts';
 
 /** Carries an overlay's namespaces to the start of each shell, which does not get the variable. */
 export const OVERLAY_VARIABLE = 'SKEIN_PACKAGES_OVERLAY';
 
 export const sharedEnvironmentHook: HookFactory = (head, id, { onRemark }) => {
-  if (head.environment === undefined) return undefined;
-  const { prefix, overlay, exposed } = head.environment;
+  const exposed = head.environment?.exposed;
   if (exposed !== undefined) return warningHook(exposed, (remark) => onRemark?.(id, { remark }));
+  // The namespace of the fixed path has the overlay too.
+  return hasOverlay(head) && !hasFixedPath(head) ? overlayHook(head) : undefined;
+};
+
+function hasOverlay(head: JobHead): boolean {
   // A function's pooled process has its own overlay, and a sandbox can only read the environment.
   const hasShells = head.driver === 'run' || head.driver === 'steps';
   const isSandboxed = 'sandbox' in head && head.sandbox === true;
-  return overlay !== undefined && hasShells && !isSandboxed
-    ? overlayHook(overlay, prefix)
-    : undefined;
-};
+  return head.environment?.overlay !== undefined && hasShells && !isSandboxed;
+}
 
-function overlayHook(kind: OverlayKind, shared: string): Hook {
+/** Returns the overlay that the shells of the execution in `directory` get, if any. */
+export function packageOverlayOf(head: JobHead, directory: string): OverlayPlan | undefined {
+  if (!hasOverlay(head)) return undefined;
+  const { overlay, prefix } = head.environment!;
+  return { kind: overlay!, shared: prefix, directory: join(directory, 'overlay') };
+}
+
+function overlayHook(head: JobHead): Hook {
   let mounting: Promise<HeldOverlay> | undefined;
   return {
     async beforeStart({ path }, over) {
       over.throwIfAborted();
-      mounting = holdOverlay({ kind, shared, directory: join(path, 'overlay') });
+      mounting = holdOverlay(packageOverlayOf(head, path)!);
       return { [OVERLAY_VARIABLE]: (await mounting).namespaces };
     },
     close() {

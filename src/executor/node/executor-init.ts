@@ -3,6 +3,7 @@ import type { ModuleFunction } from '../../ports/module-function.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { Confinement } from '../shared/confinement.ts';
 import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
+import type { FixedPathSupport } from '../shared/fixed-path.ts';
 import type { CgroupTree } from '../shared/messages.ts';
 import type { BlobFileStore } from './files.ts';
 import type { Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
@@ -27,6 +28,8 @@ export interface ExecutorInit {
   readonly nice?: number;
   /** The result of `claimCgroups`. With it, each execution gets a cgroup. Limits need it. */
   readonly cgroups?: CgroupTree | undefined;
+  /** The result of `probeFixedPath`. Without it, no module gets the fixed path. */
+  readonly fixedPath?: FixedPathSupport | undefined;
   /** Evaluates expressions in `env`. If it is omitted, `env` is passed on unchanged. */
   readonly evaluate?: EvaluateEnv;
   /** Returns a note for the user about the values that a module reads, or ''. */

@@ -187,7 +187,7 @@ class NodeExecutor implements ProcessExecutor {
       refuseLostFiles(execution);
       if (this.#supervised.park(active, isSupervised(active))) return;
       const { nodeName } = this.#init;
-      const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active.id) };
+      const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active) };
       const written = {
         ...(this.#init.traceRatio !== undefined && {
           TRACEPARENT: traceparentOf(execution.runId, execution.fence, this.#init.traceRatio),

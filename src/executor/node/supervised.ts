@@ -9,7 +9,7 @@ import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
-import type { FullDiskReport, KeptDirectory, Progress } from '../../ports/executor.ts';
+import type { Execution, FullDiskReport, KeptDirectory, Progress } from '../../ports/executor.ts';
 import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
 import { programPath } from '../../programs.ts';
 import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
@@ -23,7 +23,8 @@ import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE, SUPERVISOR_IDLE_MS } from '..
 import type { Line } from '../shared/lines.ts';
 import { isResumable } from '../shared/node-condition.ts';
 import { RecentSources } from '../shared/recent-sources.ts';
-import { systemMonotonicMs } from '../shared/messages.ts';
+import { FIXED_PATH } from '../shared/fixed-path.ts';
+import { hasFixedPath, systemMonotonicMs } from '../shared/messages.ts';
 import type {
   CachedHead,
   CancelHead,
@@ -130,12 +131,18 @@ export class SupervisedExecutions {
   }
 
   /**
-   * Returns the directory that will hold an execution's files.
+   * Returns the path under which a module will see the directory of its execution.
    * @throws SkeinError NODE_EXHAUSTED
    */
-  folderOf(id: number): string {
+  folderOf({ id, execution }: ActiveExecution): string {
+    if (hasFixedPath(this.#fixedPathOf(execution))) return FIXED_PATH;
     this.requireSupervisor();
     return executionDirectoryPath(this.#link.folder, id);
+  }
+
+  #fixedPathOf({ spec }: Execution): Pick<JobHead, 'fixedPath'> {
+    const { fixedPath } = this.#init;
+    return spec.fixedPath === true && fixedPath !== undefined ? { fixedPath } : {};
   }
 
   /**
@@ -178,6 +185,7 @@ export class SupervisedExecutions {
           cpu: execution.spec.requires.cpu,
           memory: execution.memory ?? execution.spec.requires.memory,
         }),
+        ...this.#fixedPathOf(execution),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),
       };

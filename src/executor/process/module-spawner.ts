@@ -37,7 +37,7 @@ import {
 
 const STARTER_NAME = 'skein-starter';
 
-export interface ModuleProgram extends Pick<StartRequest, 'argv' | 'env' | 'cwd'> {
+export interface ModuleProgram extends Pick<StartRequest, 'argv' | 'env' | 'cwd' | 'namespaces'> {
   readonly cgroup?: Cgroup | undefined;
 }
 
@@ -79,7 +79,8 @@ export class ModuleSpawner {
   /** Starts a program without a launcher, as the root of a process tree. Throws like `spawn`. */
   spawn(program: SpawnRequest): ChildProcess {
     const request = this.confine(program);
-    if (request.cgroup !== undefined || request.user !== undefined) return this.#start(request);
+    if ((request.cgroup ?? request.user ?? request.namespaces) !== undefined)
+      return this.#start(request);
     const { argv, env, cwd, stdio, ps, oomScore } = request;
     const prepare = request.isCommand === true ? lateLowPriorityStart : lowPriorityStart;
     const start = prepare([argv[0] ?? '', ...argv.slice(1)], this.#nice, env['PATH']);

@@ -35,6 +35,8 @@ const numbers = {
   setns: [308, 268],
   mount: [165, 40],
   moveMount: [429, 429],
+  unmount: [166, 39],
+  pivotRoot: [155, 41],
 } as const;
 
 export type SystemCalls = Readonly<Record<keyof typeof numbers, number>>;
@@ -58,6 +60,8 @@ export interface StartRequest {
   /** The process's nice value. By default it is inherited. */
   readonly niceValue?: number | undefined;
   readonly user: ModuleUser | undefined;
+  /** See `HeldOverlay.namespaces`. */
+  readonly namespaces?: string | undefined;
 }
 
 /**
@@ -65,11 +69,11 @@ export interface StartRequest {
  * @param extra Further strings for a launcher.
  */
 export function requestTexts(
-  { argv, env, cwd, oomScore, niceValue, user }: StartRequest,
+  { argv, env, cwd, oomScore, niceValue, user, namespaces = '' }: StartRequest,
   extra: readonly string[] = [],
 ): string[] | undefined {
   const ids = user === undefined ? '' : idsOf(user);
-  const confinement = [`${oomScore}`, ids, `${niceValue ?? ''}`];
+  const confinement = [`${oomScore}`, ids, `${niceValue ?? ''}`, namespaces];
   const texts = [...confinement, cwd, `${extra.length}`, `${argv.length}`, ...extra, ...argv];
   for (const name in env) texts.push(`${name}=${env[name]}`);
   return texts.some((text) => text.includes('\0')) ? undefined : texts;
@@ -125,10 +129,11 @@ sub read_request {
   until (length $request >= 4 && length $request == unpack('N', $request)) {
     sysread($from, $request, ${READ_BYTES}, length $request) or kill('KILL', $$);
   }
-  my ($cgroup, $score, $ids, $nice, $cwd, $extras, $count, @env) = unpack('x4 (Z*)*', $request);
+  my ($cgroup, $score, $ids, $nice, $spaces, $cwd, $extras, $count, @env) =
+    unpack('x4 (Z*)*', $request);
   my @extra = splice(@env, 0, $extras);
   my @argv = splice(@env, 0, $count);
-  return ([$cgroup, $score, $ids, $nice], $cwd, \@argv, \@env, @extra);
+  return ([$cgroup, $score, $ids, $nice, $spaces], $cwd, \@argv, \@env, @extra);
 }
 
 # A Perl file handle would cost a forked child many page faults. The quotes make syscall pass
@@ -143,14 +148,29 @@ sub write_file {
 
 # Returns what could not be done, or ''.
 sub confine {
-  my ($cgroup, $score, $ids, $nice) = @_;
+  my ($cgroup, $score, $ids, $nice, $spaces) = @_;
   $cgroup eq '' or write_file("$cgroup/cgroup.procs", '0') or return 'join the cgroup';
   # Some containers forbid this, and it is only a preference.
   write_file('/proc/self/oom_score_adj', $score);
   # PRIO_PROCESS. This is only a preference too.
   syscall(${system.setpriority}, 0, 0, $nice + 0) if length $nice;
-  return '' if $ids eq '';
-  my ($uid, $gid, @groups) = map { $_ + 0 } split(/ /, $ids);
+  return $ids eq '' ? '' : switch_user($ids) unless $spaces;
+  # O_CLOEXEC. All are opened first, because afterwards their holder is out of reach.
+  my @spaces = map { syscall(${system.openat}, -100, "$_", 0x80000, 0) } split(/:/, $spaces);
+  # A user namespace belongs to the module user. A mount namespace alone needs the node's rights.
+  @spaces == 1
+    ? join_namespaces(@spaces) || switch_user($ids)
+    : switch_user($ids) || join_namespaces(@spaces);
+}
+
+sub join_namespaces {
+  syscall(${system.setns}, $_, 0) == 0 or return 'join the mount namespace' for @_;
+  '';
+}
+
+sub switch_user {
+  return '' if $_[0] eq '';
+  my ($uid, $gid, @groups) = map { $_ + 0 } split(/ /, $_[0]);
   # CLOSE_RANGE_CLOEXEC: the program gets no descriptor that the node itself has inherited.
   syscall(${system.closeRange}, ${REQUEST_FD}, -1, 4);
   # Only root loses its capabilities with its ID, so capset (version 3) empties the effective,

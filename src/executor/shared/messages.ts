@@ -16,6 +16,7 @@ import type { InvocationSpec } from '../../records/invocation.ts';
 import type { KeyedCache } from '../../records/module.ts';
 import type { Confinement, ModuleUser } from './confinement.ts';
 import type { ResolvedOutput } from './computed-outputs.ts';
+import type { FixedPathSupport } from './fixed-path.ts';
 import type { NodeAction } from '../../records/actions.ts';
 
 export type CancelMode = 'grace' | 'now';
@@ -105,6 +106,13 @@ export interface JobHead {
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
   readonly program?: ProgramHead;
+  /** It is set if the module has `fixed-path`. */
+  readonly fixedPath?: FixedPathSupport;
+}
+
+/** Whether the execution's directory appears at the fixed path. */
+export function hasFixedPath({ fixedPath }: Pick<JobHead, 'fixedPath'>): boolean {
+  return fixedPath !== undefined && 'kind' in fixedPath;
 }
 
 /** The invocation of a `skein exec` module (`records/invocation.ts`), resolved for one item. */

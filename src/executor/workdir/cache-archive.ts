@@ -12,6 +12,7 @@ import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { globOf, GlobSearch } from '../../pipeline/files/glob.ts';
 import { failureText, type Program } from '../../process/run-program.ts';
+import { asModuleSees } from '../shared/fixed-path.ts';
 import { runLimited, type HelperLimits } from '../process/cgroups/limited-program.ts';
 import {
   appendOrigin,
@@ -48,7 +49,7 @@ const HUNG_UP = new Set(['ERR_STREAM_PREMATURE_CLOSE', 'EPIPE', 'ECONNRESET', 'E
  * @param report Receives a remark for each pattern that passed over hidden files.
  */
 export async function packCache(
-  place: Pick<ExecutionDirectory, 'path' | 'work'> & Pick<CacheOrigin, 'prefix'>,
+  place: Pick<ExecutionDirectory, 'path' | 'work' | 'fixedRoot'> & Pick<CacheOrigin, 'prefix'>,
   patterns: readonly string[],
   files: readonly OriginFile[],
   archive: string,
@@ -56,7 +57,8 @@ export async function packCache(
   report?: (remark: string) => void,
   limits?: HelperLimits,
 ): Promise<string> {
-  const { path: directory, work, prefix } = place;
+  const { work, prefix, fixedRoot } = place;
+  const directory = asModuleSees(place.path, fixedRoot);
   try {
     const names = await namesOf(work, patterns, report);
     if (names.length === 0) return `no file matches ${patterns.join(', ')}`;
@@ -78,7 +80,8 @@ export async function packCache(
             createWriteStream(archive, { mode: 0o600 }),
           ]),
       });
-      return { directory, isBound: search.isFound, files, ...(packages.isFound && { prefix }) };
+      const isBound = search.isFound || fixedRoot !== undefined;
+      return { directory, isBound, files, ...(packages.isFound && { prefix }) };
     };
     // Only the pax format keeps fractions of seconds, which make compares. BusyBox cannot write it.
     await appendOrigin(archive, await pack('--format=pax').catch(() => pack()));

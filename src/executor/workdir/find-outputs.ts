@@ -4,7 +4,7 @@
  * so they are read synchronously, which costs a fraction of a call of the thread pool.
  */
 import { chmodSync, lstatSync, readdirSync, realpathSync, statSync, type Dirent } from 'node:fs';
-import { realpath, stat } from 'node:fs/promises';
+import { lstat, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
@@ -16,6 +16,7 @@ import { suggest } from '../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
 import { localMetadata } from '../../pipeline/files/local-metadata.ts';
 import { STAMPS_PER_TURN } from './file-stamps.ts';
+import { followFixedLinks } from './fixed-links.ts';
 import { listPinned, RefusedEntry, withPinned } from './isolation/pinned-files.ts';
 import { leadsToShare } from './share-links.ts';
 import { SkippedDirectories } from './skipped-directories.ts';
@@ -107,12 +108,13 @@ export class OutputFinder {
     this.#search = new GlobSearch(
       root,
       (directory) => listPinned(root, directory),
-      (directory) => leadsToShare(root, directory),
+      (directory) => leadsToShare(root, followFixedLinks(directory)),
+      (place) => lstat(withRealParent(place)),
     );
   }
 
   #refuseShare(file: string): void {
-    if (leadsToShare(this.#root, file))
+    if (leadsToShare(this.#root, followFixedLinks(file)))
       throw new InvalidEntry(
         `${JSON.stringify(path.relative(this.#root, file).slice(0, 200))} links to a share, so it cannot be an output: copy it with \`cp -L\``,
       );
@@ -198,7 +200,7 @@ export class OutputFinder {
     let own: FileKind | undefined;
     try {
       own = lstatSync(file, { throwIfNoEntry: false });
-      const behind = own?.isSymbolicLink() === true ? statSync(file) : undefined;
+      const behind = own?.isSymbolicLink() === true ? statSync(followFixedLinks(file)) : undefined;
       return behind?.isDirectory() === true ? behind : own;
     } catch {
       return own;
@@ -254,7 +256,7 @@ export class OutputFinder {
     if (!kind.isSymbolicLink())
       throw found.refuse(where, 'is neither a regular file nor a symlink to one');
     this.#refuseShare(file);
-    const real = await realpath(file).catch(() => '');
+    const real = await realpath(followFixedLinks(file)).catch(() => '');
     if (real === '') throw found.refuse(where, 'is a broken symlink');
     if (!isWithin(this.#root, real))
       throw found.refuse(where, 'points outside the working directory');
@@ -287,7 +289,7 @@ export class OutputFinder {
   #folder(folder: string): { readonly real: string; readonly marks: FileMarks } | undefined {
     if (this.#folders.has(folder)) return this.#folders.get(folder);
     this.#refuseShare(folder);
-    const real = realpathSync.native(folder);
+    const real = realpathSync.native(followFixedLinks(folder));
     const known = isWithin(this.#root, real)
       ? { real, marks: localMetadata(real, statSync(real, { bigint: true })).marks }
       : undefined;
@@ -296,7 +298,7 @@ export class OutputFinder {
   }
 
   #absolute(where: string): string {
-    return path.join(this.#root, ...where.split('/'));
+    return withRealParent(path.join(this.#root, ...where.split('/')));
   }
 }
 
@@ -362,6 +364,10 @@ class Findings {
     }
     return { files: sorted(this.#files), folders: sorted(this.#folders) };
   }
+}
+
+function withRealParent(file: string): string {
+  return path.join(followFixedLinks(path.dirname(file)), path.basename(file));
 }
 
 function sorted<T>(found: ReadonlyMap<string, T>): Map<string, T> {

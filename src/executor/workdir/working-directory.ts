@@ -25,6 +25,8 @@ export interface ExecutionDirectory {
   readonly inputs: string;
   readonly output: string;
   readonly env: Readonly<Record<string, string>>;
+  /** The directory that the module sees at the fixed path. All other members are the node's paths. */
+  readonly fixedRoot?: string;
 }
 
 const FILES = ['output', 'progress', 'summary.md', 'params.json', 'command.sh'] as const;

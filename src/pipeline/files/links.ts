@@ -16,7 +16,9 @@ export function isWithin(folder: string, place: string): boolean {
  */
 export async function linkTarget(root: string, file: string, behind: string): Promise<string> {
   const next = path.resolve(await realpath(path.dirname(file)), await readlink(file));
-  const step = path.join(await realpath(path.dirname(next)), path.basename(next));
+  // The links of a module with `fixed-path` may name a directory that only the module has.
+  const parent = await realpath(path.dirname(next)).catch(() => '');
+  const step = path.join(parent, path.basename(next));
   return path
     .relative(root, isWithin(root, step) ? step : behind)
     .split(path.sep)

@@ -2,7 +2,7 @@
  * Handles the caches of one execution: looks them up before it starts, saves them when it ends, and
  * reports on them in its outcome.
  */
-import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
+import { isOwnTool, providesFixedPath, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
@@ -132,11 +132,12 @@ function entryOf({ cache: { node: _node, name: _name, ...entry } }: ChosenCache)
 /**
  * Returns the scope of a cache. Caches may contain binaries, so each platform, each version of a
  * required tool and each image name has its own scope. So has each trigger with limited secrets,
- * whose modules must not run what another user has put into a cache.
+ * whose modules must not run what another user has put into a cache. So has the fixed path,
+ * which its caches may mention anywhere.
  */
 function scopeOf(
   capabilities: Capabilities,
-  { spec: { requires }, trustedTrigger }: Execution,
+  { spec: { requires, fixedPath }, trustedTrigger }: Execution,
   { paths }: KeyedCache,
   image: string | undefined,
   lockId: string | undefined,
@@ -149,6 +150,7 @@ function scopeOf(
     .sort()
     .map((tool) => ` ${tool} ${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   if (lockId !== undefined) versions.push(` packages ${lockId.slice(-16)}`);
+  if (fixedPath === true && providesFixedPath(capabilities)) versions.push(' fixed-path');
   const platform = `${system}${versions.join('')}${image === undefined ? '' : ` ${image}`}`;
   const named = paths.toSorted().join(', ');
   const hasher = new Hasher().text(platform).text(named);

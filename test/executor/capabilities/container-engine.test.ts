@@ -60,6 +60,20 @@ test('builds the user, mount and GPU arguments for each container engine', () =>
   ]);
 });
 
+test('a container gets the fixed path, and the engine gets the real path of a volume in it', () => {
+  const volumes = ['/skein/work/a:/a', '/skeins:/skein/work/b'];
+  const request = { image: 'a', reference: 'a', options: [], volumes };
+  const { args } = runArguments(
+    { name: 'docker', path: 'docker', isRootless: false },
+    { request, mark: 's/b-1', sharesFiles: true, network: [], gpus: undefined },
+    { path: '/x', work: '/x/work', fixedRoot: '/x' },
+  );
+  assert.deepEqual(
+    args.flatMap((argument) => /source=(.*),target=(.*)/.exec(argument)?.slice(1).join(' ') ?? []),
+    ['/x /x', '/x /skein', '/x/work/a /a', '/skeins /skein/work/b'],
+  );
+});
+
 function optionsOf(engine: Partial<Engine>, options: string[], gpus?: GpuDevice[]): string {
   const request = { image: 'a', reference: 'a', options, volumes: [] };
   return runArguments(

@@ -79,6 +79,7 @@ test('every node advertises each built-in tool that does not depend on its host'
   const ofSomeHosts = [
     'ENGINE',
     'SANDBOX',
+    'FIXED_PATH',
     'PACKAGES',
     'MUSL',
     'GLIBC',

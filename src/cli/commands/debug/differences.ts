@@ -20,6 +20,7 @@ export function differences(
     caches = [],
     checkpoint,
     sandbox,
+    fixedPath,
     requires,
     secrets = [],
   } = execution.spec;
@@ -35,6 +36,7 @@ export function differences(
   if (container !== undefined)
     lines.push(`It runs directly on this machine, not in the image ${container.image}.`);
   if (sandbox === true) lines.push('It has no sandbox, so it can change your files.');
+  if (fixedPath === true) lines.push('It has no fixed path, so it does not run in /skein/work.');
   if (unset.length > 0)
     lines.push(
       `Secrets are not fetched, so these are empty: ${formatList(unset, ALL)}. To supply one, export it under its name before \`skein debug\`.`,

@@ -48,7 +48,8 @@ import { sentence } from '../spec/sentences.ts';
 import type { Lookup, CommandOf } from '../spec/commands.ts';
 import { bypassesCache } from '../cache/bypass.ts';
 import { getsTypes } from '../spec/python-number-types.ts';
-import { NUMBER_TYPES_TOOL, sharesInstalls } from '../spec/builtin-tools.ts';
+import { providesFixedPath, NUMBER_TYPES_TOOL, sharesInstalls } from '../spec/builtin-tools.ts';
+import { NOTE_CODES, type Note } from '../state/notes/note-codes.ts';
 import { recordStart } from './start-ahead.ts';
 import { isPackagePin, requestText } from '../images/package-pins.ts';
 import { passesFailedFiles } from '../state/failed-files/rule.ts';
@@ -378,6 +379,18 @@ function withInstallWarning(state: CellState, module: ModuleRecord, remark: stri
   return remark === '' ? warning : `${warning}; ${remark}`;
 }
 
+/** Returns the note of a success, with a warning if its node could not provide the fixed path. */
+function successNote(state: CellState, module: ModuleRecord, remark: string): Note {
+  const { nodeId } = module;
+  const session =
+    specOf(module).fixedPath === true && nodeId !== '' ? sessionOf(state, nodeId) : undefined;
+  if (session === undefined || providesFixedPath(session.capabilities))
+    return clip(remark, ERROR_MESSAGE_LENGTH_MAX);
+  const warning = sentence('warning', { warning: sentence('noFixedPath', { node: session.name }) });
+  const note = clip(remark === '' ? warning : `${warning}; ${remark}`, ERROR_MESSAGE_LENGTH_MAX);
+  return { note, noteCodes: NOTE_CODES.noFixedPath };
+}
+
 function succeed(
   state: CellState,
   module: ModuleRecord,
@@ -393,11 +406,12 @@ function succeed(
   recordUse(state, module, item.outcome.images);
   if (!supports(state.level, 'lookups')) rememberResult(state, module, item.outcome);
   else storeResult(state, module, item.lookup);
-  const remark = clip(
-    withInstallWarning(state, module, withUntypedWarning(state, module, item.outcome.remark)),
-    ERROR_MESSAGE_LENGTH_MAX,
+  const remark = withInstallWarning(
+    state,
+    module,
+    withUntypedWarning(state, module, item.outcome.remark),
   );
-  endModule(state, module, 'succeeded', remark, events);
+  endModule(state, module, 'succeeded', successNote(state, module, remark), events);
   if (item.outcome.images !== undefined)
     failIfMixed(state, module.run, item.outcome.images, events);
   maybeEndRun(state, module.run, events);

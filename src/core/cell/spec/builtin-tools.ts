@@ -97,6 +97,12 @@ export const PACKAGES_TOOL = 'micromamba-packages';
  */
 export const MUSL_TOOL = 'skein:musl';
 
+/**
+ * The tool that a node advertises if it can provide `fixed-path`. A module does not require it, but
+ * prefers it (`Requirement.preferred`).
+ */
+export const FIXED_PATH_TOOL = 'skein:fixed-path';
+
 /** The tool that a node advertises if it can unpack the npm packages of a function. */
 export const NPM_PACKAGES_TOOL = 'skein:npm-packages';
 
@@ -206,12 +212,17 @@ export function sharesInstalls(
   return CONTEXTS_TOOL in tools && !(LIMITED_SECRETS_TOOL in tools);
 }
 
+export function providesFixedPath({ tools }: Pick<Capabilities, 'tools'>): boolean {
+  return Object.hasOwn(tools, FIXED_PATH_TOOL);
+}
+
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
   if (isNameTool(name)) return true;
   return (
-    [MUSL_TOOL, GLIBC_TOOL, NODE_ABI_TOOL, NODE_TOOL, ON_BACKLOG_TOOL].includes(name) ||
-    Object.hasOwn(ownTools, name)
+    [MUSL_TOOL, GLIBC_TOOL, NODE_ABI_TOOL, NODE_TOOL, ON_BACKLOG_TOOL, FIXED_PATH_TOOL].includes(
+      name,
+    ) || Object.hasOwn(ownTools, name)
   );
 }
 

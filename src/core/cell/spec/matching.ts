@@ -8,6 +8,7 @@ import { sizeText } from '../../text/size.ts';
 import {
   absenceTool,
   ENGINE_TOOL,
+  FIXED_PATH_TOOL,
   isNameTool,
   isOwnTool,
   requiredNodeName,
@@ -43,12 +44,24 @@ export interface Requirement {
   readonly usesGpus: boolean;
   /** The only node that may run the module. `fits` and `lacking` ignore it, but `nodeFits` does not. */
   readonly node?: NodeId;
+  /** For a module with `fixed-path`, the stricter requirement that applies while a node meets it. */
+  readonly preferred?: Requirement;
 }
 
 export const anyRequires: Requires = { cpu: 1, memory: 0, labels: [], tools: {}, os: [], arch: [] };
 
-export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): Requirement {
+export function requirementOf(
+  module: Pick<ModuleSpec, 'requires' | 'action' | 'fixedPath'>,
+): Requirement {
   const { requires, action } = module;
+  const own = plainRequirementOf(requires, action);
+  if (module.fixedPath !== true) return own;
+  const tools = { ...requires.tools, [FIXED_PATH_TOOL]: '*' };
+  const preferred = plainRequirementOf({ ...requires, tools }, action);
+  return { ...own, key: shorten(`${own.key} fixed-path`), preferred };
+}
+
+function plainRequirementOf(requires: Requires, action: ModuleSpec['action']): Requirement {
   const registered = kindOf(action).requiredFunction?.(action) ?? '';
   const workerType = workerTypeOf(action) ?? '';
   const tools = Object.entries(requires.tools).sort(([a], [b]) => (a < b ? -1 : 1));
@@ -82,7 +95,14 @@ export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): 
 /** Restricts a requirement to one node, if one is given. */
 export function pinnedTo(requirement: Requirement, node: NodeId | undefined): Requirement {
   if (node === undefined) return requirement;
-  return { ...requirement, key: shorten(`${requirement.key}@${node}`), anywhere: false, node };
+  const { key, preferred } = requirement;
+  return {
+    ...requirement,
+    key: shorten(`${key}@${node}`),
+    anywhere: false,
+    node,
+    ...(preferred && { preferred: pinnedTo(preferred, node) }),
+  };
 }
 
 export function allowsNode({ node }: Requirement, candidate: NodeId): boolean {
@@ -160,6 +180,8 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
       else if (!versionFits(version, range)) lacks.push(`${native} (has ${version})`);
     } else if (version === undefined && isNameTool(tool))
       lacks.push(lackOfName(requiredNodeName(requires)!));
+    else if (version === undefined && tool === FIXED_PATH_TOOL)
+      lacks.push('support for `fixed-path`, which another node has');
     else if (version === undefined && isOwnTool(tool)) isOld = true;
     else if (version === undefined && tool === ENGINE_TOOL)
       lacks.push('a running container engine (Docker or podman)');

@@ -98,6 +98,10 @@ export const notes = {
     stored:
       'despite `home: temporary`, what pip and npm install on an older node stays there for other modules; upgrade Skein on {node}',
   },
+  noFixedPath: {
+    stored:
+      'despite `fixed-path`, it did not run in /skein/work, so tools that compare paths may lose results; that needs Linux with user namespaces and Skein 0.7 on {node}',
+  },
   untypedNode: { stored: 'its node turns a number such as 1.0 into 1; upgrade Skein on {node}' },
   untypedResult: {
     stored:

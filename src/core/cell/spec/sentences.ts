@@ -183,6 +183,7 @@ const warnings: readonly SentenceCode[] = [
   'unhandledError',
   'filesRemain',
   'sharedInstalls',
+  'noFixedPath',
   'untypedNode',
   'untypedResult',
   'untypedRun',

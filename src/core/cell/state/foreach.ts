@@ -620,10 +620,14 @@ export function appendItems(
  * Returns the requirement of each item, or undefined if they are all the same. Equal requirements
  * share one object.
  */
-function requirementsOfItems({ action, foreach }: ModuleSpec): readonly Requirement[] | undefined {
+function requirementsOfItems({
+  action,
+  foreach,
+  fixedPath,
+}: ModuleSpec): readonly Requirement[] | undefined {
   const known = new Map<string, Requirement>();
   return requiresOfItems(foreach)?.map((requires) =>
-    internRequirement(known, { action, requires }),
+    internRequirement(known, { action, requires, ...(fixedPath && { fixedPath }) }),
   );
 }
 

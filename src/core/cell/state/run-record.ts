@@ -150,7 +150,7 @@ export function needsEvaluation({ foreach, condition, wait }: ModuleSpec): boole
  */
 export function internRequirement(
   known: Map<string, Requirement>,
-  module: Pick<ModuleSpec, 'requires' | 'action'>,
+  module: Pick<ModuleSpec, 'requires' | 'action' | 'fixedPath'>,
 ): Requirement {
   const requirement = requirementOf(module);
   const before = known.get(requirement.key);

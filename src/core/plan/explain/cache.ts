@@ -2,6 +2,7 @@
  * Explains why a module did not reuse a cached result. Only expiries are stored for this purpose. The
  * parts of both cache keys are computed again from the specs that the cell keeps for reruns.
  */
+import { requirementOf } from '../../cell/spec/matching.ts';
 import { isCached, platformText } from '../../cell/rules/reuse/cache.ts';
 import { ALL_CONTEXT_BITS } from '../../cell/cache/context-bits.ts';
 import { itemTextOf, ownParts, sharedParts } from '../../cell/cache/run-parts.ts';
@@ -359,7 +360,8 @@ function platformChange(
     const { requires, foreach } = specOf(one);
     const ofItem =
       foreach?.source.type === 'list' ? foreach.source.requires?.[one.item] : undefined;
-    return session && platformText(state, session.capabilities, { requires: ofItem ?? requires });
+    const requirement = requirementOf({ ...specOf(one), requires: ofItem ?? requires });
+    return session && platformText(state, session.capabilities, requirement);
   });
   return before === undefined || after === undefined || before === after
     ? []

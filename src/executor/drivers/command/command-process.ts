@@ -31,7 +31,7 @@ import type { SummaryFile } from './summary.ts';
 import { withTemporaryHome } from './temporary-home.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 import { OVERLAY_VARIABLE } from '../../hooks/shared-environment.ts';
-import { inOverlay } from '../../process/overlay/program.ts';
+import { asModuleSees, variablesAsModuleSees } from '../../shared/fixed-path.ts';
 
 /** The exit code of a shell whose last command was killed by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
@@ -147,7 +147,7 @@ interface StartInit extends Pick<
   };
 }
 
-type Start = Pick<LaunchRequest, 'argv' | 'env' | 'cwd' | 'relay'>;
+type Start = Pick<LaunchRequest, 'argv' | 'env' | 'cwd' | 'relay' | 'namespaces'>;
 
 /** Returns the request with which a launcher starts a program without a shell, if that is possible. */
 function directStartOf(init: CommandInit): Start | undefined {
@@ -155,8 +155,8 @@ function directStartOf(init: CommandInit): Start | undefined {
   const { shell, isSandboxed, hasTemporaryHome } = tools;
   if (program === undefined || shell === undefined) return undefined;
   if (isSandboxed === true || hasTemporaryHome === true) return undefined;
+  if (OVERLAY_VARIABLE in init.env) return undefined;
   const env = environmentOf(init);
-  if (OVERLAY_VARIABLE in env) return undefined;
   const { openFiles } = tools.init;
   return directStart(program, folder, env, { shell, openFiles });
 }
@@ -172,14 +172,14 @@ function environmentOf({ folder, env, mark, tools }: StartInit): CommandInit['en
     paths,
     { [MARKER_VARIABLE]: mark },
   ]);
-  return withGpus(merged, tools.gpus);
+  delete merged[OVERLAY_VARIABLE];
+  return variablesAsModuleSees(withGpus(merged, tools.gpus), folder.fixedRoot);
 }
 
 function startOnNode(init: CommandInit): Start {
   const start = startWithHome(init);
-  if (!(OVERLAY_VARIABLE in start.env)) return start;
-  const { [OVERLAY_VARIABLE]: namespaces = '', ...env } = start.env;
-  return inOverlay({ ...start, env }, namespaces);
+  const namespaces = init.env[OVERLAY_VARIABLE];
+  return namespaces === undefined ? start : { ...start, namespaces };
 }
 
 /** Builds a start with the node's home directory, a temporary one, or that of a sandbox. */
@@ -205,19 +205,26 @@ export function startOf(init: StartInit): Start {
   const whole = environmentOf(init);
   // A value that contains a secret stays in the environment, because it must not reach the disk.
   const movable = Object.keys(env).filter(
-    (name) => whole[name] === env[name] && log.mask?.nameIn(env[name]!) === undefined,
+    (name) =>
+      whole[name] === asModuleSees(env[name]!, folder.fixedRoot) &&
+      log.mask?.nameIn(env[name]!) === undefined,
   );
   const short = spillLongValues(command, whole, movable, folder.path, shell.name);
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
   const script = shellScriptOf(short.command);
   let args: string[];
   if (script !== undefined && (isInline !== true || readsOwnName(script))) {
-    const start = writeScriptFile(script, shell, folder.path, short.read);
+    const start = writeScriptFile(script, shell, folder, short.read);
     args = shellArguments(shell, start, folder.path, limit);
   } else if (isInline === true)
     args = [...shell.arguments, '-c', limit + short.read + short.command];
   else args = shellArguments(shell, short.command, folder.path, limit + short.read);
-  return { argv: [shell.path, ...args], env: short.env, cwd: folder.work };
+  const seen = (text: string): string => asModuleSees(text, folder.fixedRoot);
+  return {
+    argv: [shell.path, ...args.map(seen)],
+    env: variablesAsModuleSees(short.env, folder.fixedRoot),
+    cwd: seen(folder.work),
+  };
 }
 
 /**

@@ -8,6 +8,7 @@ import { findTool } from '../../capabilities/tools.ts';
 import { SkeinError } from '../../../errors.ts';
 import { runProgramSync } from '../../../process/run-program.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { asModuleSees, FIXED_PATH } from '../../shared/fixed-path.ts';
 import { withTemporaryHome } from './temporary-home.ts';
 import { makeModuleDirectory } from '../../workdir/isolation/hand-over.ts';
 import { isIsolated } from '../../workdir/isolation/module-user.ts';
@@ -32,7 +33,7 @@ export function sandboxEnvironment(nodeEnv: Variables, folder: ExecutionDirector
 /** Returns the command line that runs `argv` in the sandbox. Throws file-system errors. */
 export function sandboxArguments(
   argv: readonly string[],
-  { work }: ExecutionDirectory,
+  { work, fixedRoot }: ExecutionDirectory,
   node: { readonly env: Variables; readonly workDir: string },
   shareRoots: readonly string[] = [],
 ): string[] {
@@ -54,9 +55,10 @@ export function sandboxArguments(
     // The node's directory may be below /tmp, and has links to the execution's directory.
     ['--ro-bind', node.workDir, node.workDir],
     ['--bind', own, own],
+    fixedRoot === undefined ? [] : ['--bind', FIXED_PATH, FIXED_PATH],
     // Root could otherwise make the system writable again.
     process.getuid?.() === 0 && !isIsolated() ? ['--cap-drop', 'CAP_SYS_ADMIN'] : [],
-    ['--chdir', work],
+    ['--chdir', asModuleSees(work, fixedRoot)],
   ].flat();
   // bubblewrap reports the shell's exit, so it must outlive the SIGTERM that their group receives.
   envSetsSignals ??= runProgramSync(ENV, '--default-signal=TERM', 'true').ok;

@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { shellScriptOf, type ShellScript } from '../../../core/cell/spec/shell/shell-script.ts';
 import { writeModuleFile } from '../../workdir/isolation/hand-over.ts';
+import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { asModuleSees } from '../../shared/fixed-path.ts';
 import type { Shell } from './shell.ts';
 
 /** The file is outside the working directory, so it cannot become an artifact. */
@@ -32,18 +34,18 @@ function readsOwnDirectory(text: string): boolean {
 
 /**
  * Writes the script to a file, and returns the command that runs it. Throws file-system errors.
- * @param folder A directory that only this user can read.
  * @param first Code of the default shell to run before the script, ending in `;`.
  */
 export function writeScriptFile(
   { prefix, start, options, text }: ShellScript,
   shell: Shell,
-  folder: string,
+  { path, fixedRoot }: Pick<ExecutionDirectory, 'path' | 'fixedRoot'>,
   first: string,
 ): string {
   if (text.includes('\0'))
     throw new Error('the command contains a NUL byte, which shells do not accept');
-  const file = join(folder, FILE_NAME);
+  const file = join(path, FILE_NAME);
+  const folder = asModuleSees(path, fixedRoot);
   const write = (code: string): void =>
     writeModuleFile(file, afterFirstLine(text, code + (start === undefined ? first : '')), {
       mode: 0o700,
@@ -51,7 +53,7 @@ export function writeScriptFile(
   const exec = `exec ${start ?? `"$0" ${shell.arguments.join(' ')}${options}`}`;
   if (!readsOwnDirectory(text)) {
     write('');
-    return `${prefix}${exec} ${singleQuote(file)}`;
+    return `${prefix}${exec} ${singleQuote(join(folder, FILE_NAME))}`;
   }
   // The script expects the module's files beside it. Its shell therefore opens it by a relative
   // name and then returns, so that the directory of that name is the one in which the module starts.

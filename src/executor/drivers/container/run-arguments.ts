@@ -4,6 +4,7 @@ import { isRootUser, optionValue, type Volume } from '../../../core/lib/containe
 import type { GpuDevice } from '../../../records/gpus.ts';
 import type { Engine } from '../../capabilities/container-engine.ts';
 import type { Confinement } from '../../shared/confinement.ts';
+import { asNodeSees, FIXED_PATH } from '../../shared/fixed-path.ts';
 import { gpuOptions } from '../../shared/gpus.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
@@ -49,7 +50,7 @@ export interface RunArguments {
 export function runArguments(
   engine: Engine,
   settings: ContainerSettings,
-  folder: Pick<ExecutionDirectory, 'path' | 'work'>,
+  folder: Pick<ExecutionDirectory, 'path' | 'work' | 'fixedRoot'>,
   nodeUser = `${process.getuid?.()}:${process.getgid?.()}`,
   nodeGroups: readonly number[] = process.getgroups?.() ?? [],
 ): RunArguments {
@@ -58,7 +59,11 @@ export function runArguments(
     confinement === undefined
       ? { options: request.options, limits: undefined }
       : allowOptions(request.options, confinement, settings.limits);
-  const volumes = allowVolumes(request.volumes, confinement ?? { allowedVolumes: [] });
+  const { fixedRoot } = folder;
+  const volumes = allowVolumes(
+    request.volumes.map((volume) => volumeOnNode(volume, fixedRoot)),
+    confinement ?? { allowedVolumes: [] },
+  );
   // An engine refuses two mounts at one path, and the module may have mounted a share itself.
   const shares = (settings.shareRoots ?? []).filter(
     (root) =>
@@ -91,6 +96,7 @@ export function runArguments(
     // SELinux would deny access to the mounts.
     ['--security-opt=label=disable'],
     sharesFiles ? [mount('bind', folder.path, folder.path, false)] : [],
+    sharesFiles && fixedRoot !== undefined ? [mount('bind', fixedRoot, FIXED_PATH, false)] : [],
     (sharesFiles || moduleUser !== undefined) && !isRoot ? userOptions(engine, user) : [],
     moduleUser === undefined ? [] : ['--security-opt=no-new-privileges'],
     // Root needs the operator's consent, and could not use the working directory without capabilities.
@@ -151,6 +157,11 @@ function groupOptions(
   );
   if (mappings.some((value) => value !== undefined && value !== 'host')) return [];
   return groups.filter((id) => id <= GROUP_ID_MAX).map((id) => `--group-add=${id}`);
+}
+
+/** The engine does not have the fixed path, with which the source of a volume may begin. */
+function volumeOnNode(volume: string, fixedRoot: string | undefined): string {
+  return volume.replace(/^[^:]+(?=:)/, (source) => asNodeSees(source, fixedRoot));
 }
 
 function volumeMount({ source, target, isReadOnly }: Volume, work: string): string {

@@ -4,6 +4,7 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hashFilesMatcher } from '../../../core/patterns/selection.ts';
+import { followFixedLinks } from '../../workdir/fixed-links.ts';
 import { listPinned, withPinnedFile } from '../../workdir/isolation/pinned-files.ts';
 
 /**
@@ -39,7 +40,7 @@ export async function hashWorkingFiles(
 }
 
 async function isFile(path: string): Promise<boolean> {
-  return (await stat(path).catch(() => undefined))?.isFile() === true;
+  return (await stat(followFixedLinks(path)).catch(() => undefined))?.isFile() === true;
 }
 
 async function digestOf(path: string, signal: AbortSignal): Promise<Buffer> {

@@ -29,6 +29,7 @@ import {
 } from './step-files.ts';
 import type { StepExports } from './step-files.ts';
 import { StepProcess } from './step-process.ts';
+import { asModuleSees, variablesAsModuleSees } from '../../shared/fixed-path.ts';
 import { executionPaths, summaryPath } from '../../workdir/working-directory.ts';
 import type { StepState } from './step-state.ts';
 
@@ -164,8 +165,8 @@ export class StepSequence implements CommandProcess {
       // The expression library is loaded on first use, so that it does not delay other modules.
       const { StepState } = await import('./step-state.ts');
       const state = new StepState({
-        context: { ...context, paths: executionPaths(folder.path) },
-        env,
+        context: { ...context, paths: executionPaths(asModuleSees(folder.path, folder.fixedRoot)) },
+        env: variablesAsModuleSees(env, folder.fixedRoot),
         nodePath: this.#init.enclosure?.inside?.path ?? this.#tools.init.env['PATH'] ?? '',
         work: folder.work,
         signal: this.#killed.signal,

@@ -1,27 +1,36 @@
 /** An overlay that several programs share, such as the steps and services of one execution. */
 import { close, openSync } from 'node:fs';
 import { failureText, runProgram } from '../../../process/run-program.ts';
-import { inNewOverlay, type OverlayPlan } from './program.ts';
+import type { OverlayKind } from '../../../ports/packages.ts';
+import { inNewOverlay, type OverlayPlan, type Start } from './program.ts';
 
 const MOUNT_MS_MAX = 60_000;
 /** Reports that the overlay is mounted, and lives until its standard input ends. */
 const FIRST_PROCESS = { argv: ['/bin/sh', '-c', 'echo; read -r line; exit 0'], env: {}, cwd: '/' };
 
 export interface HeldOverlay {
-  /** The argument for `inOverlay`. */
+  /** The paths of its user namespace, if it has one, and of its mount namespace, joined by `:`. */
   readonly namespaces: string;
   /** Lets the kernel unmount the overlay once its last process has ended. */
   readonly release: () => void;
 }
 
 /** Mounts an overlay, and keeps it through open descriptors, so that a crash leaves no mount behind. */
-export async function holdOverlay(plan: OverlayPlan): Promise<HeldOverlay> {
-  const names = plan.kind === 'unprivileged' ? ['user', 'mnt'] : ['mnt'];
+export function holdOverlay(plan: OverlayPlan): Promise<HeldOverlay> {
+  return holdNamespaces(plan.kind, (first) => inNewOverlay(first, plan));
+}
+
+/** @param inNew Makes a program start in the new namespaces. */
+export async function holdNamespaces(
+  kind: OverlayKind,
+  inNew: (first: Start) => Start,
+): Promise<HeldOverlay> {
+  const names = kind === 'unprivileged' ? ['user', 'mnt'] : ['mnt'];
   const descriptors: number[] = [];
   const release = (): void => {
     for (const descriptor of descriptors.splice(0)) close(descriptor, () => undefined);
   };
-  const { argv, env, cwd } = inNewOverlay(FIRST_PROCESS, plan);
+  const { argv, env, cwd } = inNew(FIRST_PROCESS);
   const settled = Promise.withResolvers<void>();
   let pid = 0;
   try {

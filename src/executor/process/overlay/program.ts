@@ -12,7 +12,7 @@ import {
 } from '../start-program.ts';
 import { CLONE_NEWNS, isolateDirectoryCode } from './mount-namespace.ts';
 
-type Start = Pick<StartRequest, 'argv' | 'env' | 'cwd'>;
+export type Start = Pick<StartRequest, 'argv' | 'env' | 'cwd'>;
 
 export interface OverlayPlan {
   readonly kind: OverlayKind;
@@ -40,36 +40,49 @@ export function inOverlay(start: Start, namespaces: string): Start {
   return throughPerl(start, joinCode, [namespaces]);
 }
 
-function mountCode(system: SystemCalls): string {
-  return String.raw`${isolateDirectoryCode(system)}
-my ($kind, $shared, $directory) = splice(@ARGV, 0, 3);
-my ($upper, $work) = ("$directory/${CHANGES_NAME}", "$directory/work");
-mkdir($_) or give_up("create $_") for ($directory, $upper, $work);
-if ($kind eq 'unprivileged') {
+/** Defines `enter_user_namespace`, `mount_overlay`, and `cover_directory` for an `OverlayPlan`. */
+export function overlayCode(system: SystemCalls): string {
+  return String.raw`
+# The kernel lets no mount of a user namespace reach the host.
+sub enter_user_namespace {
   my ($uid, $gid) = ($> + 0, $) + 0);
-  # The kernel lets no mount of a user namespace reach the host.
   syscall(${system.unshare}, ${CLONE_NEWUSER | CLONE_NEWNS}) == 0
     && write_file('/proc/self/setgroups', 'deny')
     && write_file('/proc/self/uid_map', "$uid $uid 1")
     && write_file('/proc/self/gid_map', "$gid $gid 1")
     or give_up('create a user namespace');
-} else {
-  isolate_directory($shared);
-}
-my @paths = map { s/([\\,:])/\\$1/gr } ($shared, $upper, $work);
-# Without "volatile", unmounting would sync the whole file system.
-my $options = sprintf('lowerdir=%s,upperdir=%s,workdir=%s,volatile', @paths);
-$options .= $kind eq 'unprivileged' ? ',userxattr' : ',redirect_dir=on';
-my $type = 'overlay';
-syscall(${system.mount}, $type, $shared, $type, 0, $options) == 0
-  or give_up("mount an overlay on $shared");`;
 }
 
-function joinCode(system: SystemCalls): string {
+sub mount_overlay {
+  my ($kind, $target, $upper, $work, $privileged_options, @lower) = @_;
+  s/([\\,:])/\\$1/g for ($upper, $work, @lower);
+  # Without "volatile", unmounting would sync the whole file system.
+  my $options = 'lowerdir=' . join(':', @lower) . ",upperdir=$upper,workdir=$work,volatile,"
+    . ($kind eq 'unprivileged' ? 'userxattr' : $privileged_options);
+  my $type = 'overlay';
+  syscall(${system.mount}, $type, $target, $type, 0, $options) == 0
+    or give_up("mount an overlay on $target");
+}
+
+sub cover_directory {
+  my ($kind, $shared, $directory) = @_;
+  my ($upper, $work) = ("$directory/${CHANGES_NAME}", "$directory/work");
+  mkdir($_) or give_up("create $_") for ($directory, $upper, $work);
+  mount_overlay($kind, $shared, $upper, $work, 'redirect_dir=on', $shared);
+}`;
+}
+
+function mountCode(system: SystemCalls): string {
+  return String.raw`${isolateDirectoryCode(system)}${overlayCode(system)}
+my ($kind, $shared, $directory) = splice(@ARGV, 0, 3);
+$kind eq 'unprivileged' ? enter_user_namespace() : isolate_directory($shared);
+cover_directory($kind, $shared, $directory);`;
+}
+
+function joinCode(): string {
   return String.raw`
-# All are opened first, because a user namespace has no access to the process that holds them.
-my @namespaces = map { open(my $file, '<', $_) or give_up("open $_"); $file } split(/:/, shift);
-syscall(${system.setns}, fileno($_), 0) == 0 or give_up('join the overlay') for @namespaces;`;
+my $failed = confine('', '', '', '', shift);
+give_up($failed) if $failed;`;
 }
 
 const EXECUTE = String.raw`
@@ -81,7 +94,8 @@ for my $name (keys %ENV) {
 }
 exec { $ARGV[0] } @ARGV or give_up("execute $ARGV[0]");`;
 
-function throughPerl(
+/** Makes a program start after some Perl code, which takes `args` from `@ARGV`. */
+export function throughPerl(
   { argv, env, cwd }: Start,
   codeFor: (system: SystemCalls) => string,
   args: readonly string[],
@@ -89,7 +103,7 @@ function throughPerl(
   const system = systemCalls();
   const perl = findPerl(process.env['PATH'] ?? '');
   if (system === undefined || perl === undefined)
-    throw new Error('an overlay needs Perl, and Linux on x64 or arm64');
+    throw new Error('a mount namespace needs Perl, and Linux on x64 or arm64');
   const program = commonProgram(system) + codeFor(system) + EXECUTE;
   const variables = Object.entries(env).map(
     ([name, value]) => [name.startsWith('PERL') ? HIDDEN + name : name, value] as const,

@@ -10,6 +10,7 @@ import { relative } from 'node:path';
 import { SkeinError } from '../../../errors.ts';
 import { copyWithHoles } from '../../../io/disk/sparse-files.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
+import { followFixedLinks } from '../fixed-links.ts';
 import { FOREIGN_TEXT, isForeign, isIsolated } from './module-user.ts';
 
 /** Linux's flag for a descriptor that only names a file. Node.js has no constant for it. */
@@ -26,7 +27,7 @@ export class RefusedEntry extends SkeinError {
 
 /** Returns the descriptor. The owner matters too, because a mount can give any file a path inside. */
 function pin(root: string, path: string, flags: number): number {
-  const fd = fs.openSync(path, O_PATH | flags);
+  const fd = fs.openSync(followFixedLinks(path), O_PATH | flags);
   try {
     if (!isWithin(root, fs.readlinkSync(pathOf(fd))))
       throw new RefusedEntry(root, path, 'points outside the working directory');
@@ -48,7 +49,7 @@ function pathOf(fd: number): string {
  * @throws RefusedEntry, and file-system errors.
  */
 export function withPinned<T>(root: string, path: string, use: (pinned: string) => T): T {
-  if (!isIsolated()) return use(path);
+  if (!isIsolated()) return use(followFixedLinks(path));
   const fd = pin(root, path, 0);
   try {
     return use(pathOf(fd));
@@ -63,7 +64,7 @@ export async function withPinnedFile<T>(
   path: string,
   use: (pinned: string) => Promise<T>,
 ): Promise<T> {
-  if (!isIsolated()) return await use(path);
+  if (!isIsolated()) return await use(followFixedLinks(path));
   const fd = pin(root, path, 0);
   try {
     if (!fs.fstatSync(fd).isFile()) throw new RefusedEntry(root, path, 'is not a regular file');
@@ -75,7 +76,7 @@ export async function withPinnedFile<T>(
 
 /** Lists a directory. Throws like `withPinned`. */
 export async function listPinned(root: string, directory: string): Promise<fs.Dirent[]> {
-  if (!isIsolated()) return await readdir(directory, { withFileTypes: true });
+  if (!isIsolated()) return await readdir(followFixedLinks(directory), { withFileTypes: true });
   const fd = pin(root, directory, fs.constants.O_DIRECTORY);
   try {
     return await readdir(pathOf(fd), { withFileTypes: true });

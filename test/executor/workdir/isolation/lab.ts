@@ -9,6 +9,7 @@ import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/files/source.ts'
 import type { BlobFile, FilesRef, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
 import { createExecutor } from '../../../../src/executor/node/executor.ts';
+import type { ExecutorInit } from '../../../../src/executor/node/executor-init.ts';
 import { findStarter } from '../../../../src/executor/process/module-spawner.ts';
 import type { ModuleUser } from '../../../../src/executor/shared/confinement.ts';
 import { executorFileStore } from '../../../../src/executor/node/executor-file-store.ts';
@@ -77,7 +78,7 @@ export interface Lab extends Site {
 }
 
 /** @param workDir Another place for the work directory. */
-export function lab(t: TestContext, workDir?: string): Lab {
+export function lab(t: TestContext, workDir?: string, more: Partial<ExecutorInit> = {}): Lab {
   // Hooks run in order, and the executor must stop before its directory is removed.
   t.after(() => new Promise<void>((resolve) => executor.stop(resolve)));
   const place = { ...site(t), ...(workDir !== undefined && { workDir }) };
@@ -98,6 +99,7 @@ export function lab(t: TestContext, workDir?: string): Lab {
       allowedOptions: [],
       allowedVolumes: [],
     },
+    ...more,
   });
   const blob: Lab['blob'] = async (path, content) => {
     const { cid, size } = await importFile(store, Readable.from([Buffer.from(content)]));

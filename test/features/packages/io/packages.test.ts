@@ -424,6 +424,15 @@ test(
       await succeeds(run(steps(script, { environment, env: { PERL5OPT: '-Mmissing' } })));
       await succeeds(run(command('test "$(tool)" = "tool 1.0"', { environment })));
     }
+    const atFixedPath = bench(t, { fixedPath: { kind: 'privileged' } });
+    const options = {
+      environment: shared,
+      env: { PERL5OPT: '-Mmissing' },
+      spec: { fixedPath: true },
+    };
+    const layer = 'test "$(pwd -P) ${PATH%%:*}" = "/skein/work /skein/packages/bin"';
+    await succeeds(atFixedPath.run(steps([...script, layer], options)));
+    await succeeds(atFixedPath.run(command('test "$(tool)" = "tool 1.0"', options)));
     assert.equal((await a.ready(lock)).environment.prefix, shared.prefix);
   },
 );

@@ -13,7 +13,12 @@ import { Hasher } from '../../../lib/hash.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { ALL_UNREAD, level5Scope, hasNewerFields } from '../../cache/released/scope.ts';
 import { usesPins } from '../../images/pins.ts';
-import { ITEM_INDEXES_TOOL, systemText, NUMBER_TYPES_TOOL } from '../../spec/builtin-tools.ts';
+import {
+  ITEM_INDEXES_TOOL,
+  providesFixedPath,
+  systemText,
+  NUMBER_TYPES_TOOL,
+} from '../../spec/builtin-tools.ts';
 import { supports } from '../../spec/level.ts';
 import type { Requirement } from '../../spec/matching.ts';
 import type { Capabilities, ModuleSpec, Outcome } from '../../spec/types.ts';
@@ -42,7 +47,7 @@ export function isCached({ cache }: ModuleSpec): boolean {
 export function platformText(
   { level }: CellState,
   capabilities: Capabilities,
-  { requires }: Pick<Requirement, 'requires'>,
+  { requires, preferred }: Pick<Requirement, 'requires' | 'preferred'>,
 ): string {
   const { os, arch, tools } = capabilities;
   const system = supports(level, 'libcCacheKeys') ? systemText(capabilities) : `${os}/${arch}`;
@@ -55,7 +60,9 @@ export function platformText(
     .map((tool) => ` ${tool}=${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   // A program may divide its work by the number of devices.
   const gpus = requires.gpu === undefined ? '' : ` gpus:${requires.gpu.count}`;
-  return `${system}${versions.join('')}${gpus}`;
+  const path =
+    preferred === undefined || providesFixedPath(capabilities) ? '' : ' without fixed-path';
+  return `${system}${versions.join('')}${gpus}${path}`;
 }
 
 interface Shared {

@@ -224,9 +224,17 @@ export function cachedNote(state: CellState, { run, reusedFrom }: ModuleRecord):
   return sentence('cached', { run: origin.shortId });
 }
 
-/** Warns if a Python function's result has integers that it may have returned as floats. */
+/**
+ * Warns if the result was made without the fixed path, or if a Python function's result has integers
+ * that it may have returned as floats.
+ */
 function reuseNote(state: CellState, module: ModuleRecord, source: ModuleRecord): Note {
   const note = cachedNote(state, source);
+  if (hasNoteCode(source, 'noFixedPath')) {
+    const node = (source.nodeId && state.nodeNames.get(source.nodeId)) || 'its node';
+    const warning = sentence('noFixedPath', { node });
+    return { note: sentence('withWarning', { note, warning }), noteCodes: NOTE_CODES.noFixedPath };
+  }
   if (!getsTypes(module.run.spec, specOf(module))) return note;
   const warning = sentence('untypedResult');
   const isUntyped = source.run.spec.keepsTypes !== true || hasNoteCode(source, 'untypedResult');

@@ -18,6 +18,7 @@ export const NOTE_CODES = {
   nodeUnavailable: 128,
   nodeUnmatched: 256,
   noSpace: 512,
+  noFixedPath: 1024,
 } as const;
 
 /**

@@ -18,6 +18,18 @@ export function sessionFits(session: SessionRecord, requirement: Requirement): b
   return answer;
 }
 
+/**
+ * Returns the requirement by which a module is placed now: the preferred one if an online node that
+ * is not drained meets it, however busy that node is.
+ */
+export function currentRequirement(state: CellState, requirement: Requirement): Requirement {
+  const { preferred } = requirement;
+  if (preferred === undefined) return requirement;
+  for (const session of state.sessions.values())
+    if (!state.drained.has(session.nodeId) && sessionFits(session, preferred)) return preferred;
+  return requirement;
+}
+
 /** Returns why a session's node cannot take a module with this requirement now, or ''. */
 export function nodeProblem(
   state: CellState,
@@ -50,7 +62,9 @@ export function queueProblem(
 function fitProblem(state: CellState, requirement: Requirement, session: SessionRecord): string {
   if (state.drained.has(session.nodeId)) return 'the node is draining';
   if (suspectOn(state, session) !== undefined) return 'another module runs alone on the node';
-  return sessionFits(session, requirement) ? '' : 'the node does not meet the requirements';
+  return sessionFits(session, currentRequirement(state, requirement))
+    ? ''
+    : 'the node does not meet the requirements';
 }
 
 /** Whether a node's devices can serve its claims and one more. The log does not name the devices. */

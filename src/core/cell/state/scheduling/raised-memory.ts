@@ -43,15 +43,16 @@ function mostMemory(state: CellState, { requirement }: ModuleRecord): number {
  * @param memory Bytes, or 0 for the amount in the spec.
  */
 export function raiseMemory(module: ModuleRecord, memory: number): void {
-  const { requires, action } = specOf(module);
+  const spec = specOf(module);
+  const { requires } = spec;
   const run = module.run as Writable<RunRecord>;
   run.raised += Number(memory > 0) - Number(module.memoryRaised > 0);
   Object.assign(module, {
     memoryRaised: memory,
     requirement: pinnedTo(
       requirementOf({
+        ...spec,
         requires: { ...module.requirement.requires, memory: memory || requires.memory },
-        action,
       }),
       module.requirement.node,
     ),
