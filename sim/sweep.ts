@@ -26,6 +26,7 @@ Options:
                  restores puts back older disk images in every seed
   --http-workers Include HTTP workers in every seed, instead of one in four
   --batches      Include long lists of short items, so that modules are claimed ahead
+  --rows         Add stages over a table to every run, with independent rows
   --triggers     Run only triggers, with drains, hanging jobs and long outages
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds
@@ -45,6 +46,7 @@ interface SweepArguments {
   readonly parting: PartingMode;
   readonly httpWorkers: boolean;
   readonly batches: boolean;
+  readonly rows: boolean;
   readonly triggers: boolean;
   readonly seed: string;
   readonly seedsMax: number;
@@ -72,6 +74,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       parting: text,
       'http-workers': { type: 'boolean' },
       batches: { type: 'boolean' },
+      rows: { type: 'boolean' },
       triggers: { type: 'boolean' },
       stop: { type: 'boolean' },
       help: { type: 'boolean' },
@@ -99,6 +102,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     parting: readParting(values.parting),
     httpWorkers: values['http-workers'] === true,
     batches: values.batches === true,
+    rows: values.rows === true,
     triggers: values.triggers === true,
     seed: values.seed ?? commit(),
     seedsMax: values.seeds === undefined ? Infinity : number('seeds', values.seeds, 1, 1e9, true),
@@ -151,7 +155,7 @@ class Sweep {
   }
 
   take(outcome: Outcome): void {
-    const { nodes, seconds, parting, httpWorkers, batches, triggers } = this.#args;
+    const { nodes, seconds, parting, httpWorkers, batches, rows, triggers } = this.#args;
     const { violation } = outcome;
     this.totals.add(outcome);
     if (violation !== undefined) {
@@ -160,7 +164,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${triggers ? ' --triggers' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${rows ? ' --rows' : ''}${triggers ? ' --triggers' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;
@@ -176,12 +180,12 @@ class Sweep {
 
   /** Starts `jobs` child processes and sends each a new seed whenever it finishes one. */
   async fork(): Promise<void> {
-    const { jobs, nodes, seconds, parting, httpWorkers, batches, triggers } = this.#args;
+    const { jobs, nodes, seconds, parting, httpWorkers, batches, rows, triggers } = this.#args;
     const worker = (): Promise<void> =>
       new Promise((done, failed) => {
         const child = fork(fileURLToPath(import.meta.url), [
           '--worker',
-          JSON.stringify({ nodes, seconds, parting, httpWorkers, batches, triggers }),
+          JSON.stringify({ nodes, seconds, parting, httpWorkers, batches, rows, triggers }),
         ]);
         const feed = (): void => {
           const seed = this.nextSeed();
@@ -206,12 +210,12 @@ class Sweep {
 
 type EachSeed = Pick<
   SweepArguments,
-  'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches' | 'triggers'
+  'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches' | 'rows' | 'triggers'
 >;
 
 function runSeed(
   seed: string,
-  { nodes, seconds, parting, httpWorkers, batches, triggers }: EachSeed,
+  { nodes, seconds, parting, httpWorkers, batches, rows, triggers }: EachSeed,
 ): Outcome {
   const { figures, violation } = simulate({
     seed,
@@ -219,6 +223,7 @@ function runSeed(
     parting,
     httpWorkers,
     batches,
+    rows,
     triggers,
     minutes: seconds / 60,
   });

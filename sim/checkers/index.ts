@@ -62,6 +62,7 @@ import { WaitChecker } from './automation/waits.ts';
 import { QueueChecker } from './scheduling/queues.ts';
 import { checkPinned } from './scheduling/every-node.ts';
 import { SuspectChecker } from './scheduling/suspects.ts';
+import { RowChecker } from './scheduling/rows.ts';
 
 export class Checkers {
   readonly logs: Logs;
@@ -173,7 +174,9 @@ export class Checkers {
     this.removals.onRemovedInTakeover = (cell, runId) => this.merges.removed(cell, runId);
     this.notifications = new NotificationChecker(report);
     this.tables = new TableChecker(report);
+    const rows = new RowChecker(report);
     this.#all = [
+      rows,
       this.elections,
       new LogChecker(report, this.logs),
       this.membership,
@@ -229,6 +232,7 @@ export class Checkers {
     const gpus = new GpuChecker(report);
     ledger.onStarted = (execution, record) => {
       gpus.started(execution, record);
+      rows.executed(execution);
       this.chains.executed(execution, record);
       checkPinned(report, execution, nodeOf(record.node)?.name ?? '');
     };

@@ -14,7 +14,7 @@ import type { Timer } from '../../src/ports/clock.ts';
 import type { Execution, Executor, LogPiece, WaitingResult } from '../../src/ports/executor.ts';
 import { RECENT_TREE_CHECK_MS } from '../../src/runtime/worker/recent-trees.ts';
 import {
-  behaviourText,
+  behaviourTextOf,
   behaviourOf,
   CARELESS_VARIABLE,
   listOutput,
@@ -228,7 +228,7 @@ export class SimExecutor implements Executor {
       );
       return;
     }
-    const { kind, durationMs, sinceMs } = behaviourOf(behaviourText(spec));
+    const { kind, durationMs, sinceMs } = behaviourOf(behaviourTextOf(running.execution));
     if (kind === 'hang') return;
     const ok = kind === 'flaky' ? attempt > 1 : kind !== 'fail';
     const drawMs = (): number =>
@@ -618,7 +618,7 @@ function cancelTimers({ timer, keeping, timeout }: Running): void {
 }
 
 function commandKind(execution: Execution): string {
-  return behaviourOf(behaviourText(execution.spec)).kind;
+  return behaviourOf(behaviourTextOf(execution)).kind;
 }
 
 function failedValues(fence: number): Outcome['values'] {

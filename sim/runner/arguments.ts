@@ -29,6 +29,7 @@ Random simulations:
   --batches            Include long lists of short items, so that modules are claimed ahead
   --every-node         Include modules that run on every node, and deadlines of runs
   --file-lists         Include long lists of submitted files, whose copies are spread over nodes
+  --rows               Add stages over a table to every run, with independent rows
   --triggers           Run only triggers, with drains, hanging jobs and long outages
   --basic              Omit awkward data and other later additions, as older regression seeds need
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
@@ -104,6 +105,7 @@ export interface MainArguments {
   readonly batches: boolean;
   readonly everyNode: boolean;
   readonly fileLists: boolean;
+  readonly rows: boolean;
   readonly basic: boolean;
   readonly triggers: boolean;
   readonly mutants: readonly string[];
@@ -153,6 +155,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--batches': { takes: 'nothing', mode: 'seeds' },
   '--every-node': { takes: 'nothing', mode: 'seeds' },
   '--basic': { takes: 'nothing', mode: 'seeds' },
+  '--rows': { takes: 'nothing', mode: 'seeds' },
   '--file-lists': { takes: 'nothing', mode: 'seeds' },
   '--triggers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
@@ -194,6 +197,7 @@ const NOT_WITH_TRIGGERS = [
   '--batches',
   '--every-node',
   '--file-lists',
+  '--rows',
 ];
 const NODES_MAX = 1000;
 const MINUTES_MAX = 10_000;
@@ -222,6 +226,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     batches: given.has('--batches'),
     everyNode: given.has('--every-node'),
     basic: given.has('--basic'),
+    rows: given.has('--rows'),
     fileLists: given.has('--file-lists'),
     triggers: given.has('--triggers'),
     mutants: readMutants(one('--mutant')),

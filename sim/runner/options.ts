@@ -63,6 +63,8 @@ export interface SimArguments {
    * @default false
    */
   readonly fileLists?: boolean;
+  /** Whether every run has stages over a table, with independent rows. */
+  readonly rows?: boolean;
   /**
    * Whether triggers and their mishaps take the place of the usual clients and faults.
    * @default false
@@ -116,7 +118,7 @@ export interface SimOptions {
 const SUBMIT_EVERY_MS = [400, 1000, 3000, 3000, 10_000, 10_000, 10_000, 10_000];
 /**
  * `--parting` seeds submit few, long runs, because only runs in progress during a partition or
- * merge matter there. `--batches` and `--file-lists` seeds do the same.
+ * merge matter there. `--batches`, `--file-lists` and `--rows` seeds do the same.
  */
 const PARTING_SUBMIT_EVERY_MS = [2000, 5000, 5000];
 /** Mean number of modules in a pipeline. */
@@ -164,11 +166,13 @@ function drawCommon(args: SimArguments): SimOptions {
   const checkpoints = random.fork('checkpoints');
   const checkpointRate = checkpoints.chance(0.3) ? checkpoints.pick([0.1, 0.4]) : 0;
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
-  const drawn = parting ? withoutPartingConflicts(all, parting) : all;
+  const compatible = parting ? withoutPartingConflicts(all, parting) : all;
+  // Older levels refuse independent rows.
+  const drawn = args.rows === true ? { ...compatible, upgradeEveryMs: 0 } : compatible;
   const isBasic = args.basic === true;
   const oldLevel = isBasic ? 0 : random.fork('old-level').pick(OLD_LEVELS);
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
-  const hasLongLists = args.batches === true || args.fileLists === true;
+  const hasLongLists = args.batches === true || args.fileLists === true || args.rows === true;
   const submitEveryMs = Math.max(
     random.pick(parting || hasLongLists ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
     (MODULES_MEAN * moduleMs) / slots,
@@ -213,6 +217,7 @@ function drawCommon(args: SimArguments): SimOptions {
       }),
       ...(args.everyNode === true && { everyNode: true }),
       ...(args.fileLists === true && { fileLists: true }),
+      ...(args.rows === true && { rows: true }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -293,6 +298,7 @@ export function describeOptions(options: SimOptions): string {
     parts.push(`httpWorkers=${shortJson(workload.httpWorkers)}`);
   if (workload.batches !== undefined) parts.push(`batches=${shortJson(workload.batches)}`);
   if (workload.everyNode === true) parts.push('everyNode=true');
+  if (workload.rows === true) parts.push('rows=true');
   if (workload.fileLists === true) parts.push('fileLists=true');
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);

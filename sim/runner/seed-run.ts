@@ -11,7 +11,7 @@ export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
   const { nodes, minutes, faults, parting, mutants } = args;
-  const { httpWorkers, batches, everyNode, fileLists, triggers, basic } = args;
+  const { httpWorkers, batches, everyNode, fileLists, rows, triggers, basic } = args;
   return {
     seed,
     nodes,
@@ -22,6 +22,7 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
     batches,
     everyNode,
     fileLists,
+    rows,
     triggers,
     basic,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
@@ -30,7 +31,7 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
 
 export function replayCommand(args: MainArguments, seed: string): string {
   const { nodes, minutes, faults, parting, mutants } = args;
-  const { httpWorkers, batches, everyNode, fileLists, triggers, basic } = args;
+  const { httpWorkers, batches, everyNode, fileLists, rows, triggers, basic } = args;
   const rest = [
     ...(faults ? [] : ['--no-faults']),
     ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
@@ -38,6 +39,7 @@ export function replayCommand(args: MainArguments, seed: string): string {
     ...(batches ? ['--batches'] : []),
     ...(everyNode ? ['--every-node'] : []),
     ...(fileLists ? ['--file-lists'] : []),
+    ...(rows ? ['--rows'] : []),
     ...(triggers ? ['--triggers'] : []),
     ...(basic ? ['--basic'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),

@@ -57,9 +57,9 @@ import { joinAsWorker } from './membership/join-as-worker.ts';
 import { joinBrokenOff } from './membership/join-broken-off.ts';
 import { joinWithEmptyLog } from './membership/join-with-empty-log.ts';
 import { publishApart } from './merged-runs/shares/publish-apart.ts';
-import { groupsApart } from './merged-runs/foreach/groups-apart.ts';
+import { groupsApart, independentGroupsApart } from './merged-runs/foreach/groups-apart.ts';
+import { rowsApart, independentRowsApart } from './merged-runs/foreach/rows-apart.ts';
 import { failedFilesApart } from './merged-runs/failed-files-apart.ts';
-import { rowsApart } from './merged-runs/foreach/rows-apart.ts';
 import { missingProgram } from './scheduling/missing-program.ts';
 import { editOnShare } from './merged-runs/shares/edit-on-share.ts';
 import { sharesApart } from './merged-runs/shares/shares-apart.ts';
@@ -219,6 +219,11 @@ import { minorityPolls } from './stalls/minority-polls.ts';
 import { slowElections } from './stalls/slow-elections.ts';
 import { stallAfterGrowth } from './stalls/stall-after-growth.ts';
 import { crashingModule } from './scheduling/crashing-module.ts';
+import {
+  rowLostBesideFailure,
+  rowsAheadApart,
+  rowUsedApart,
+} from './merged-runs/foreach/independent-rows.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -301,6 +306,11 @@ export const scenarios: readonly Scenario[] = [
   rowsApart,
   failedFilesApart,
   groupsApart,
+  independentRowsApart,
+  independentGroupsApart,
+  rowLostBesideFailure,
+  rowsAheadApart,
+  rowUsedApart,
   publishApart,
   rowsWithoutRuns,
   triggerInLastLog,

@@ -155,6 +155,15 @@ export const SERVICE_VARIABLE = 'SERVICE';
 /** A module with this variable leaves its value as a summary, if its log has a blob. */
 export const SUMMARY_VARIABLE = 'SUMMARY';
 
+/** The column in which a row of a table maps module names to its own behaviour in them. */
+export const BEHAVIOURS_COLUMN = 'behaviours';
+
+/** Returns the behaviour string of an execution, which a row of a table may set for itself. */
+export function behaviourTextOf({ spec, item }: Execution): string {
+  const row = spec.rows && (item?.value as Record<string, Record<string, string>> | undefined);
+  return row?.[BEHAVIOURS_COLUMN]?.[ownName(spec.name)] ?? behaviourText(spec);
+}
+
 /** Returns a simulated module's behaviour string, for any kind of action. */
 export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;

@@ -37,6 +37,7 @@ import { withEveryNode } from './every-node.ts';
 import { withFailedValues } from './failed-values.ts';
 import { reuploadLostFiles, uploadFileList, withFileList } from './file-lists.ts';
 import { withBatch, type BatchMix } from './batches.ts';
+import { withRows } from './rows.ts';
 
 export interface WorkloadMix {
   /** Mean interval in ms between two new runs, across all clients. */
@@ -76,6 +77,8 @@ export interface WorkloadMix {
   readonly batches?: BatchMix;
   /** Modules with `foreach: nodes`, and deadlines. @default false */
   readonly everyNode?: boolean;
+  /** Stages over a table, with independent rows. @default false */
+  readonly rows?: boolean;
   /** Long lists of submitted files. @default false */
   readonly fileLists?: boolean;
   /** Probability that a run has awkward data. @default 0 */
@@ -165,6 +168,7 @@ export class Workload {
   readonly #batches: Prng;
   readonly #everyNode: Prng;
   readonly #fileLists: Prng;
+  readonly #rows: Prng;
   readonly #affinities: Prng;
   readonly #failedValues: Prng;
   readonly #awkward: Prng;
@@ -211,6 +215,7 @@ export class Workload {
     this.#batches = random.fork('batches');
     this.#everyNode = random.fork('every-node');
     this.#fileLists = random.fork('file-lists');
+    this.#rows = random.fork('rows');
     this.#steps = random.fork('steps');
     this.#affinities = random.fork('affinities');
     this.#failedValues = random.fork('failed-values');
@@ -377,12 +382,13 @@ export class Workload {
     const whole = this.#repeating?.instead(filled) ?? filled;
     const shared = (isUpgraded ? this.#fleet?.assign(whole) : undefined) ?? whole;
     const gated = isUpgraded ? this.#answering.withWaits(shared) : whole;
+    const staged = isUpgraded && this.#mix.rows === true ? withRows(this.#rows, gated) : gated;
     const hasLists = isUpgraded && this.#mix.everyNode === true;
     const key = this.#newKey();
     const request: Request = {
       client: this.#curious.pick(this.#clients),
       key,
-      spec: hasLists ? withEveryNode(this.#everyNode, gated) : gated,
+      spec: hasLists ? withEveryNode(this.#everyNode, staged) : staged,
       attempt: 0,
       asked: new Set(),
       answered: false,

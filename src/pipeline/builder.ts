@@ -815,6 +815,12 @@ export interface PipelineDefinition<
    */
   readonly barrier?: 'none' | 'wave';
   /**
+   * Lets each row of a table parameter start its next module without waiting for the other rows. A
+   * failed row skips only its own later items, and still fails the run.
+   * @default false
+   */
+  readonly 'independent-rows'?: boolean;
+  /**
    * Allows one run at a time in the named group, across the cluster. The name may contain
    * `${{ params.NAME }}`.
    * @default runs do not wait for each other

@@ -604,6 +604,18 @@ export const moduleTemplate = struct({
   fixedPath: added(10, flag, refuse('`fixed-path`')),
   /** Set if the module's inputs also have the artifacts that failed modules have kept. */
   failedFiles: added(10, choice('include'), refuse('`failed-files`')),
+  /**
+   * Set for a module over a table parameter whose rows succeed or fail one by one
+   * (`core/cell/spec/lists/independent-rows.ts`).
+   */
+  independentRows: added(
+    10,
+    struct({
+      /** False if the module's condition reads its dependencies, so that all their rows must end. */
+      startsEarly: flag,
+    }),
+    refuse('`independent-rows`'),
+  ),
 });
 
 export type ModuleAction = Infer<typeof action>;
@@ -648,6 +660,7 @@ export type ModuleSummary = PassthroughFields &
     | 'wait'
     | 'legacyName'
     | 'legacyItemNames'
+    | 'independentRows'
     | 'groups'
   > & { readonly wasEffectful?: boolean };
 

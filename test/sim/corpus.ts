@@ -12,6 +12,7 @@ interface CorpusSeed {
   readonly httpWorkers?: boolean;
   readonly everyNode?: boolean;
   readonly fileLists?: boolean;
+  readonly rows?: boolean;
   readonly basic?: boolean;
   readonly found: string;
 }

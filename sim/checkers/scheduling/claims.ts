@@ -48,6 +48,7 @@ import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import type { Conditions } from '../clocks.ts';
 import { Overlaps } from './overlaps.ts';
 import { plainValues } from '../../../src/core/lib/values/output-values.ts';
+import { isSameTable } from './rows.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
@@ -91,8 +92,9 @@ function generationsOf({ expansions, modules }: RunRecord, index: number): numbe
 /** Whether a run has a key that lets modules continue after one that did not succeed. */
 function usesConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
-    ({ condition, continueOnError, excusedItems, after, together }) =>
-      continueOnError === true || (condition ?? excusedItems ?? after ?? together) !== undefined,
+    ({ condition, continueOnError, excusedItems, after, together, independentRows }) =>
+      continueOnError === true ||
+      (condition ?? excusedItems ?? after ?? together ?? independentRows) !== undefined,
   );
 }
 
@@ -342,7 +344,8 @@ export class ClaimChecker implements Checker {
 
   /**
    * S18: a final phase never changes within a generation. Only a committed Invalidate of a
-   * succeeded module starts a new generation, or a round that finds its published files missing.
+   * succeeded module starts a new generation, or a round that finds its published files missing. A
+   * failed stage with independent rows reopens with a row that had succeeded, and keeps its failed items.
    */
   #reopened(
     { command, node }: Applied,
@@ -350,10 +353,16 @@ export class ClaimChecker implements Checker {
     followed: Followed,
     name: string,
   ): void {
-    const generation = node.replica?.state.runs.get(event.run)?.modules[event.module]?.generation;
+    const record = node.replica?.state.runs.get(event.run)?.modules[event.module];
+    const generation = record?.generation;
+    const isFailedStage =
+      followed.phase === 'failed' &&
+      event.phase === 'expanded' &&
+      record !== undefined &&
+      specOf(record).independentRows !== undefined;
     if (
       (command?.type !== 'invalidate' && !reportsMissingFiles(command)) ||
-      followed.phase !== 'succeeded' ||
+      (followed.phase !== 'succeeded' && !isFailedStage) ||
       isFinal(event.phase) ||
       generation === undefined ||
       generation <= followed.generation
@@ -410,15 +419,22 @@ export class ClaimChecker implements Checker {
     // dependencies may have started rebuilding since.
     if (again) return;
     // S22: no item is claimed after another item of its fail-fast list has finally failed.
-    if (module.item !== -1 && this.#failedLists.has(`${cell} ${event.run}/${module.template}`))
+    // An independent row that had succeeded is still rebuilt for its later stages.
+    const isRebuiltRow = spec.independentRows !== undefined && module.generation > 1;
+    if (
+      module.item !== -1 &&
+      !isRebuiltRow &&
+      this.#failedLists.has(`${cell} ${event.run}/${module.template}`)
+    )
       this.#report(
         'S22',
         `${name} was claimed after another item of its fail-fast list had failed`,
       );
     // S19: a module can be claimed only when all its dependencies are done. In a run that uses `if`
     // conditions, a dependency that ended in any way counts as done. S39 checks the conditions
-    // themselves.
+    // themselves, and S245 the rows of a stage that starts early.
     const open = spec.needs.filter((need) => {
+      if (spec.independentRows?.startsEarly && isSameTable(run.spec, spec, need)) return false;
       const { phase } = run.modules[need]!;
       return phase !== 'succeeded' && !(isFinal(phase) && usesConditions(run.spec.modules));
     });
@@ -634,7 +650,11 @@ export class ClaimChecker implements Checker {
       const members = [...new Set(ownRows.map((at) => first + (needed?.ofRows[at] ?? at)))];
       if (groups === undefined || needed?.by.every((column) => groups.by.includes(column)) === true)
         return this.#values(cell, run, members[0]!);
-      return { sum: members.map((item) => this.#values(cell, run, item)['sum'] ?? null) };
+      const givers = this.#givers(cell, run, need, this.#getsFailed(cell, run, need, reader));
+      const sums = members
+        .filter((item) => givers.includes(item))
+        .map((item) => this.#values(cell, run, item)['sum'] ?? null);
+      return sums.length === 0 ? {} : { sum: sums };
     }
     const withFailed = this.#getsFailed(cell, run, need, reader);
     const givers = this.#givers(cell, run, need, withFailed);

@@ -19,6 +19,7 @@ import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { continues } from '../observed.ts';
 import { firstThatApplies } from '../exemptions.ts';
+import { isSameTable } from './rows.ts';
 
 interface FollowedRun {
   readonly spec: RunSpec;
@@ -182,8 +183,12 @@ export class ConditionChecker implements Checker {
     run.hasBegun = true;
     const exemption = run.isDisturbed ? 'disturbed-run' : undefined;
     this.executed += 1;
-    const { name, needs } = run.spec.modules[position]!;
-    const open = needs.filter((need) => !isOver(run.phases.get(need)));
+    const spec = run.spec.modules[position]!;
+    const { name, needs } = spec;
+    // S245 checks the rows that an item waits for.
+    const isEarly = (need: number): boolean =>
+      spec.independentRows?.startsEarly === true && isSameTable(run.spec, spec, need);
+    const open = needs.filter((need) => !isOver(run.phases.get(need)) && !isEarly(need));
     if (open.length > 0)
       return this.#report(
         'S39',
@@ -246,10 +251,21 @@ export class ConditionChecker implements Checker {
     };
     const before = new Set(counting(position));
     for (const each of before) for (const need of counting(each)) before.add(need);
-    const all = [...before].map((each) => ({
-      phase: phases.get(each),
-      isExcused: mayHaveFailed(run, each),
-    }));
+    // For an independent row, the failed items of an earlier stage count one by one (S245).
+    const stages = new Set([position]);
+    for (const at of stages)
+      for (const need of counting(at))
+        if (isSameTable(spec, spec.modules[at]!, need)) stages.add(need);
+    const hasFailedRow = (at: number): boolean =>
+      stages.has(at) &&
+      phases.get(at) === 'failed' &&
+      [...run.templates].some(([item, of]) => of === at && phases.get(item) === 'failed');
+    const all = [...before]
+      .filter((each) => !hasFailedRow(each))
+      .map((each) => ({
+        phase: phases.get(each),
+        isExcused: mayHaveFailed(run, each),
+      }));
     if (all.some(({ phase, isExcused }) => phase === 'failed' && !isExcused)) return FAILURE;
     return all.some(({ phase }) => phase === 'skipped' || phase === 'cancelled')
       ? SKIPPED

@@ -10,6 +10,7 @@ import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
 import { afterLastReturn, oneLine, titleOf } from './format.ts';
 import { groupNames, type Paint } from './render.ts';
+import { failedRowLines } from './row-lines.ts';
 
 /** The maximum number of different failures that are shown. */
 const FAILURES_SHOWN_MAX = 10;
@@ -37,7 +38,8 @@ export function failureBlocks(run: RunJson, paint: Paint, options: FailureOption
   const more = failures.slice(FAILURES_SHOWN_MAX).flat().length;
   const view = options.isLocal === true ? '' : `: skein runs view ${run.shortId}`;
   if (more > 0) blocks.push(`… and ${more} more failed${view}`);
-  return blocks;
+  const rows = failedRowLines(run);
+  return rows.length === 0 ? blocks : [...blocks, rows.join('\n')];
 }
 
 /** Whether `failureBlocks` shows every failure, so that other output need not repeat them. */

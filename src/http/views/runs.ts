@@ -279,6 +279,9 @@ const moduleView = z.strictObject({
   indexUnread: z.literal(true).exactOptional().meta({
     description: "Set if a function made this item's result without reading its index",
   }),
+  independentRows: z.literal(true).exactOptional().meta({
+    description: 'Set for a `foreach` module over a table whose rows succeed or fail one by one',
+  }),
   generation: count,
   note: z.string(),
   priority: count,

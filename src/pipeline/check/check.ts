@@ -92,6 +92,7 @@ export function checkPipeline(
     home: draft.home,
     fixedPath: draft.fixedPath,
     packages: draft.packages,
+    independentParams: draft.pipeline.independentRows === true ? params : undefined,
     parts: reusable,
   };
   const entries = source.generate === undefined ? moduleEntries(fields, root, problems) : [];
@@ -150,6 +151,13 @@ export function checkPipeline(
       problems.add(span, `module ${quote(name)}: ${quote(file)} needs the base branch`, {
         hint: 'set `base: true` in the `source` of this pipeline; all modules of a run share the same source files',
       });
+  for (const [name, { pipeline: part, file, span }] of parts)
+    if (part.independentRows === true && pipeline.independentRows !== true)
+      problems.add(
+        span,
+        `module ${quote(name)}: ${quote(file)} sets \`independent-rows\`, which applies only to whole runs`,
+        { hint: 'set `independent-rows: true` in this pipeline too' },
+      );
   for (const [name, { pipeline: part, file, span }] of parts)
     if (part.notify !== undefined && pipeline.notify === undefined)
       problems.warn(

@@ -72,6 +72,7 @@ import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
 import { withListColumns } from '../tables/groups/list-columns.ts';
 import { stageWarnings } from '../check/stage-warnings.ts';
 import { npmPackageWarnings, sentFileWarnings, withNpmPackages } from './npm-packages.ts';
+import { withIndependentRows } from './independent-rows.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -394,7 +395,8 @@ async function compileWith(
   refuseCachedNodeName(spec);
   for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);
   if (beside === undefined) for (const warning of npmPackageWarnings(spec)) warn?.(warning);
-  const complete = withPublishers(spec, expanded.modules, context);
+  const staged = expanded.independentRows === true ? withIndependentRows(spec) : spec;
+  const complete = withPublishers(staged, expanded.modules, context);
   // A triggered run or a rerun can do its work while a share is unavailable.
   if (beside === undefined) await checkDestinations(complete, files.place?.shares);
   return withNumberTypes(complete, typedParams(pipeline.params, texts));

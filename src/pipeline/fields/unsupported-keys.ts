@@ -45,6 +45,7 @@ export const foreignModuleKeys: Readonly<Record<string, string>> = {
   concurrency:
     'set it on the pipeline to limit whole runs, or use `mutex: NAME` to run one module at a time across all runs',
   barrier: 'set it on the pipeline',
+  'independent-rows': 'set it on the pipeline',
   defaults: 'set `shell` and `working-directory` directly on the module',
   env_file: 'use `env-file`',
   dotenv: 'use `env-file`',

@@ -253,6 +253,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly requiresAdvice?: readonly string[];
   /** Set if a function made this item's result without reading its index from the context. */
   readonly indexUnread?: true;
+  /** Set for a `foreach` module over a table whose rows succeed or fail one by one. */
+  readonly independentRows?: true;
   /** Output values by name. */
   readonly values: Readonly<Record<string, Json>>;
   /** A Python function's `values` as JSON text, if they have lost number types or key order. */

@@ -228,7 +228,8 @@ function* contextOf(module: ModuleRecord, slice: Slice): Generator<undefined, Co
     ]);
     if (slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0))) yield undefined;
   }
-  const ofRows = rowNeeds(run.spec, index);
+  // The condition of a stage that starts early reads no dependency, whose rows may be unfinished.
+  const ofRows = specOf(module).independentRows?.startsEarly ? [] : rowNeeds(run.spec, index);
   const needsOfRow = (item: number): ConditionContext['needs'] => {
     const row = { run, template: index, item };
     const all = Object.fromEntries(needs);

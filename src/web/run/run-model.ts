@@ -272,6 +272,10 @@ export class RunModel {
       const known = this.nodes.indexOf(event.node);
       this.#nodeOf[position] = known === -1 ? this.nodes.push(event.node) - 1 : known;
     }
+    // A stage with independent rows waits until its first item can start, which has no event of its own.
+    const stage = this.itemOf[position]!;
+    if (this.phases[stage] === 'waiting' && phase !== 'waiting' && phase !== 'skipped')
+      this.phases[stage] = 'running';
     if (phase === 'ready') this.readyAt[position] = at;
     if (phase === 'running' || phase === 'claimed') {
       this.startedAt[position] = at;

@@ -16,7 +16,7 @@ type Topics = Readonly<Record<string, readonly [title: string, keys: string]>>;
 const pipelineTopics: Topics = {
   'top-level': [
     'Top-level keys',
-    'name modules jobs params env env-file defaults source outputs priority max-parallel barrier concurrency deadline retention todo $schema',
+    'name modules jobs params env env-file defaults source outputs priority max-parallel barrier independent-rows concurrency deadline retention todo $schema',
   ],
   triggers: ['Top-level keys: triggers and notifications', 'on notify'],
 };

@@ -57,7 +57,7 @@ modules:
 
 test('a module field that older cells refuse requires a tool, unless only the leader acts on it', () => {
   // A worker may be older than its cell, and is sent modules without the fields that it lacks.
-  const ofLeader = `after condition continueOnError excusedItems failedFiles failedValues fixedPath together wait wait.approvers
+  const ofLeader = `after condition continueOnError excusedItems failedFiles failedValues fixedPath independentRows together wait wait.approvers
     foreach.source.list.requires foreach.source.value.matrix retry.memoryFactor retry.never retry.only`;
   // These get their tools in `publishers.ts`.
   const ofPublishers = ['publishes', 'publishes.leftovers'];

@@ -6,7 +6,7 @@ import { cidsOf } from '../../../workload/files.ts';
 import { chain, merge, pairOf, partition, TWO_NODES } from '../../apart.ts';
 import type { Scenario } from '../../scenario.ts';
 import type { Scene } from '../../scene.ts';
-import { watchItems } from './started-items.ts';
+import { watchItems, withEffectfulRows } from './started-items.ts';
 
 const OUTPUT = 'aligned';
 
@@ -22,7 +22,12 @@ function over(values: readonly Json[]): Partial<ModuleSpec> {
 }
 
 /** Submits the run twice. `m2` waits for `m0` and `m1`. */
-function submit(scene: Scene, ids: readonly string[], pauseMs: number): string {
+function submit(
+  scene: Scene,
+  ids: readonly string[],
+  pauseMs: number,
+  isIndependent: boolean,
+): string {
   const samples = Array.from(Map.groupBy(ids, sampleOf), ([sample, id]) => ({ id, sample }));
   const ofRows = ids.map((id) => samples.findIndex(({ sample }) => sample === sampleOf(id)));
   const [align, pause, join] = chain(5000, pauseMs, 1000);
@@ -40,8 +45,40 @@ function submit(scene: Scene, ids: readonly string[], pauseMs: number): string {
       files: { inputs, outputs: [] },
     },
   ];
-  const spec = { name: 'drill', params: {}, env: {}, bundles: {}, modules };
+  const spec = {
+    name: 'drill',
+    params: {},
+    env: {},
+    bundles: {},
+    modules: isIndependent ? withEffectfulRows(modules) : modules,
+  };
   return scene.submitRun(spec, { key: scene.submitRun(spec) });
+}
+
+function play(scene: Scene, isIndependent: boolean): void {
+  const [, second] = pairOf(scene);
+  const { demandStarted } = watchItems(scene, (value, { needs }) => {
+    const { id, sample } = value as { id: string[]; sample: string };
+    return needs.length === 0 ? undefined : { label: sample, files: id.flatMap(artifactOf) };
+  });
+
+  // Both sides run the rows, and the groups start after the merge.
+  const split = submit(scene, ['a1', 'b1', 'a2'], 120_000, isIndependent);
+  partition(scene, second);
+  scene.run(40_000);
+  merge(scene);
+  demandStarted(split, 'a b');
+
+  // A sample is inserted, and the artifact of its second lane is lost before it is used.
+  const longer = submit(scene, ['c1', 'a1', 'b1', 'c2', 'a2'], 10_000, isIndependent);
+  scene.until(
+    'the artifacts',
+    () => scene.runOf(longer)?.modules[0]!.phase === 'succeeded',
+    60_000,
+  );
+  for (const { blobs } of scene.cluster.nodes) for (const cid of artifactOf('c2')) blobs.lose(cid);
+  // An effectful stage is not cached.
+  demandStarted(longer, isIndependent ? 'a b c' : 'c');
 }
 
 export const groupsApart: Scenario = {
@@ -49,29 +86,12 @@ export const groupsApart: Scenario = {
   description: 'each group gets the artifacts of its own rows, also after a merge and a rebuild',
   proof: { argument: 'Without `groups`, each group gets the artifact of the row at its position.' },
   scenery: TWO_NODES,
-  play(scene) {
-    const [, second] = pairOf(scene);
-    const { demandStarted } = watchItems(scene, (value, { needs }) => {
-      const { id, sample } = value as { id: string[]; sample: string };
-      return needs.length === 0 ? undefined : { label: sample, files: id.flatMap(artifactOf) };
-    });
+  play: (scene) => play(scene, false),
+};
 
-    // Both sides run the rows, and the groups start after the merge.
-    const split = submit(scene, ['a1', 'b1', 'a2'], 120_000);
-    partition(scene, second);
-    scene.run(40_000);
-    merge(scene);
-    demandStarted(split, 'a b');
-
-    // A sample is inserted, and the artifact of its second lane is lost before it is used.
-    const longer = submit(scene, ['c1', 'a1', 'b1', 'c2', 'a2'], 10_000);
-    scene.until(
-      'the artifacts',
-      () => scene.runOf(longer)?.modules[0]!.phase === 'succeeded',
-      60_000,
-    );
-    for (const { blobs } of scene.cluster.nodes)
-      for (const cid of artifactOf('c2')) blobs.lose(cid);
-    demandStarted(longer, 'c');
-  },
+export const independentGroupsApart: Scenario = {
+  ...groupsApart,
+  name: 'independent-groups-apart',
+  description: 'the same as `groups-apart`, with independent rows and an effectful last stage',
+  play: (scene) => play(scene, true),
 };

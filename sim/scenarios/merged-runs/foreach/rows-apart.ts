@@ -8,7 +8,7 @@ import { cidsOf, listOf, simBlobOf, type SimBlob } from '../../../workload/files
 import { chain, merge, pairOf, partition, TWO_NODES } from '../../apart.ts';
 import type { Scenario } from '../../scenario.ts';
 import type { Scene } from '../../scene.ts';
-import { watchItems } from './started-items.ts';
+import { watchItems, withEffectfulRows } from './started-items.ts';
 
 const OUTPUT = 'trimmed';
 
@@ -16,7 +16,12 @@ const readsOf = (id: number): SimBlob => simBlobOf(Uint8Array.of(id));
 const artifactOf = (id: number) => cidsOf('m0', OUTPUT, outputOf('m0', {}, { id }));
 
 /** Uploads the rows' files to all nodes, and submits the run twice. `m2` waits for `m0` and `m1`. */
-function submit(scene: Scene, ids: readonly number[], pauseMs: number): string {
+function submit(
+  scene: Scene,
+  ids: readonly number[],
+  pauseMs: number,
+  isIndependent: boolean,
+): string {
   const list = listOf(ids.map(readsOf));
   for (const { incarnation, blobs } of scene.cluster.nodes)
     for (const { cid, bytes } of [list, ...ids.map(readsOf)]) {
@@ -42,8 +47,44 @@ function submit(scene: Scene, ids: readonly number[], pauseMs: number): string {
   ];
   const uploaded = { kind: 'tree', cid: list.cid, name: '', size: ids.length, count: ids.length };
   const params = { [sourceParam('/table')]: uploaded };
-  const spec = { name: 'drill', params, env: {}, bundles: {}, modules };
+  const spec = {
+    name: 'drill',
+    params,
+    env: {},
+    bundles: {},
+    modules: isIndependent ? withEffectfulRows(modules) : modules,
+  };
   return scene.submitRun(spec, { key: scene.submitRun(spec) });
+}
+
+function play(scene: Scene, isIndependent: boolean): void {
+  const [, second] = pairOf(scene);
+  const { started, demandStarted } = watchItems(scene, (value, { name, needs }) => {
+    const { id } = value as { id: number };
+    const artifacts = needs.length > 0 ? artifactOf(id) : [];
+    return { label: name, files: [...artifacts, readsOf(id).cid] };
+  });
+
+  // Both sides run the first module, and the last one starts after the merge.
+  const split = submit(scene, [1, 2], 120_000, isIndependent);
+  partition(scene, second);
+  scene.run(40_000);
+  merge(scene);
+  scene.demand('S18', started.length > 2, 'no row ran on both sides');
+  demandStarted(split, 'm0[0] m0[1] m2[0] m2[1]');
+
+  // The rows are reordered, and the artifact of a new one is lost before it is used.
+  const longer = submit(scene, [2, 3, 1], 10_000, isIndependent);
+  scene.until(
+    'the artifacts',
+    () => scene.runOf(longer)?.modules[0]!.phase === 'succeeded',
+    60_000,
+  );
+  for (const { blobs } of scene.cluster.nodes) for (const cid of artifactOf(3)) blobs.lose(cid);
+  // An effectful stage is not cached.
+  demandStarted(longer, isIndependent ? 'm0[1] m2[0] m2[1] m2[2]' : 'm0[1] m2[1]');
+  const { generation } = producersOf(scene.runOf(longer)!, 0)[1]!;
+  scene.demand('S18', generation === 2, 'the lost artifact was not rebuilt');
 }
 
 export const rowsApart: Scenario = {
@@ -51,32 +92,12 @@ export const rowsApart: Scenario = {
   description: 'each row gets its own file and artifact, also after a merge and a rebuild',
   proof: { argument: 'Without `rowNeeds`, each row gets the artifacts of all rows.' },
   scenery: TWO_NODES,
-  play(scene) {
-    const [, second] = pairOf(scene);
-    const { started, demandStarted } = watchItems(scene, (value, { name, needs }) => {
-      const { id } = value as { id: number };
-      const artifacts = needs.length > 0 ? artifactOf(id) : [];
-      return { label: name, files: [...artifacts, readsOf(id).cid] };
-    });
+  play: (scene) => play(scene, false),
+};
 
-    // Both sides run the first module, and the last one starts after the merge.
-    const split = submit(scene, [1, 2], 120_000);
-    partition(scene, second);
-    scene.run(40_000);
-    merge(scene);
-    scene.demand('S18', started.length > 2, 'no row ran on both sides');
-    demandStarted(split, 'm0[0] m0[1] m2[0] m2[1]');
-
-    // The rows are reordered, and the artifact of a new one is lost before it is used.
-    const longer = submit(scene, [2, 3, 1], 10_000);
-    scene.until(
-      'the artifacts',
-      () => scene.runOf(longer)?.modules[0]!.phase === 'succeeded',
-      60_000,
-    );
-    for (const { blobs } of scene.cluster.nodes) for (const cid of artifactOf(3)) blobs.lose(cid);
-    demandStarted(longer, 'm0[1] m2[1]');
-    const { generation } = producersOf(scene.runOf(longer)!, 0)[1]!;
-    scene.demand('S18', generation === 2, 'the lost artifact was not rebuilt');
-  },
+export const independentRowsApart: Scenario = {
+  ...rowsApart,
+  name: 'independent-rows-apart',
+  description: 'the same as `rows-apart`, with independent rows and an effectful last stage',
+  play: (scene) => play(scene, true),
 };

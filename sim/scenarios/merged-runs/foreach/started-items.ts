@@ -3,6 +3,15 @@ import type { Cid } from '../../../../src/core/lib/ids.ts';
 import type { Json, ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { Scene } from '../../scene.ts';
 
+/** Gives both stages of a scenario independent rows, and makes the last one effectful. */
+export function withEffectfulRows(modules: readonly ModuleSpec[]): ModuleSpec[] {
+  return modules.map(({ cache, ...module }, at) => ({
+    ...module,
+    ...(module.rows && { independentRows: { startsEarly: true } }),
+    ...(at === modules.length - 1 ? { effectful: true } : cache && { cache }),
+  }));
+}
+
 interface ExpectedItem {
   readonly label: string;
   readonly files: readonly Cid[];

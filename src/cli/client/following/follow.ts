@@ -26,6 +26,7 @@ import { logsOption, outputOption, timeoutOptions } from '../../options.ts';
 import { writer } from '../writes/write.ts';
 import { failureAdvice } from '../../hints/failure-advice.ts';
 import { isFailedJob } from '../is-job.ts';
+import { independentRowsHint } from '../../output/row-lines.ts';
 
 export interface FollowOptions {
   readonly format: Format;
@@ -399,6 +400,8 @@ class Follower {
       isLocal,
     }))
       line(io.stdout, block);
+    const hint = spec && independentRowsHint(spec, final);
+    if (hint !== undefined) line(io.stdout, hint);
     const isJob = file === undefined && (await isFailedJob(this.#client, final));
     const summary = summaryBlock(final, io.now(), paint, { file, triggerUpdate, isLocal, isJob });
     line(io.stdout, `\n${summary}`);

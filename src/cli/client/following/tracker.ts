@@ -100,7 +100,8 @@ export class RunTracker {
    * Adds the items of a `foreach` module, which are then counted instead of the module. A merge can
    * replace them with those of another list.
    */
-  #expand(known: TrackedModule, items: number): void {
+  /** @param phase The first phase of the items. Independent rows wait for their earlier stages. */
+  #expand(known: TrackedModule, items: number, phase: 'ready' | 'waiting' = 'ready'): void {
     const before = this.#expanded.get(known.name);
     if (before === items) return;
     for (let item = 0; item < (before ?? 0); item++) {
@@ -114,7 +115,7 @@ export class RunTracker {
     if (isCounted({ items })) return;
     this.#count(known.phase, -1);
     this.#hidden.add(known.name);
-    for (let item = 0; item < items; item++) this.#add(`${known.name}[${item}]`, 'ready');
+    for (let item = 0; item < items; item++) this.#add(`${known.name}[${item}]`, phase);
   }
 
   titleOf(module: string): string {
@@ -178,7 +179,8 @@ export class RunTracker {
     if (event.type !== 'module') return undefined;
     const known = this.#modules.get(event.module);
     if (known === undefined || event.sequence < known.sequence) return undefined;
-    if (event.items !== null) this.#expand(known, event.items);
+    if (event.items !== null)
+      this.#expand(known, event.items, event.phase === 'waiting' ? 'waiting' : 'ready');
     const { fence, attempt, node, durationMs, note, sequence } = event;
     const at = timeOf(event.at);
     const phase = event.phase as Phase;

@@ -10,7 +10,7 @@ import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { producingItem } from '../state/foreach.ts';
 import type { ModuleRecord } from '../state/state.ts';
-import { sameRows } from '../state/lists/same-row.ts';
+import { sameRows } from '../state/lists/matching-items.ts';
 
 const listTexts = new WeakMap<ModuleSpec, string>();
 

@@ -33,14 +33,8 @@ import { cacheScope, visibleTrigger } from './scope.ts';
 import { imagesUsedBy } from '../images/pins.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
 import { typedNumbersText, typedJson } from '../../lib/value-types.ts';
-import {
-  gathersNeed,
-  isRowNeed,
-  rowEnd,
-  rowValues,
-  sameRow,
-  sameRows,
-} from '../state/lists/same-row.ts';
+import { sameRows } from '../state/lists/matching-items.ts';
+import { gathersNeed, isRowNeed, rowEnd, rowValues, sameRow } from '../state/lists/same-row.ts';
 import { rowNeeds } from '../spec/lists/rows.ts';
 import { own } from '../../lib/own.ts';
 import { appliedConversions } from '../spec/lists/cell-conversions.ts';

@@ -51,6 +51,7 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   'affinity',
   'after',
   'together',
+  'independentRows',
   'wait',
   // These apply only to failures.
   'outputsOnFailure',

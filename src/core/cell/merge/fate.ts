@@ -25,6 +25,12 @@ import { counterpart, hasBegun, isInProgress, lastFence, sameResults } from './p
 import { hasUsedOwnResult } from './used-results.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
 import { hasNoteCode } from '../state/notes/note-codes.ts';
+import {
+  dependenciesOfAll,
+  dependsOnAny,
+  hasSeparateRows,
+  unitOf,
+} from '../state/lists/dependencies.ts';
 
 export interface Fate {
   /** The record that is kept. */
@@ -121,27 +127,31 @@ function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: Run
     (one) => spec.modules[one.template]!.effectful && lastFence(one) !== 0,
   );
   const cleanUps = effects.filter(({ template }) => followsFailure(spec.modules[template]!));
-  const [actedOn, cleanedUp] = [ancestorsOfAll(effects), ancestorsOfAll(cleanUps)];
+  const started = new Set(effects);
+  const actedOn = dependenciesOfAll(run, spec, (module) => started.has(module));
+  const cleanedUp = ancestorsOfAll(cleanUps);
   const spared = new Set(sparedBy(other, run, spec));
   // A module that fails although its record has spared it has had its second chance.
   for (const at of run.spared) spared.delete(at);
   const [overruled, behind] = [new Set<number>(), new Set<number>()];
   const standing: ModuleRecord[] = [];
   for (const position of topologicalOrder(spec.modules)) {
-    const { needs, effectful, foreach } = spec.modules[position]!;
+    const { effectful, foreach } = spec.modules[position]!;
     const template = run.modules[position]!;
-    const isBehind = needs.some((need) => behind.has(need) || overruled.has(need));
-    if (isBehind) behind.add(position);
+    const isBehind = dependsOnAny(run, spec, position, (at) => behind.has(at) || overruled.has(at));
+    const rows = hasSeparateRows(run, spec, position) ? producersOf(run, position) : [];
+    for (const { index } of [template, ...rows].filter(isBehind)) behind.add(index);
     const failed = producersOf(run, position).filter(({ phase }) => phase === 'failed');
     for (const module of failed.length === 0 && template.phase === 'failed' ? [template] : failed) {
       const theirs = counterpart(module, other);
       const isActedOn =
-        (isExcused(module) ? actedOn : cleanedUp).has(position) &&
+        (isExcused(module) ? actedOn.has(unitOf(module, spec)) : cleanedUp.has(position)) &&
         !mutant(hooks, 'cleaned-up-failure-overruled');
       const isSealed = isRejected(module) || isActedOn || mutant(hooks, 'one-failure-ends-run');
       const isRepeatable = !effectful || (foreach !== undefined && !run.expansions.has(position));
       const isMoot =
-        (isRepeatable && (isBehind || spared.has(position) || theirs?.phase === 'expanded')) ||
+        (isRepeatable &&
+          (isBehind(module) || spared.has(position) || theirs?.phase === 'expanded')) ||
         (isUnreached(module) && mayReach(module, other)) ||
         (isUnsent(module) && theirs !== undefined && !isFinal(theirs.phase));
       if (!isSealed && (isMoot || (theirs !== undefined && outlives(theirs, module))))
@@ -274,6 +284,15 @@ export function isComplete(run: RunRecord, spec: RunSpec): boolean {
   return spec.modules.every((module, at) => {
     if (((module.condition?.under ?? SUCCESS) & SUCCESS) === 0 || skipped.has(at)) return true;
     // A cleanup that ran after a failure or a cancel does not stand in for one after a success.
-    return !followsFailure(module) && isDone(run.modules[at]!);
+    return !followsFailure(module) && isDone(run.modules[at]!) && !lacksRow(run, spec, at);
   });
+}
+
+/** Whether a stage has skipped a row because of a failure that a merge has since replaced. */
+function lacksRow(run: RunRecord, spec: RunSpec, at: number): boolean {
+  if (!hasSeparateRows(run, spec, at)) return false;
+  const isReplaced = (position: number): boolean =>
+    run.modules[position]!.phase === 'succeeded' && run.modules[position]!.generation > 1;
+  const followsReplaced = dependsOnAny(run, spec, at, isReplaced);
+  return producersOf(run, at).some((row) => row.phase === 'skipped' && followsReplaced(row));
 }

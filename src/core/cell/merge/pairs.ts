@@ -1,11 +1,13 @@
 /** Matches and compares the modules in two records of one run. */
 import { jsonText } from '../../lib/json-text.ts';
 import { wasRunning } from '../rules/partitions/carried-claims.ts';
+import type { RunSpec } from '../spec/types.ts';
 import { producersOf } from '../state/foreach.ts';
 import { valuesKey } from '../state/packs/refs.ts';
 import { isFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { itemOfNode, nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
 import { stringify } from '../../lib/values/output-values.ts';
+import { hasSeparateRows } from '../state/lists/dependencies.ts';
 
 /**
  * Returns the same module in another record. The items of nodes pair by node. Other lists have no
@@ -42,6 +44,25 @@ export function sameResults(own: RunRecord, other: RunRecord, at: number): boole
   const [ourNodes = [], theirNodes] = [nodesOf(own, at), nodesOf(other, at)];
   if (ourNodes.some(({ nodeId }, item) => nodeId !== theirNodes?.[item]?.nodeId)) return false;
   return pairs(own, other, at).every(([ours, theirs]) => resultText(ours) === resultText(theirs));
+}
+
+/** Whether an item has ended with the same result in two records. */
+export function sameItemResult(ours: ModuleRecord, theirs: ModuleRecord): boolean {
+  return isFinal(ours.phase) && resultText(ours) === resultText(theirs);
+}
+
+/** Adds the positions of a module, and of its independent rows, if their results are the same. */
+export function addSameResults(
+  same: Set<number>,
+  own: RunRecord,
+  other: RunRecord,
+  spec: RunSpec,
+  at: number,
+): void {
+  if (sameResults(own, other, at)) same.add(at);
+  if (!hasSeparateRows(own, spec, at)) return;
+  for (const [ours, theirs] of pairs(own, other, at))
+    if (sameItemResult(ours, theirs)) same.add(ours.index);
 }
 
 function resultText({ phase, outcome }: ModuleRecord): string {

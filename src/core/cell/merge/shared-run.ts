@@ -41,16 +41,22 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import { doubtPublication, keepDelivery } from '../streams/marks.ts';
-import { ancestorsOf, ancestorsOfAll, isApproval, waitsOf } from '../waits/status.ts';
+import { ancestorsOf, isApproval, waitsOf } from '../waits/status.ts';
 import { warnOfDiscardedItems, warnOfLeftOutNodes } from './discarded-items.ts';
 import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
 import { keepPinsOf } from './images.ts';
-import { canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.ts';
+import { addSameResults, canonical, counterpart, hasBegun, isInProgress, pairs } from './pairs.ts';
 import { usedResults, warnOfUsedResult } from './used-results.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
 import { isSkippedOffline, isUnreached, nodeOfItem, nodesOf } from '../state/lists/node-lists.ts';
-import { wasBlocked } from '../state/lists/same-row.ts';
+import { wasBlocked } from '../state/lists/matching-items.ts';
 import { rowNeeds } from '../spec/lists/rows.ts';
+import {
+  dependenciesOfAll,
+  dependsOnAny,
+  hasSeparateRows,
+  unitOf,
+} from '../state/lists/dependencies.ts';
 
 /** Ends or reserves the unfinished modules of a live run according to the other record. */
 export function takeResults(
@@ -70,11 +76,15 @@ export function takeResults(
   const unanswered = waitsOf(own).filter((module) => isApproval(module) && !isFinal(module.phase));
   for (const at of own.waves?.list ?? topologicalOrder(own.spec.modules)) {
     const [template, theirTemplate] = [own.modules[at]!, other.modules[at]!];
-    const { wait, needs, foreach, effectful } = specOf(template);
+    const { wait, foreach, effectful } = specOf(template);
     // Only effectful items, which must not be repeated, can stand in for those of another list.
     const isSettled = settled.has(at) && (effectful || !hasOtherList(template, other));
-    const counts = isSettled || needs.every(isSame);
-    const fails = (one: ModuleRecord): boolean => stands(one) && (counts || isFault(one));
+    const isUsedThere = (theirs: ModuleRecord): boolean =>
+      isSettled && settled.has(unitOf(theirs, own.spec));
+    const hasOtherInputs = dependsOnAny(own, own.spec, at, (need) => !same.has(need));
+    const counts = (theirs: ModuleRecord): boolean =>
+      isUsedThere(theirs) || !hasOtherInputs(ownRecord(own, theirs));
+    const fails = (one: ModuleRecord): boolean => stands(one) && (isFault(one) || counts(one));
     if (foreach !== undefined && !isFinal(template.phase)) {
       const hasFailedItems = other.expansions.has(at) && producersOf(other, at).some(stands);
       if (isSettled || producersOf(other, at).some(fails) || begunNodes(other, at) !== undefined)
@@ -85,7 +95,8 @@ export function takeResults(
     for (const [module, theirs] of pairs(own, other, at)) {
       if (isFinal(module.phase) || (foreach !== undefined && module === template)) continue;
       const isUsable =
-        isSettled || (counts && theirs.outcome?.valuesCut !== true && !isOutdated(theirs));
+        isUsedThere(theirs) ||
+        (counts(theirs) && theirs.outcome?.valuesCut !== true && !isOutdated(theirs));
       if (wait !== undefined)
         takeWait(state, module, theirs, { isSame, isSettled, stands }, events);
       else if (theirs.phase === 'succeeded' ? isUsable : fails(theirs))
@@ -96,16 +107,21 @@ export function takeResults(
         !mutant(state.hooks, 'attempts-not-added')
       )
         take(state, module, asFailed(theirs), events);
-      else takeAttempts(state, module, theirs, counts, events);
+      else takeAttempts(state, module, theirs, counts(theirs), events);
       if (isInProgress(module)) running.push(module);
     }
-    if (sameResults(own, other, at)) same.add(at);
+    addSameResults(same, own, other, own.spec, at);
   }
   // An execution that an imported failure has stopped still overrules its module's failure elsewhere.
   for (const one of mutant(state.hooks, 'stopped-execution-forgotten') ? [] : running)
     if (one.phase === 'cancelled' && one.fence !== one.countedFence)
       keepPast(state, one, one.fence, 'stopped');
   for (const approval of unanswered) failIfBypassed(state, approval, other, isSame, events);
+}
+
+/** Returns the same item in `own`, or the module if `own` has no such item. */
+function ownRecord(own: RunRecord, theirs: ModuleRecord): ModuleRecord {
+  return counterpart(theirs, own) ?? own.modules[theirs.template]!;
 }
 
 /** Returns a record's list of nodes, if the item of one of them has begun. */
@@ -123,14 +139,18 @@ function asFailed(module: ModuleRecord): ModuleRecord {
 
 /**
  * Returns the effectful modules that started in the other cell and are unfinished in this one, plus
- * all their dependencies. These must not run again, even if their inputs differed.
+ * all their dependencies, by their positions there. These must not run again, even if their inputs
+ * differed.
  */
 function settledThere(own: RunRecord, other: RunRecord): ReadonlySet<number> {
+  const isEffect = (theirs: ModuleRecord): boolean => {
+    const module = own.modules[theirs.template]!;
+    return hasBegun(theirs) && specOf(module).effectful && !isFinal(module.phase);
+  };
   const effects = other.modules
-    .filter(hasBegun)
-    .map(({ template }) => own.modules[template]!)
-    .filter((module) => specOf(module).effectful && !isFinal(module.phase));
-  return new Set([...ancestorsOfAll(effects), ...effects.map(({ index }) => index)]);
+    .filter(isEffect)
+    .flatMap(({ template, index }) => [template, index]);
+  return new Set([...dependenciesOfAll(other, own.spec, isEffect).keys(), ...effects]);
 }
 
 /** Gives a `foreach` module the other cell's items, even if its list is not known here yet. */
@@ -210,20 +230,24 @@ export function keepResults(
   const same = new Set<number>();
   const used = usedResults(other, spec);
   for (const at of topologicalOrder(own.spec.modules)) {
-    const { needs, wait } = own.spec.modules[at]!;
-    const inputs = wait === undefined ? needs : [...ancestorsOf(own.modules[at]!)];
-    const sameInputs = inputs.every((need) => same.has(need));
+    const differs = (need: number): boolean => !same.has(need);
+    const hasOtherInputs =
+      own.spec.modules[at]!.wait === undefined
+        ? dependsOnAny(own, spec, at, differs)
+        : () => [...ancestorsOf(own.modules[at]!)].some(differs);
     const nodes = begunNodes(other, at);
     if (nodes !== undefined && !own.expansions.has(at))
       addEndedItems(state, own.modules[at]!, nodes.length, nodes);
     for (const theirs of new Set([...producersOf(other, at), other.modules[at]!])) {
+      const sameInputs = !hasOtherInputs(ownRecord(own, theirs));
       const result = resultOf(theirs, sameInputs && !isOutdated(theirs));
       const changed = result === undefined ? undefined : keepResult(state, own, result);
       if (changed !== undefined) keepPinsOf(state, changed, other);
       if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));
     }
-    warnOfUsedResult(state, own.modules[at]!, other, used.get(at));
+    warnOfUsedResult(state, own.modules[at]!, other.modules[at]!, used);
     for (const [module, theirs] of pairs(own, other, at)) {
+      if (hasSeparateRows(own, spec, at)) warnOfUsedResult(state, module, theirs, used);
       keepDelivery(state, module, theirs);
       doubtPublication(state, module);
       noteIfRanTwice(state, module, theirs);
@@ -232,7 +256,7 @@ export function keepResults(
     }
     warnOfDiscardedItems(state, own.modules[at]!, other);
     warnOfLeftOutNodes(state, own.modules[at]!, other);
-    if (sameResults(own, other, at)) same.add(at);
+    addSameResults(same, own, other, spec, at);
   }
   for (const result of other.deferred?.values() ?? [])
     keepResult(state, own, { ...result, sameInputs: false });

@@ -1,60 +1,62 @@
 /** Finds the results that effectful modules have used, and warns if a merge discards one. */
 import { mutant } from '../../lib/mutants.ts';
-import { topologicalOrder } from '../spec/needs.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { RunSpec } from '../spec/types.ts';
-import { specOf } from '../state/accessors.ts';
+import { moduleName } from '../state/accessors.ts';
 import { producersOf } from '../state/foreach.ts';
 import { clip, setNote } from '../state/mutate.ts';
 import { hasNoteCode } from '../state/notes/note-codes.ts';
 import { NAME_SHOWN_MAX, withWarning } from '../state/notes/note-warnings.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
-import { lastFence, sameResults } from './pairs.ts';
+import { counterpart, lastFence, sameItemResult, sameResults } from './pairs.ts';
+import { dependenciesOfAll, hasSeparateRows } from '../state/lists/dependencies.ts';
 
-/** Maps the position of each direct or indirect dependency of a started effect to that effect's name. */
-export function usedResults(run: RunRecord, { modules }: RunSpec): Map<number, string> {
-  const used = new Map<number, string>();
-  for (const at of topologicalOrder(modules).toReversed()) {
-    const { name, needs, effectful, publishes } = modules[at]!;
-    const isEffect = effectful || publishes !== undefined;
-    const hasActed = isEffect && producersOf(run, at).some((one) => lastFence(one) !== 0);
-    const effect = hasActed ? name : used.get(at);
-    if (effect !== undefined) for (const need of needs) used.set(need, effect);
-  }
+/** Maps the position of each module or row that a started effect depends on to that effect's name. */
+export function usedResults(run: RunRecord, spec: RunSpec): Map<number, string> {
+  const used = dependenciesOfAll(run, spec, (module) => {
+    const { effectful, publishes } = spec.modules[module.template]!;
+    return (effectful || publishes !== undefined) && lastFence(module) !== 0;
+  });
+  // The rows that were used stand for their stage.
+  for (const at of run.expansions.keys()) if (hasSeparateRows(run, spec, at)) used.delete(at);
   return used;
 }
 
 /** Whether an effect of `run` has used a result that differs in `other`. */
 export function hasUsedOwnResult(run: RunRecord, other: RunRecord, spec: RunSpec): boolean {
-  return [...usedResults(run, spec).keys()].some((at) => resultsDiffer(run, other, at));
+  return [...usedResults(run, spec).keys()].some((at) => resultsDiffer(run.modules[at]!, other));
 }
 
 /** Values that an older level has dropped cannot be compared. */
-function resultsDiffer(run: RunRecord, other: RunRecord, at: number): boolean {
-  const hasResult = (one: RunRecord): boolean =>
-    one.modules[at]!.phase === 'succeeded' &&
-    producersOf(one, at).every(({ outcome }) => outcome?.valuesCut !== true);
-  return hasResult(run) && hasResult(other) && !sameResults(run, other, at);
+function resultsDiffer(module: ModuleRecord, other: RunRecord): boolean {
+  const theirs = counterpart(module, other);
+  const hasResult = ({ run, index, phase }: ModuleRecord): boolean =>
+    phase === 'succeeded' &&
+    producersOf(run, index).every(({ outcome }) => outcome?.valuesCut !== true);
+  if (theirs === undefined || !hasResult(module) || !hasResult(theirs)) return false;
+  return module.item === -1
+    ? !sameResults(module.run, other, module.index)
+    : !sameItemResult(module, theirs);
 }
 
 /**
  * Adds a warning to the module that gave two results. The effect's own note is replaced when it ends.
- * @param other The record of the run that the merge discards.
- * @param effect The name of an effect that has used the module's result in that record.
+ * @param theirs The same module or row in the record that the merge discards.
+ * @param used The `usedResults` of that record.
  */
 export function warnOfUsedResult(
   state: CellState,
   module: ModuleRecord,
-  other: RunRecord,
-  effect: string | undefined,
+  theirs: ModuleRecord,
+  used: ReadonlyMap<number, string>,
 ): void {
   if (module.phase !== 'succeeded' || hasNoteCode(module, 'usedResultDiscarded')) return;
   if (mutant(state.hooks, 'used-result-unreported')) return;
-  const theirs = other.modules[module.index]!;
-  if (effect !== undefined && resultsDiffer(module.run, other, module.index)) {
+  const effect = used.get(theirs.index);
+  if (effect !== undefined && resultsDiffer(module, theirs.run)) {
     const warning = sentence('usedResultDiscarded', {
       module: clip(effect, NAME_SHOWN_MAX),
-      input: clip(specOf(module).name, NAME_SHOWN_MAX),
+      input: clip(moduleName(module), NAME_SHOWN_MAX),
     });
     setNote(state, module, withWarning(module, warning, 'usedResultDiscarded'));
   } else if (hasNoteCode(theirs, 'usedResultDiscarded')) setNote(state, module, theirs);

@@ -18,7 +18,7 @@ import {
 import {
   CANCELLED,
   conditionText,
-  countingNeeds,
+  decidingNeeds,
   countUnmet,
   hasFault,
   isDone,
@@ -31,7 +31,7 @@ import {
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
 import { pauseOfRun } from '../state/requests/facts.ts';
-import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
+import { appendItems, countItems, expansionOf, itemsOf, producersOf } from '../state/foreach.ts';
 import { leaveGroup, waitsForTurn } from '../state/scheduling/groups.ts';
 import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';
 import { oweFinalStatus } from '../../../features/notifications/core/statuses.ts';
@@ -79,10 +79,14 @@ import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 import { weightOf } from '../retention/load.ts';
+import { failuresBehind } from '../state/lists/matching-items.ts';
 import { blockingNeed, lackingItems } from '../state/lists/same-row.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 import { unindexLiveRun } from '../state/scheduling/live-runs.ts';
 import { isDelayed } from '../waits/status.ts';
+import { earlyNeeds } from '../spec/lists/independent-rows.ts';
+import { dependentRows, earlyDependents } from '../state/lists/row-waits.ts';
+import { withMissingRowsWarning } from './endings/missing-rows.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -112,7 +116,10 @@ export function endModule(
   events: CellEvent[],
 ): void {
   closeModule(state, module, phase, note, events);
-  if (module.item !== -1) return itemEnded(state, module, events);
+  if (module.item !== -1) {
+    for (const row of dependentRows(module)) resumeRow(state, row, events);
+    return itemEnded(state, module, events);
+  }
   if (phase === 'succeeded' || module.run.flow !== null) releaseChildren(state, module, events);
   else if (phase === 'failed') skipDescendants(state, module, events);
   else return;
@@ -141,7 +148,8 @@ function closeModule(
   assert(module.session === 0, 'a final module must not have a live claim');
   const warned = withFailedValuesWarning(state, module, phase, coded(note));
   const whole = withFailedFilesWarning(state, module, phase, warned);
-  setPhase(state, module, phase, withLeftOutWarning(module, whole));
+  const noted = phase === 'succeeded' ? withMissingRowsWarning(state, module, whole) : whole;
+  setPhase(state, module, phase, withLeftOutWarning(module, noted));
   const writable = editModule(state, module);
   writable.finishedAt = state.now;
   writable.notBefore = 0;
@@ -206,8 +214,7 @@ function releaseChildren(state: CellState, parent: ModuleRecord, events: CellEve
   for (const at of ended) {
     for (let c = childStart[at]!; c < childStart[at + 1]!; c++) {
       const child = modules[childList[c]!]!;
-      const writable = editModule(state, child);
-      writable.waitingOn--;
+      updateWaitingOn(state, child, -1);
       // A round that has not begun gives way to the publisher's ordinary start.
       if (child.phase === 'ready' && child.waitingOn === 0 && worksInRounds(child))
         setPhase(state, child, 'waiting', '');
@@ -224,6 +231,23 @@ function releaseChildren(state: CellState, parent: ModuleRecord, events: CellEve
         continue;
       if (begin(state, child, events)) ended.push(child.index);
     }
+  }
+}
+
+/** Counts a dependency that has ended (-1), or that has to run again (1). */
+export function updateWaitingOn(state: CellState, module: ModuleRecord, by: 1 | -1): void {
+  // A stage stops waiting for an early dependency when that expands, and not when it ends.
+  const isEarly = earlyNeeds(module.run.spec, module.index).length > 0;
+  editModule(state, module).waitingOn = isEarly ? countUnmet(module) : module.waitingOn + by;
+}
+
+/** Starts the stages that were waiting only for this one to expand. */
+function releaseEarly(state: CellState, stage: ModuleRecord, events: CellEvent[]): void {
+  for (const child of earlyDependents(stage)) {
+    editModule(state, child).waitingOn = countUnmet(child);
+    if (child.phase === 'expanded') resumeItems(state, child, events);
+    else if (child.phase === 'waiting' && child.waitingOn === 0 && begin(state, child, events))
+      releaseChildren(state, child, events);
   }
 }
 
@@ -258,7 +282,7 @@ function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancel
   const { condition } = spec;
   const lacks = unplaceableLacks(run.spec, spec.name);
   if (lacks !== undefined) return ['skipped', sentence('unplaceable', { lacks })];
-  const needs = countingNeeds(spec);
+  const needs = decidingNeeds(module);
   const unsuccessful = needs.find((at) => statuses[at] !== SUCCESS);
   const reason = decideSkipReason({
     condition: sourceOfCondition(condition),
@@ -272,8 +296,15 @@ function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancel
       const note = sentence('conditionFalseWithText', { condition: conditionText(spec) });
       return ['skipped', conditionFalse(note)];
     }
-    case 'dependency':
-      return ['skipped', dependencyNote(run.modules[unsuccessful!]!)];
+    case 'dependency': {
+      const need = run.modules[unsuccessful!]!;
+      // A stage whose own items have all succeeded is incomplete because of an earlier one.
+      const isStage = need.phase === 'succeeded' && specOf(need).independentRows !== undefined;
+      const cause = isStage
+        ? failuresBehind(producersOf(run, need.index)).find(isFault)
+        : undefined;
+      return ['skipped', dependencyNote(cause ?? need)];
+    }
   }
 }
 
@@ -342,6 +373,8 @@ export function expandFirst(state: CellState, run: RunRecord, events: CellEvent[
     const module = run.modules[index]!;
     if (module.phase === 'expanded' && awaitsCondition(module))
       events.push(moduleEvent(state, module));
+    else if (module.phase === 'expanded' && specOf(module).independentRows !== undefined)
+      resumeItems(state, module, events);
     // In a rerun, all dependencies of a module in a later wave may already have finished. The
     // module must still wait for its wave.
     const later = run.waves !== null && run.waves.of[index]! > run.waves.current;
@@ -384,7 +417,7 @@ function expand(
     skipDescendants(state, template, events);
     return false;
   }
-  const { first } = addItems(state, template, count, events, nodes);
+  const expansion = addItems(state, template, count, events, nodes);
   if (itemsUnder !== undefined && nodes === undefined)
     skipItems(state, template, itemsUnder, events);
   const blocked = blockedRows(template);
@@ -392,7 +425,13 @@ function expand(
     closeModule(state, row, 'skipped', note, events);
     expansionOf(row).open--;
   }
-  if (count > 0 && expansionOf(run.modules[first]!).open > 0) return false;
+  if (earlyNeeds(run.spec, template.index).length > 0)
+    for (const row of itemsOf(run, expansion))
+      if (row.phase === 'ready' && row.waitingOn > 0) setPhase(state, row, 'waiting', '');
+  if (!mayEndList(template)) {
+    releaseEarly(state, template, events);
+    return false;
+  }
   setOutcome(state, template, gathered(state, template), 0);
   const note = blocked[0]?.[1] ?? sentence(count === 0 ? 'listEmpty' : 'conditionFalseForAll');
   closeModule(state, template, 'succeeded', note, events);
@@ -454,21 +493,40 @@ export function expandAs(
       events.push(moduleEvent(state, item));
     }
   }
+  releaseEarly(state, template, events);
 }
 
 /** Returns the unfinished rows that lack the same row of a dependency, each with its note. */
 function blockedRows({ run, index }: ModuleRecord): (readonly [ModuleRecord, string])[] {
   if (rowNeeds(run.spec, index).length === 0) return [];
   return itemsOf(run, run.expansions.get(index)!).flatMap((row) => {
-    const need = isFinal(row.phase) ? undefined : blockingNeed(row);
-    if (need === undefined) return [];
-    const [other] = lackingItems(row, need);
-    const module = run.spec.modules[need]!.name;
-    const note = other
-      ? dependencyNote(other)
-      : sentence('dependencyEnded', { module, phase: 'skipped' });
-    return [[row, note] as const];
+    const note = isFinal(row.phase) || row.waitingOn > 0 ? undefined : blockedNote(row);
+    return note === undefined ? [] : [[row, note] as const];
   });
+}
+
+/** Returns why a row cannot run after its earlier rows have ended, or undefined if it can. */
+function blockedNote(row: ModuleRecord): string | undefined {
+  const need = blockingNeed(row);
+  if (need === undefined) return undefined;
+  const [other] = lackingItems(row, need);
+  const module = row.run.spec.modules[need]!.name;
+  return other ? dependencyNote(other) : sentence('dependencyEnded', { module, phase: 'skipped' });
+}
+
+/** Skips an independent row or makes it ready, unless it still waits for something. */
+export function resumeRow(state: CellState, row: ModuleRecord, events: CellEvent[]): void {
+  if (isFinal(row.phase) || restPhase(row) === 'waiting') return;
+  // The whole stage is about to be skipped.
+  if (judge(row.run.modules[row.template]!) === 'skip') return;
+  const note = blockedNote(row);
+  if (note !== undefined) {
+    stopClaims(state, row, events);
+    endModule(state, row, 'skipped', note, events);
+  } else if (row.phase === 'waiting') {
+    setPhase(state, row, 'ready', '');
+    events.push(moduleEvent(state, row));
+  }
 }
 
 /** Skips the items whose condition is false. */
@@ -538,7 +596,24 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
     for (const other of itemsOf(run, expansion))
       if (!isFinal(other.phase)) cancelModule(state, other, note, events);
   }
-  if (expansion.open > 0 || isFinal(template.phase)) return;
+  endListIfDone(state, template, events);
+}
+
+/**
+ * Whether an expanded module has nothing left to wait for. A stage never ends before an earlier one,
+ * whose failures its dependants would miss.
+ */
+function mayEndList({ run, index }: ModuleRecord): boolean {
+  return (
+    run.expansions.get(index)!.open === 0 &&
+    earlyNeeds(run.spec, index).every((need) => isFinal(run.modules[need]!.phase))
+  );
+}
+
+function endListIfDone(state: CellState, template: ModuleRecord, events: CellEvent[]): void {
+  if (isFinal(template.phase) || !mayEndList(template)) return;
+  const { run } = template;
+  const expansion = run.expansions.get(template.index)!;
   const unreached = noNodeRan(run, expansion);
   if (unreached !== undefined) {
     setOutcome(state, template, ownFailure(NODE_UNAVAILABLE, unreached), 0);
@@ -572,6 +647,11 @@ function failuresText(state: CellState, failed: ModuleRecord, count: number): st
  * longer be matched.
  */
 export function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent[]): void {
+  const isIndependent = specOf(template).independentRows !== undefined;
+  if (isIndependent && isOvertaken(template)) {
+    stopAndSkip(state, template, events);
+    return releaseChildren(state, template, events);
+  }
   if (awaitsCondition(template)) events.push(moduleEvent(state, template));
   if (restPhase(template) === 'waiting') return;
   const { run } = template;
@@ -585,6 +665,10 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
         ? sentence('listChanged', { before, count })
         : sentence('listBroken', { before, error: count.problem });
     return giveUpList(state, template, message, events);
+  }
+  if (isIndependent) {
+    for (const row of itemsOf(run, expansion)) resumeRow(state, row, events);
+    return endListIfDone(state, template, events);
   }
   for (const [row, note] of blockedRows(template)) {
     stopClaims(state, row, events);

@@ -12,7 +12,7 @@ import { childrenOf, moduleName, openNeeds, specOf } from '../state/accessors.ts
 import { forgetResult } from './reuse/cache.ts';
 import { judge } from '../state/conditions.ts';
 import { isAwaitedLeftOver, mustRebuildIfLost, presentHolders } from '../state/files/copies.ts';
-import { failRun, moduleEvent } from './finish.ts';
+import { failRun, moduleEvent, updateWaitingOn, maybeEndRun, resumeRow } from './finish.ts';
 import { valuesBytes } from './summary.ts';
 import { expansionOf, producersOf } from '../state/foreach.ts';
 import { GENERATIONS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
@@ -30,6 +30,7 @@ import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { reopenWave, restPhase } from '../state/waves.ts';
 import { approvalsBehind, isBypassed } from '../waits/ask-again.ts';
+import { dependentRows } from '../state/lists/row-waits.ts';
 
 export function invalidate(state: CellState, { items }: CommandOf<'invalidate'>): Applied {
   if (items.length > ITEMS_PER_ENTRY_MAX)
@@ -113,6 +114,10 @@ export function invalidateOne(
     }
     if (approval.waitingOn > 0) run.flow?.answers.delete(approval.index);
   }
+  if (spec.independentRows === undefined) return;
+  // An earlier stage of the row may have run again and failed since.
+  resumeRow(state, module, events);
+  maybeEndRun(state, run, events);
 }
 
 /** Describes the lost outputs of a module, and the nodes that stored them. */
@@ -185,7 +190,8 @@ function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: 
   const { run } = item;
   const template = run.modules[item.template]!;
   const writable = editModule(state, template);
-  const wasOver = template.phase === 'succeeded';
+  // A stage with independent rows may have failed because of another row.
+  const wasOver = isFinal(template.phase);
   expansionOf(item).open++;
   writable.valuesDigest = null;
   let holdsWaves = false;
@@ -209,6 +215,8 @@ function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: 
   }
   setPhase(state, item, restPhase(item), sentence('rebuilding', { loss }));
   events.push(moduleEvent(state, item));
+  const note = sentence('awaitingRebuild', { module: moduleName(item) });
+  for (const row of dependentRows(item)) hold(state, row, note, events);
   if (!wasOver) return;
   holdChildren(state, template, events);
   if (holdsWaves) holdLaterWaves(state, run, events);
@@ -218,11 +226,11 @@ function holdChildren(state: CellState, { run, index }: ModuleRecord, events: Ce
   const note = sentence('awaitingRebuild', { module: run.spec.modules[index]!.name });
   for (let at = run.childStart[index]!; at < run.childStart[index + 1]!; at++) {
     const child = run.modules[run.childList[at]!]!;
-    const writable = editModule(state, child);
-    writable.waitingOn++;
-    // The dependant and its items are already waiting for another dependency.
-    if (child.waitingOn > 1) continue;
-    writable.inputsHash = '';
+    const wasWaiting = child.waitingOn > 0;
+    updateWaitingOn(state, child, 1);
+    // The dependant is already waiting for another dependency, or its items wait one by one.
+    if (wasWaiting || child.waitingOn === 0) continue;
+    editModule(state, child).inputsHash = '';
     hold(state, child, note, events);
     if (run.expansions.has(child.index)) holdItems(state, child, note, events);
   }

@@ -31,9 +31,10 @@ import { needsFiles } from './reuse/reuse.ts';
 import { valuesBytes } from './summary.ts';
 import { unlistFinished } from './retention.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
-import { wasBlocked } from '../state/lists/same-row.ts';
+import { wasBlocked } from '../state/lists/matching-items.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
+import { dependsOnAny, hasSeparateRows } from '../state/lists/dependencies.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
 export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | undefined {
@@ -72,9 +73,10 @@ export function reopenRun(
   waves?.open.fill(0);
   for (const at of topologicalOrder(spec.modules)) {
     const template = modules[at]!;
-    const { needs, together, effectful, condition } = spec.modules[at]!;
+    const { needs, together, effectful, condition, foreach } = spec.modules[at]!;
     const inputs = needs.map((need) => modules[need]!);
-    const isBehind = needs.some((need) => undone.has(need));
+    const isBehind = dependsOnAny(run, spec, at, (position) => undone.has(position));
+    const isByRow = hasSeparateRows(run, spec, at);
     const isCleanUp = wasEnding && ((condition?.under ?? 0) & FAILURE) !== 0;
     const isBlocked =
       flow === null
@@ -83,23 +85,29 @@ export function reopenRun(
     const asksAgain = hasRowCondition(spec, at);
     const isVoid = (module: ModuleRecord): boolean => {
       if (module.phase === 'failed') return overruled.has(module.index) && !isRejected(module);
-      if (module.phase === 'cancelled') return !failedLists.has(at);
+      if (module.phase === 'cancelled')
+        return !failedLists.has(at) || (isByRow && !foreach!.failFast);
       // A module that ran on no node has no failed item to take back.
       if (module.phase === 'skipped' && isUnreached(template)) return overruled.has(at);
-      if (isBehind && rowNeeds(spec, at).length > 0 && wasBlocked(module)) return true;
-      if (isBehind && asksAgain && module.phase === 'skipped') return true;
+      if (rowNeeds(spec, at).length > 0 && wasBlocked(module) && isBehind(module)) return true;
+      if (asksAgain && module.phase === 'skipped' && isBehind(module)) return true;
       if (module.phase === 'skipped')
         return (
           template.phase === 'skipped' &&
-          (isBehind || together !== undefined || inputs.some(({ generation }) => generation > 1))
+          (isBehind(template) ||
+            together !== undefined ||
+            inputs.some(({ generation }) => generation > 1))
         );
       if (effectful && (module.fence !== 0 || isFinal(module.phase))) return false;
-      return isOutdated(module) || isCleanUp || (isBehind && flow !== null);
+      return isOutdated(module) || isCleanUp || (flow !== null && isBehind(module));
     };
     const voided = isBlocked ? [] : producersOf(run, at).filter(isVoid);
-    if (voided.length > 0) {
+    // A stage ends after the earlier ones, even if none of its own rows is affected.
+    const endsAgain =
+      isByRow && !isBlocked && (isBehind(template) || template.phase === 'cancelled');
+    if (voided.length > 0 || endsAgain) {
       for (const module of new Set([template, ...voided])) reset(state, module, events);
-      undone.add(at);
+      for (const { index } of [template, ...voided]) undone.add(index);
       if (!run.expansions.has(at)) flow?.answers.delete(at);
       else if (asksAgain)
         for (const { index } of [template, ...producersOf(run, at)]) flow?.answers.delete(index);

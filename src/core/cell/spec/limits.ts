@@ -229,6 +229,8 @@ export const CLOCKS_DIFFER_MS = 60_000;
 export const NODE_GRACE_MS = 10_000;
 /** Rows in one group of `group-by`. @limit pipeline */
 export const GROUP_ROWS_MAX = 10_000;
+/** Modules over a table in a pipeline with `independent-rows`. @limit pipeline */
+export const INDEPENDENT_STAGES_MAX = 200;
 
 /** The number of stripes in a file list. It has many divisors, and is part of the wire protocol. */
 export const STRIPES = 24;

@@ -29,6 +29,7 @@ import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import { EVENT_NAME } from '../../../records/automation/wait.ts';
 import { WAITS_PER_RUN_MAX } from '../../../records/automation/wait-limits.ts';
 import { shareInputsProblem } from './shares/share-inputs.ts';
+import { independentRowsProblem } from './lists/independent-rows.ts';
 
 /** Checking a module costs 50 `Slice` steps, plus one per 16 characters of text. */
 const MODULE_STEPS = 50;
@@ -305,7 +306,7 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
       'PIPELINE_INVALID',
       `a run may have at most ${WAITS_PER_RUN_MAX} modules with \`wait\``,
     );
-  const clash = itemNameProblem(spec.modules);
+  const clash = itemNameProblem(spec.modules) || independentRowsProblem(spec);
   if (clash !== '') throw new Problem('PIPELINE_INVALID', clash);
   const children = yield* childrenInSlices(spec.modules, slice);
   const order = yield* orderInSlices(spec.modules, slice, children);

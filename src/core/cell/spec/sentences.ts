@@ -177,6 +177,7 @@ const warnings: readonly SentenceCode[] = [
   'nodeFailedElsewhere',
   'nodesLeftOut',
   'nodesSkipped',
+  'rowsNotPublished',
   'usedResultDiscarded',
   'imageDoubtful',
   'valueLoses',
@@ -199,4 +200,9 @@ const warnings: readonly SentenceCode[] = [
 export function warningIn(note: string): string | undefined {
   const warning = (valuesIn(note, 'warning') ?? valuesIn(note, 'withWarning'))?.['warning'] ?? '';
   return warnings.some((code) => valuesIn(warning, code) !== undefined) ? warning : undefined;
+}
+
+/** Returns the name of the module or item because of which a note says that another was skipped. */
+export function blockerIn(note: string): string | undefined {
+  return (valuesIn(note, 'dependencyFailed') ?? valuesIn(note, 'dependencyEnded'))?.['module'];
 }

@@ -92,6 +92,7 @@ export function summarySpec(
       ...words(module),
       ...(module.legacyName !== undefined && { legacyName: module.legacyName }),
       ...(module.groups && { groups: module.groups }),
+      ...(module.independentRows && { independentRows: module.independentRows }),
       ...itemNames(position),
       ...conditions(position),
       ...(keepsEffectful && module.effectful && { wasEffectful: true }),

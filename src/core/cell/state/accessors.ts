@@ -83,10 +83,10 @@ export function moduleName(module: ModuleRecord): string {
 
 /**
  * Counts the dependencies that a module is still waiting for. An item uses the count of its
- * `foreach` module.
+ * `foreach` module, and adds the rows that it waits for.
  */
-export function openNeeds({ run, template }: ModuleRecord): number {
-  return run.modules[template]!.waitingOn;
+export function openNeeds({ run, template, item, waitingOn }: ModuleRecord): number {
+  return item === -1 ? waitingOn : waitingOn + run.modules[template]!.waitingOn;
 }
 
 /** Counts the executions of a run that are in progress, according to the log. */

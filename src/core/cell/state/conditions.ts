@@ -21,6 +21,8 @@ import {
   type RunRecord,
 } from './state.ts';
 import type { Condition, ModuleSpec, RunSpec } from '../spec/types.ts';
+import { earlyNeeds, independentNeeds } from '../spec/lists/independent-rows.ts';
+import { awaitedRows } from './lists/row-waits.ts';
 
 /**
  * The statuses of a module or of its dependencies. A status covers indirect dependencies too, so a
@@ -34,11 +36,12 @@ export const CANCELLED = 8;
 
 /**
  * Whether any module uses a condition, `continue-on-error`, `after` or `together`, or may skip the
- * items of some nodes. Such a run needs `RunConditions`.
+ * items of some nodes or rows. Such a run needs `RunConditions`.
  */
 export function hasConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
-    ({ condition, continueOnError, excusedItems, after, together, foreach }) =>
+    ({ condition, continueOnError, excusedItems, after, together, foreach, independentRows }) =>
+      independentRows !== undefined ||
       foreach?.source.type === 'nodes' ||
       condition !== undefined ||
       continueOnError === true ||
@@ -122,11 +125,40 @@ export function isMet({ run, phase }: ModuleRecord): boolean {
   return run.flow === null ? phase === 'succeeded' : isFinal(phase);
 }
 
-/** Counts the dependencies that a module is still waiting for. Items have none of their own. */
+/** Whether a module, or the `foreach` module of an item, is still waiting for a dependency. */
+export function awaitsNeed({ run, template }: ModuleRecord, need: number): boolean {
+  const record = run.modules[need]!;
+  if (record.phase === 'expanded') return !earlyNeeds(run.spec, template).includes(need);
+  return !isMet(record);
+}
+
+/** Counts the dependencies that a module is still waiting for. An item counts only its own rows. */
 export function countUnmet(module: ModuleRecord): number {
-  if (module.item !== -1) return 0;
-  const { modules } = module.run;
-  return specOf(module).needs.reduce((count, need) => count + (isMet(modules[need]!) ? 0 : 1), 0);
+  if (module.item !== -1) return awaitedRows(module).length;
+  return specOf(module).needs.reduce(
+    (count, need) => count + (awaitsNeed(module, need) ? 1 : 0),
+    0,
+  );
+}
+
+/**
+ * Whether each item of a stage stands for itself. That is not so if the stage was skipped or
+ * cancelled, or has failed without a failed item.
+ */
+export function goesByRow(stage: ModuleRecord): boolean {
+  const { run, index, phase } = stage;
+  const expansion = run.expansions.get(index);
+  if (specOf(stage).independentRows === undefined || expansion === undefined) return false;
+  return phase === 'failed' ? expansion.failed > 0 : phase === 'expanded' || phase === 'succeeded';
+}
+
+/** Returns the dependencies whose statuses decide whether a module runs. */
+export function decidingNeeds(module: ModuleRecord): readonly number[] {
+  const { run, template } = module;
+  const needs = countingNeeds(specOf(module));
+  const byRow = independentNeeds(run.spec, template);
+  if (byRow.length === 0) return needs;
+  return needs.filter((need) => !byRow.includes(need) || !goesByRow(run.modules[need]!));
 }
 
 /** Returns the combined status of a module's dependencies that have ended so far. */
@@ -134,7 +166,7 @@ export function statusOfNeeds(module: ModuleRecord): number {
   const { flow } = module.run;
   if (flow === null) return SUCCESS;
   if (flow.ending !== null) return flow.ending.cancelled ? CANCELLED : FAILURE;
-  return worst(flow, countingNeeds(specOf(module)));
+  return worst(flow, decidingNeeds(module));
 }
 
 function worst({ statuses: standings }: RunConditions, needs: readonly number[]): number {

@@ -3,12 +3,13 @@
  * GitHub Actions.
  */
 import { moduleName, specOf } from './accessors.ts';
-import { isFault } from './conditions.ts';
+import { isFault, FAILURE } from './conditions.ts';
 import { producersOf } from './foreach.ts';
 import { NEED_FAILURES_MAX } from '../spec/limits.ts';
 import { shownError } from '../spec/sentences.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
 import { rowNeeds } from '../spec/lists/rows.ts';
+import { failuresBehind } from './lists/matching-items.ts';
 
 export const results = ['success', 'failure', 'skipped', 'cancelled'] as const;
 
@@ -34,7 +35,14 @@ export const LOST_FILES_TEXT = { prefix: 'the files of ', suffix: ' are lost' } 
 
 export function needEnd(run: RunRecord, position: number): NeedEnd {
   const need = run.modules[position]!;
-  if (need.phase === 'succeeded' || run.flow === null) return succeededNeed;
+  if (run.flow === null) return succeededNeed;
+  if (need.phase === 'succeeded') {
+    // A stage whose own items have not failed must not pass for complete after a failed row.
+    if (specOf(need).independentRows === undefined || run.flow.statuses[position] !== FAILURE)
+      return succeededNeed;
+    const causes = failuresBehind(producersOf(run, position)).slice(0, NEED_FAILURES_MAX);
+    return { result: 'failure', outcome: 'failure', failures: causes.map(failureText) };
+  }
   const outcome =
     need.phase === 'skipped' || need.phase === 'cancelled' ? need.phase : ('failure' as const);
   const failed = producersOf(run, position).filter(({ phase }) => phase === 'failed');
@@ -85,6 +93,9 @@ export function mayLackNeeds(module: ModuleRecord): boolean {
     module.run.flow !== null &&
     // A module over a table succeeds even if some of its rows are skipped.
     (rowNeeds(module.run.spec, module.template).length > 0 ||
-      specOf(module).needs.some((need) => module.run.modules[need]!.phase !== 'succeeded'))
+      specOf(module).needs.some((need) => {
+        const record = module.run.modules[need]!;
+        return record.phase !== 'succeeded' || specOf(record).independentRows !== undefined;
+      }))
   );
 }

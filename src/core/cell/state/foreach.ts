@@ -47,6 +47,7 @@ import {
 import { nodeOfItem } from './lists/node-lists.ts';
 import type { OutputValue } from '../../lib/values/opaque-json.ts';
 import { heldList } from '../../lib/values/output-values.ts';
+import { countAwaitedRows } from './lists/row-waits.ts';
 
 /** The content of one item: a value, or the file at `position` in an output. */
 export type ItemSource =
@@ -613,6 +614,7 @@ export function appendItems(
   // Runs without expansions share one empty map.
   if (run.expansions.size === 0) Object.assign(run, { expansions: new Map() });
   (run.expansions as Map<number, Expansion>).set(template.index, expansion);
+  countAwaitedRows(template);
   return expansion;
 }
 

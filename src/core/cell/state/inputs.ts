@@ -16,6 +16,8 @@ import type { ModuleSpec, Outcome } from '../spec/types.ts';
 import { hasherOfValues } from '../../lib/values/output-values.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { givesFiles } from './failed-files/rule.ts';
+import { earlyNeeds } from '../spec/lists/independent-rows.ts';
+import { sameRows } from './lists/matching-items.ts';
 
 /** The digest of one item's outputs costs this many `Slice` steps. */
 const DIGEST_STEPS = 40;
@@ -151,7 +153,8 @@ function remember(_state: CellState, module: ModuleRecord, digest: readonly numb
 
 /**
  * Returns the hash of a module's dependency results and submitted files as 32 hex digits, or ''
- * while a dependency is unfinished. An item's hash also covers its value or file.
+ * while a dependency is unfinished. An item's hash also covers its value or file, and its own rows
+ * of the `earlyNeeds`.
  */
 export function inputsHashOfModule(state: CellState, module: ModuleRecord): string {
   if (module.inputsHash !== '') return module.inputsHash;
@@ -185,7 +188,8 @@ function* needsHash(
     const files = 'param' in input ? filesOfParam(run.spec.params, input.param) : undefined;
     return 'param' in input ? [files === undefined ? '' : contentText(files)] : [];
   });
-  const needs = countingNeeds(spec);
+  const early = earlyNeeds(run.spec, index);
+  const needs = countingNeeds(spec).filter((need) => !early.includes(need));
   if (needs.length === 0 && submitted.length === 0) return noInputs;
   const hasher = new Hasher().word(needs.length);
   for (const need of needs)
@@ -197,6 +201,9 @@ function* needsHash(
 function itemHash(state: CellState, item: ModuleRecord): string {
   const hasher = new Hasher().text(inputsHashOfModule(state, item.run.modules[item.template]!));
   hashItem(hasher, item);
+  for (const need of earlyNeeds(item.run.spec, item.template))
+    for (const row of sameRows(item, need))
+      for (const word of valuesDigestOf(state, row)) hasher.word(word);
   return hasher.hex();
 }
 

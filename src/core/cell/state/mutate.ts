@@ -37,6 +37,7 @@ import { coded, codesToKeep, type CodedNote, type Note } from './notes/note-code
 import { chargeUser } from './users/slots.ts';
 import { wasQueued } from './scheduling/queued-ahead.ts';
 import { preserveForReaders } from './reading/frozen-run.ts';
+import { dependentRows } from './lists/row-waits.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;
@@ -77,6 +78,12 @@ export function setPhase(
   const expansion = module.item === -1 ? undefined : module.run.expansions.get(module.template);
   if (expansion !== undefined)
     expansion.claimed += (phase === 'claimed' ? 1 : 0) - (module.phase === 'claimed' ? 1 : 0);
+  if (expansion !== undefined && isFinal(phase) !== isFinal(module.phase))
+    for (const row of dependentRows(module)) {
+      const dependent = editModule(state, row);
+      dependent.waitingOn += isFinal(phase) ? -1 : 1;
+      dependent.inputsHash = '';
+    }
   const writable = editModule(state, module);
   if (phase === 'ready' || phase === 'waiting') lowerMemory(state, module);
   if (phase === 'ready' && keepsTimes(state)) writable.readyAt = state.now;

@@ -186,7 +186,7 @@ export interface ModuleRecord {
    */
   readonly memoryRaised: number;
   readonly phase: ModulePhase;
-  /** Derived: the number of dependencies that the module is still waiting for (`isMet`). */
+  /** Derived: the number of dependencies or rows that the module is waiting for (`countUnmet`). */
   readonly waitingOn: number;
   /**
    * Starts at 1, and increases when the module has to run again because its output files were lost.

@@ -31,6 +31,7 @@ import type { FileSources } from './file-sources.ts';
 import { Forecast } from './forecast.ts';
 import { LinkQueues, type Transfer } from './link-queues.ts';
 import { NodeForecast, type ClaimedItem } from './node-forecast.ts';
+import { earlyNeeds } from '../../cell/spec/lists/independent-rows.ts';
 
 /** The average size of the waiting items is taken from this many at the end of the list. */
 const SIZED_ITEMS_MAX = 128;
@@ -225,7 +226,9 @@ export class Estimator {
 
   private waitingItems(context: PlanContext, item: ModuleRecord): WaitingItems {
     const { batches, ready } = this.init;
-    const { first, count } = expansionOf(item);
+    const { first, count, open, claimed } = expansionOf(item);
+    // Independent rows become ready one by one, so the batch does not end with the ready ones.
+    const toCome = earlyNeeds(item.run.spec, item.template).length > 0 ? open - claimed : 0;
     const sizes = item.run.modules
       .slice(first + Math.max(0, count - SIZED_ITEMS_MAX), first + count)
       .filter((other) => other !== item && other.phase === 'ready')
@@ -234,7 +237,7 @@ export class Estimator {
     const bytes = sizes.reduce((sum, size) => sum + size) / sizes.length;
     const typical = this.demand(context, item, this.locate(context, item, bytes), bytes);
     return {
-      count: Math.max(1, ready.countCompeting(item)),
+      count: Math.max(1, toCome, ready.countCompeting(item)),
       typical,
       fileBytes: Math.min(bytes, typical.locations.totalBytes),
     };

@@ -9,7 +9,7 @@ import {
   yieldProblem,
 } from '../../cell/state/lineage/remote-executions.ts';
 import { liveClaims, specOf } from '../../cell/state/accessors.ts';
-import { conditionText, isMet } from '../../cell/state/conditions.ts';
+import { conditionText, awaitsNeed } from '../../cell/state/conditions.ts';
 import { isNeverRebuilt } from '../../cell/state/files/copies.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
 import { moduleTitle } from '../../cell/state/names/item-names.ts';
@@ -50,6 +50,7 @@ import { runWaitText, waitText } from './waits.ts';
 import { MILLI } from '../../cell/spec/matching.ts';
 import { chargeOf, isOverSlotLimit } from '../../cell/state/users/slots.ts';
 import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
+import { awaitedRows } from '../../cell/state/lists/row-waits.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
@@ -100,8 +101,9 @@ export function admissionReasons(
 function needsReason(state: CellState, module: ModuleRecord, now: number): Reason[] {
   const { run } = module;
   const open = specOf(module)
-    .needs.map((need) => run.modules[need]!)
-    .filter((need) => !isMet(need));
+    .needs.filter((need) => awaitsNeed(module, need))
+    .map((need) => run.modules[need]!)
+    .concat(module.item === -1 ? [] : awaitedRows(module));
   if (open.length === 0 && awaitsStop(state, module))
     return [
       { code: 'needs', text: 'waiting for a cancelled dependency to stop and report its outputs' },
@@ -116,6 +118,7 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
     .sort((a, b) => rank(a) - rank(b) || a.index - b.index)
     .map((need) => {
       const name = moduleTitle(need);
+      if (need.item !== -1) return name;
       if (isOpen(need)) return `${name} (${specOf(need).wait!.kind})`;
       if (need.phase === 'expanded') return `${name} (${itemsText(need)})`;
       if (state.awaitingCopies.has(need.fence))

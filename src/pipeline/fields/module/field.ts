@@ -116,6 +116,8 @@ export interface EnclosingPipeline {
   readonly fixedPath?: boolean | undefined;
   /** The `packages` of the pipeline's `defaults`. */
   readonly packages?: ModuleSpec['packages'] | undefined;
+  /** The pipeline's parameters, if it has `independent-rows`. */
+  readonly independentParams?: ParamSpecs | undefined;
   /** The reusable pipelines, by their path as written in `uses`. */
   readonly parts: ReadonlyMap<string, ReusablePipeline>;
 }

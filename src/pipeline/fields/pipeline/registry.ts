@@ -18,6 +18,7 @@ import { retentionField } from './retention.ts';
 import { schemaField } from './schema.ts';
 import { pipelineSourceField } from './source.ts';
 import { pipelineTodoField } from './todo.ts';
+import { independentRowsField } from './independent-rows.ts';
 
 export const pipelineFields = [
   pipelineNameField,
@@ -27,6 +28,7 @@ export const pipelineFields = [
   defaultsField,
   pipelineSourceField,
   runPolicyField,
+  independentRowsField,
   concurrencyField,
   deadlineField,
   onField,

@@ -5,7 +5,9 @@ import { producersOf } from '../../../core/cell/state/foreach.ts';
 import type { ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import { effectsOf, isApproval, isCleanup, unsettledOf, withDependents } from './effects.ts';
-import { sameRows } from '../../../core/cell/state/lists/same-row.ts';
+import { sameRows } from '../../../core/cell/state/lists/matching-items.ts';
+import { dependsOnAny, hasSeparateRows } from '../../../core/cell/state/lists/dependencies.ts';
+import { orderInSlices } from '../../../core/cell/spec/needs.ts';
 
 /**
  * The successes to look for. In the run that the user names, only `approved` ones are protected: its
@@ -32,12 +34,13 @@ export function* successesBehindFailures(
       isApproval(module) && (module.wait!.approvers !== undefined || downstream.has(at)),
     slice,
   );
+  const kept = yield* keptRows(run, spec, slice);
   const successes = new Map<number, ModuleRecord>();
   for (const position of yield* effectsOf(spec, new Set(), slice)) {
     if (!downstream.has(position) || approvedAgain.has(position)) continue;
     if (isCleanup(spec.modules[position]!)) continue;
     const producers = producersOf(run, position);
-    const own = producers.filter(({ phase }) => phase === 'succeeded');
+    const own = producers.filter((one) => one.phase === 'succeeded' && !kept.has(one.index));
     if (slice.spent(producers.length)) yield undefined;
     if (own.length === 0) continue;
     // Changed inputs are a reason to repeat an effectful module, but not on an old approval.
@@ -48,6 +51,25 @@ export function* successesBehindFailures(
       successes.set(position, own[0]!);
   }
   return successes;
+}
+
+/** Returns the positions of the independent rows that follow no failure, and so are taken over. */
+function* keptRows(run: RunRecord, spec: RunSpec, slice: Slice): Generator<undefined, Set<number>> {
+  const kept = new Set<number>();
+  if (spec.modules.every(({ independentRows }) => independentRows === undefined)) return kept;
+  const { unfinished, downstream } = yield* unsettledOf(run, slice);
+  const runsAgain = (at: number): boolean =>
+    at < spec.modules.length ? unfinished.has(at) || downstream.has(at) : !kept.has(at);
+  for (const at of yield* orderInSlices(spec.modules, slice)) {
+    if (!hasSeparateRows(run, spec, at)) continue;
+    const followsRepeat = dependsOnAny(run, spec, at, runsAgain);
+    for (const row of producersOf(run, at)) {
+      const hasEnded = row.phase === 'succeeded' || row.phase === 'skipped';
+      if (hasEnded && !followsRepeat(row)) kept.add(row.index);
+      if (slice.spent(1)) yield undefined;
+    }
+  }
+  return kept;
 }
 
 /**

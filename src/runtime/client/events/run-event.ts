@@ -116,7 +116,7 @@ function saidOfModule(
   if (event.type === 'expanded')
     return {
       type: 'module',
-      phase: 'running',
+      phase: shownPhase('expanded', record),
       module,
       node: '',
       attempt: 0,

@@ -146,7 +146,11 @@ class Prediction {
         const decision =
           evaluate && (yield* decisionOf(this.#scratch, module, evaluate, this.#slice));
         if (decision) applyDecision(this.#scratch, module, decision, this.#events);
-      } else if (['ready', 'waiting'].includes(module.phase) && !this.#verdicts.has(module))
+      } else if (
+        ['ready', 'waiting'].includes(module.phase) &&
+        module.waitingOn === 0 &&
+        !this.#verdicts.has(module)
+      )
         this.#verdicts.set(module, yield* this.#lookUp(module));
       for (const event of this.#events.splice(0))
         if (event.type === 'module') queue.push(modules[event.module]!);

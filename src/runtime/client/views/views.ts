@@ -74,6 +74,7 @@ import {
   shownErrorOf,
 } from '../../../core/cell/state/names/exec-names.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
+import { awaitsFirstRow } from '../../../core/cell/state/lists/row-waits.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -117,6 +118,7 @@ export function shownPhase(phase: ModulePhase, record?: ModuleRecord): ModulePha
   // Clients take `ready` in a paused run for proof that a module cannot start.
   if (phase === 'claimed' && record !== undefined && isQueued(record))
     return record.run.paused === null ? 'ready' : 'claimed';
+  if (phase === 'expanded' && record !== undefined && awaitsFirstRow(record)) return 'waiting';
   return phase === 'claimed' || phase === 'expanded' ? 'running' : phase;
 }
 
@@ -391,6 +393,7 @@ export function moduleView(
     ...passthroughFieldsOf(spec),
     ...conditionFieldsOf(spec, isExcused(module)),
     ...waitsForField(module),
+    ...(module.item === -1 && spec.independentRows && { independentRows: true as const }),
   };
 }
 

@@ -55,9 +55,12 @@ export function withNote(
     typeof text === 'string'
       ? tryOr(() => JSON.parse(text) as LeftoverReport, undefined)
       : undefined;
-  const { name } = run!.modules[spec.needs[0]!]!;
+  const { name, independentRows } = run!.modules[spec.needs[0]!]!;
   const isComplete = (needEnds?.[name]?.outcome ?? 'success') === 'success';
-  const note = publicationNote(publication!, report, isComplete ? undefined : name, writtenEarlier);
+  // The cell names the independent rows that are missing.
+  const isSaidElsewhere = independentRows !== undefined && (report?.remaining ?? 0) === 0;
+  const incomplete = isComplete || isSaidElsewhere ? undefined : name;
+  const note = publicationNote(publication!, report, incomplete, writtenEarlier);
   return withRemarks({ ...outcome, values }, [note]);
 }
 

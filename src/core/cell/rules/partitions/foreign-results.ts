@@ -113,9 +113,11 @@ export function recordDeferred(state: CellState, run: RunRecord): boolean {
  * Whether an imported result may be recorded now for a module of a live run. A failed module must
  * stay unchanged until the run ends, because it decides the run's phase. A module whose output a
  * `foreach` iterates over must also stay unchanged, because more results would shift the items.
+ * So must an independent row, whose later stages would take the result for their input.
  */
 function mayChange({ run, template, phase }: ModuleRecord): boolean {
   if (!isFinal(phase) || phase === 'failed') return false;
+  if (run.spec.modules[template]!.independentRows !== undefined) return false;
   return childrenOf(run, template).every((child) => {
     const source = specOf(child).foreach?.source;
     const iterates = source !== undefined && 'module' in source && source.module === template;

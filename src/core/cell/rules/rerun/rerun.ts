@@ -14,7 +14,7 @@ import type { Slice } from '../../../lib/slice.ts';
 import { wholeBytes } from '../../../lib/patched-bytes.ts';
 import { inheritedPins, mixedUsers } from '../../images/pins.ts';
 import { specOf } from '../../state/accessors.ts';
-import { needsDecision, SUCCESS } from '../../state/conditions.ts';
+import { needsDecision, SUCCESS, countUnmet } from '../../state/conditions.ts';
 import { withInheritedDelivery } from '../../streams/marks.ts';
 import { isUnreusable } from '../partitions/foreign-results.ts';
 import { valuesBytes } from '../summary.ts';
@@ -32,6 +32,7 @@ import {
   type ModuleRecord,
   type RunRecord,
   type Writable,
+  isFinal,
 } from '../../state/state.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { nextWave, restPhase } from '../../state/waves.ts';
@@ -48,8 +49,10 @@ import { withTrustOfRerun } from '../../secrets/trust.ts';
 import { isSkippedOffline } from '../../state/lists/node-lists.ts';
 import { ancestorsOfAll } from '../../waits/status.ts';
 import { hasRowCondition } from '../../spec/lists/rows.ts';
+import { sameRows } from '../../state/lists/matching-items.ts';
 import { lackingNeed } from '../../state/lists/same-row.ts';
 import { changed } from '../../../../records/level.ts';
+import { independentNeeds } from '../../spec/lists/independent-rows.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -252,30 +255,34 @@ function* takeOver(
     const source = before.modules[index]!;
     const own = run.spec.modules[index]!;
     const { needs } = own;
+    const hasAllNeeds = needs.every((need) => taken[need] === 1);
+    const byRow = independentNeeds(run.spec, index).filter((need) => run.expansions.has(need));
     const standing =
       !again.has(index) &&
       !asked.has(index) &&
       own.publishes === undefined &&
       !(own.wait?.approvers !== undefined && ahead?.has(index) === true) &&
       (own.effectful || !mixed.has(index)) &&
-      needs.every((need) => taken[need] === 1) &&
+      needs.every((need) => taken[need] === 1 || byRow.includes(need)) &&
       holdsAgain(own, before);
     const items = standing ? yield* takeItems(state, run, earlier, index, slice) : 0;
-    if (standing && isWhole(state, source, own) && items === 'all') {
+    if (standing && hasAllNeeds && isWhole(state, source, own) && items === 'all') {
       taken[index] = 1;
       take(state, run, run.modules[index]!, source);
     }
     if (slice.spent(MODULE_STEPS + needs.length)) yield undefined;
   }
   if (run.waves !== null) nextWave(run.waves);
+  for (const { template } of run.expansions.values())
+    if (taken[template] === 0) initPhase(run.modules[template]!, 'expanded');
   for (const module of run.modules) {
+    if (specOf(module).independentRows !== undefined)
+      (module as Writable<ModuleRecord>).waitingOn = countUnmet(module);
     if (module.phase === 'succeeded' || module.phase === 'skipped') continue;
     (module as Writable<ModuleRecord>).checkpoint = oldOf(before, module)?.checkpoint ?? null;
     const looked = module.item === -1 && needsEvaluation(specOf(module));
-    if (module.item === -1 && run.expansions.has(module.index)) {
-      initPhase(module, 'expanded');
-      (module as Writable<ModuleRecord>).startedAt = run.submittedAt;
-    } else initPhase(module, looked ? 'waiting' : restPhase(module));
+    if (module.phase === 'expanded') (module as Writable<ModuleRecord>).startedAt = run.submittedAt;
+    else initPhase(module, looked ? 'waiting' : restPhase(module));
     if (slice.spent(1)) yield undefined;
   }
 }
@@ -359,14 +366,20 @@ function* takeItems(
   // result is too. After a merge, however, a row may have been cancelled before it had a result.
   const { condition } = run.spec.modules[template]!;
   const isAnswered = needsDecision(condition) && supports(state.level, 'rerunDecisions');
+  const openStages = independentNeeds(run.spec, template).filter(
+    (need) => run.modules[need]!.phase !== 'succeeded',
+  );
   const asksAgain =
     hasRowCondition(run.spec, template) &&
-    itemsOf(before, old).some(({ phase }) => phase === 'cancelled');
+    (openStages.length > 0 || itemsOf(before, old).some(({ phase }) => phase === 'cancelled'));
   if (isAnswered && !asksAgain) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     if (slice.spent(MODULE_STEPS)) yield undefined;
     const source = before.modules[old.first + item]!;
     const module = run.modules[expansion.first + item]!;
+    // The result of an independent row stands unless one of its own earlier rows runs again.
+    if (openStages.some((need) => sameRows(module, need).some(({ phase }) => !isFinal(phase))))
+      continue;
     const isLeftOut =
       (isAnswered && hasNoteCode(source, 'conditionFalse')) || lackingNeed(module) !== undefined;
     if (source.phase === 'skipped' && (isLeftOut || hasNoteCode(source, 'nodeUnmatched'))) {

@@ -15,6 +15,7 @@ import { isFinal, isRunFinal, type CellState, type ModuleRecord } from '../state
 import type { LostItem, ModuleSpec, ResultItem, RunSpec } from '../../spec/types.ts';
 import { isDelivered } from './delivery.ts';
 import { givesFiles, passesFailedFiles } from '../failed-files/rule.ts';
+import { goesByRow } from '../conditions.ts';
 
 /**
  * The number of copies required for a run's final artifacts and for the outputs of effectful
@@ -159,10 +160,13 @@ function mayBeOfUse(module: ModuleRecord): boolean {
   return run.flow !== null || !isLeftOver(module);
 }
 
-/** Whether a module is an item whose `foreach` module ended without succeeding. */
+/**
+ * Whether a module is an item whose `foreach` module ended without succeeding. The failure of
+ * another row does not count for an independent one.
+ */
 function isLeftOver({ run, template, item }: ModuleRecord): boolean {
-  const { phase } = run.modules[template]!;
-  return item !== -1 && isFinal(phase) && phase !== 'succeeded';
+  const list = run.modules[template]!;
+  return item !== -1 && isFinal(list.phase) && list.phase !== 'succeeded' && !goesByRow(list);
 }
 
 /** Whether a run waits for the confirmation of an item's reused files, but cannot rebuild them. */

@@ -109,7 +109,7 @@ export const itemKeys: Keys<'fail-fast' | 'max-parallel'> = {
     reference: [
       'With `fail-fast: false`, the other items continue, and the module fails once all have ended. To use the items that succeeded, set [`continue-on-error`](docs/reference/pipeline/failures.md#continue-on-error).',
     ],
-    default: '`true`, but `false` with `foreach: nodes`',
+    default: '`true`, but `false` with `foreach: nodes`, and over a table with `independent-rows`',
     expressions: true,
   },
   'max-parallel': {

@@ -83,11 +83,14 @@ export const itemsField = defineField({
     ),
     hasItems: fields.get('foreach') !== undefined || fields.get('strategy') !== undefined,
   }),
-  read(fields, problems, { foreach }): Items {
+  read(fields, problems, { foreach, pipeline }): Items {
     checkEveryNode(fields, problems);
     const groupBy = readGroupBy(fields, problems);
     if (foreach === undefined) return { foreach: null };
-    return { foreach: { ...foreach.foreach, ...(groupBy && { groupBy }) } };
+    const isIndependent =
+      tableParam(foreach.foreach, pipeline.independentParams ?? {}) !== undefined;
+    const failFast = foreach.foreach.failFast && !(isIndependent && !fields.get('fail-fast'));
+    return { foreach: { ...foreach.foreach, failFast, ...(groupBy && { groupBy }) } };
   },
   check({ foreach: draft }, context) {
     if (draft?.foreach.source.type === 'share')

@@ -1,0 +1,39 @@
+/** Names the independent rows that a publisher has left out. */
+import { formatList } from '../../../text/list.ts';
+import { sentence } from '../../spec/sentences.ts';
+import { specOf } from '../../state/accessors.ts';
+import { producersOf } from '../../state/foreach.ts';
+import { failuresBehind } from '../../state/lists/matching-items.ts';
+import { clip } from '../../state/mutate.ts';
+import { titleInLog } from '../../state/names/item-names.ts';
+import type { CodedNote } from '../../state/notes/note-codes.ts';
+import { appendWarning } from '../../state/notes/note-warnings.ts';
+import type { CellState, ModuleRecord } from '../../state/state.ts';
+
+const NAMES_SHOWN_MAX = 3;
+/** This leaves room for the publisher's own note. */
+const NAME_LENGTH_MAX = 36;
+
+/** Returns the note of a module that has succeeded, with a warning if it is such a publisher. */
+export function withMissingRowsWarning(
+  state: CellState,
+  module: ModuleRecord,
+  note: CodedNote,
+): CodedNote {
+  const { publishes, needs } = specOf(module);
+  const { run } = module;
+  if (publishes === undefined || !run.spec.modules[needs[0]!]?.independentRows) return note;
+  const missing = producersOf(run, needs[0]!).filter(isMissing);
+  if (missing.length === 0) return note;
+  const names = missing
+    .slice(0, NAMES_SHOWN_MAX)
+    .map((item) => clip(titleInLog(state, item), NAME_LENGTH_MAX));
+  const rows = formatList(names, { total: missing.length });
+  return { ...note, note: appendWarning(note.note, sentence('rowsNotPublished', { rows })) };
+}
+
+/** A row that a condition has left out is not missed. */
+function isMissing(item: ModuleRecord): boolean {
+  if (item.phase !== 'skipped') return item.phase !== 'succeeded';
+  return failuresBehind([item]).length > 0;
+}
