@@ -11,7 +11,7 @@
  *     npm run bench -- work [--rows 1,3] [--rounds N] [--scale 0.25] [--slow-sync] [--alone]
  *                           [--checkout DIRECTORY]
  *     npm run bench -- home [--rows wifi,far-node] [--rounds N] [--scale 0.25] [--alone]
- *     npm run bench -- library [--rounds N]
+ *     npm run bench -- library|monorepo [--rounds N]
  */
 import { parseArgs } from 'node:util';
 import { loadavg, cpus, totalmem } from 'node:os';
@@ -32,6 +32,7 @@ import { describeMdns, measureMdns } from './mdns.bench.ts';
 import { describeMemory, measureMemory } from './memory.bench.ts';
 import { describeIdleMemory, measureIdleMemory } from './memory-idle.bench.ts';
 import { describeVoter, measureVoter } from './memory-voter.bench.ts';
+import { describeMonorepo, measureMonorepo } from './monorepo.bench.ts';
 import { describePackages, measurePackages } from './packages.bench.ts';
 import { describePage, measurePage } from './page.bench.ts';
 import { PeerMissing } from './peers/bullmq-api.ts';
@@ -192,6 +193,11 @@ const optional: readonly Bench[] = [
     'library',
     (full) => measureLibrary(Number(values.rounds ?? (full ? 3 : 1))),
     describeLibrary,
+  ),
+  bench(
+    'monorepo',
+    (full) => measureMonorepo(Number(values.rounds ?? (full ? 5 : 1))),
+    describeMonorepo,
   ),
 ];
 

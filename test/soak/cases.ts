@@ -3,6 +3,7 @@ import { lanProblem } from '../../sim/hosts/lan.ts';
 import { cases as hostCases } from '../hosts/cases/index.ts';
 import { play } from '../hosts/support/world.ts';
 import { libraryCases } from './library.ts';
+import { ownPipelineCase } from './own-pipeline.ts';
 import type { SoakCase } from './soak-case.ts';
 import { sweepCases } from './sweeps.ts';
 
@@ -15,4 +16,9 @@ const longHostCases = hostCases
     body: () => play(one),
   }));
 
-export const soakCases: readonly SoakCase[] = [...longHostCases, ...sweepCases, ...libraryCases];
+export const soakCases: readonly SoakCase[] = [
+  ...longHostCases,
+  ...sweepCases,
+  ...libraryCases,
+  ownPipelineCase,
+];

@@ -63,6 +63,10 @@ const OTHER_REMEDIES: readonly (readonly [prerequisite: RegExp, remedy: string])
   [/\btemporary directory\b/, 'set TMPDIR to a directory on ext4, XFS or Btrfs'],
   [/\bmulticast\b/, 'allow multicast on UDP port 5353'],
   [/\bIPv6\b/, 'enable IPv6 on the loopback interface'],
+  [
+    /\bTEST_MONOREPO_TOOLS\b/,
+    'run `npm install --prefix DIR pnpm turbo`, and set TEST_MONOREPO_TOOLS=DIR/node_modules/.bin',
+  ],
   [/\bTEST_NPM_PACKAGES\b/, 'run `.ci/install-npm-packages DIR`, and set TEST_NPM_PACKAGES=DIR'],
   [/\bTEST_NEXT_APP\b/, 'run `.ci/install-next-app DIR`, and set TEST_NEXT_APP=DIR'],
   [/\bTEST_SLURM\b/, 'run `.ci/unpack-slurm DIR`, and set TEST_SLURM=DIR'],
