@@ -29,6 +29,17 @@ testOnEachNode('modules side by side have the same path, and their own files', a
   assert.ok(!existsSync('/skein/work'));
 });
 
+testOnEachNode(
+  'a module has a temporary directory of its own, unless it names one',
+  async (node) => {
+    const script = 'echo $TMPDIR; mkdir $TMPDIR/lock';
+    for (const execution of [command(script, fixed()), steps([script], fixed())])
+      assert.equal(linesOf(await node.run(execution)).at(-1), '/skein/temp');
+    const named = command('echo $TMPDIR', fixed({ env: { TMPDIR: '/var/tmp' } }));
+    assert.deepEqual(linesOf(await node.run(named)), ['/var/tmp']);
+  },
+);
+
 testOnEachNode('no variable, expression or wrapper names the private directory', async (node) => {
   const { files } = await node.source({ a: 'input' });
   const options = fixed({

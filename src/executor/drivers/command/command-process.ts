@@ -29,9 +29,9 @@ import { readsOwnName, writeScriptFile } from './script-file.ts';
 import { shellArguments, shellPaths, type Shell } from './shell.ts';
 import type { SummaryFile } from './summary.ts';
 import { withTemporaryHome } from './temporary-home.ts';
-import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { executionPaths, type ExecutionDirectory } from '../../workdir/working-directory.ts';
 import { OVERLAY_VARIABLE } from '../../hooks/shared-environment.ts';
-import { asModuleSees, variablesAsModuleSees } from '../../shared/fixed-path.ts';
+import { asModuleSees, FIXED_PATH, variablesAsModuleSees } from '../../shared/fixed-path.ts';
 
 /** The exit code of a shell whose last command was killed by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
@@ -187,8 +187,14 @@ function startWithHome(init: CommandInit): Start {
   const { folder, tools } = init;
   const startWith = (env: CommandInit['env']): Start =>
     startOf({ ...init, tools: { ...tools, init: { ...tools.init, env } } });
-  if (tools.hasTemporaryHome === true) return startWith(withTemporaryHome(tools.init.env, folder));
-  if (tools.isSandboxed !== true) return startOf(init);
+  // Programs name their locks and sockets after the working directory, which is no longer unique.
+  const nodeEnv =
+    folder.fixedRoot === undefined
+      ? tools.init.env
+      : { ...tools.init.env, TMPDIR: executionPaths(FIXED_PATH).temp };
+  if (tools.hasTemporaryHome === true) return startWith(withTemporaryHome(nodeEnv, folder));
+  if (tools.isSandboxed !== true)
+    return nodeEnv === tools.init.env ? startOf(init) : startWith(nodeEnv);
   const start = startWith(sandboxEnvironment(tools.init.env, folder));
   return { ...start, argv: sandboxArguments(start.argv, folder, tools.init, tools.shareRoots) };
 }
