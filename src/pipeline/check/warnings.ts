@@ -11,6 +11,7 @@ import { decodeServices } from '../../records/stored-services.ts';
 import { scanShell } from '../shell/scanner.ts';
 import { quote } from '../text/problems.ts';
 import { failedFilesNeeds, takesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
+import { fixedPathDoubts } from './fixed-path-doubts.ts';
 import { isCleanup } from '../../core/cell/state/failed-values/rule.ts';
 
 const DOUBTS_MAX = 10;
@@ -56,6 +57,7 @@ function* doubtsOfModule(module: ModuleSpec, modules: RunSpec['modules']): Gener
   const engine = STARTS_CONTAINER.exec(scripts.join('\n'))?.[1];
   if (engine !== undefined)
     yield `a container started with \`${engine} run\` keeps running if the module or its node is killed; use \`container: IMAGE\``;
+  if (module.fixedPath === true) yield* fixedPathDoubts(module, scripts.join('\n'));
   yield* changedMeanings(module);
   yield* unusedFailedFiles(module, modules);
   const { attempts, only, never } = module.retry;

@@ -35,6 +35,18 @@ test('warns about likely mistakes in result comparisons, retry settings and matr
   );
 });
 
+test('warns about a module with the fixed path that calls a daemon outside itself', async () => {
+  const doubtsOf = async (run: string, keys = 'fixed-path: true'): Promise<string> =>
+    doubtsIn(await load(`modules: { a: { run: ${JSON.stringify(run)}, ${keys} } }`));
+  assert.match(await doubtsOf('cd app && ./gradlew test'), /gradlew may use a daemon/);
+  assert.match(await doubtsOf('docker compose up'), /Docker cannot mount/);
+  assert.match(await doubtsOf('docker create -v "$PWD:/src" app'), /Docker cannot mount/);
+  for (const run of ['./gradlew --no-daemon test', 'cat build.gradle x', 'docker build .'])
+    assert.equal(await doubtsOf(run), '', run);
+  assert.equal(await doubtsOf('bazel test //...', 'fixed-path: true, home: temporary'), '');
+  assert.equal(await doubtsOf('bazel test //...', 'fixed-path: false'), '');
+});
+
 test('warns about an unknown matrix key under `exclude`, with its location and the valid keys', async () => {
   assert.match(
     await doubted('strategy: { matrix: { os: [a], node: [1], exclude: [{ os: a, nod: 1 }] } }'),
