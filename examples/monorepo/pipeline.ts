@@ -21,7 +21,7 @@ function task(name: string, command: string): ModuleDefinition {
   const dists = builds.map((build, at) => [`DIST_${at}`, `\${{ needs.${build}.outputs.dist }}`]);
   return {
     needs: ['install', ...builds],
-    source: [...workspace, `packages/${name}`],
+    source: { folder: '.', paths: [...workspace, `packages/${name}`] },
     cache: ['strict', cache],
     inputs: Object.fromEntries(dists),
     run: [install, ...dists.map(([variable]) => `cp -R "$${variable}"/. .`), command].join('\n'),
@@ -29,7 +29,7 @@ function task(name: string, command: string): ModuleDefinition {
 }
 
 const modules: Record<string, ModuleDefinition> = {};
-modules['install'] = { source: workspace, cache, run: install };
+modules['install'] = { source: { folder: '.', paths: workspace }, cache, run: install };
 for (const name of packages) {
   // The wildcard makes `--out` keep the whole path.
   const dist = `*/${name}/dist/**`;

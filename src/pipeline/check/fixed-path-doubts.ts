@@ -11,7 +11,9 @@ export function* fixedPathDoubts(module: ModuleSpec, script: string): Generator<
   if (MOUNTS_IN_DOCKER.test(script))
     yield 'Docker cannot mount files from /skein/work, which only the module sees; set `fixed-path: false`';
   if (module.temporaryHome === true || module.sandbox === true) return;
-  const call = script.matchAll(CALLS_BUILD_SERVER).find((match) => !WITHOUT_SERVER.test(match[2]!));
+  const call = [...script.matchAll(CALLS_BUILD_SERVER)].find(
+    (match) => !WITHOUT_SERVER.test(match[2]!),
+  );
   if (call !== undefined)
     yield `with \`fixed-path\`, ${call[1]} may use a daemon that sees the files of another module; add \`home: temporary\``;
 }

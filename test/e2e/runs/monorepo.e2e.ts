@@ -24,7 +24,9 @@ scenario(
   async (cluster, step) => {
     const user = new Workspace(cluster);
     cpSync(example, user.cwd, { recursive: true });
-    const [bin, calls, hold] = ['bin', 'calls', 'hold'].map((name) => join(cluster.root, name));
+    const bin = join(cluster.root, 'bin');
+    const calls = join(cluster.root, 'calls');
+    const hold = join(cluster.root, 'hold');
     mkdirSync(bin);
     // Records each call. While `hold` exists, a shard of the tests waits on any node but the first.
     const recorder = `#!/bin/sh
@@ -43,16 +45,17 @@ scenario(
       await cluster.ready();
     }
 
-    const skein = (command) => user.run(`skein ${command} --data-dir '${cluster.dataDir('n0')}'`);
-    const callsOf = (verb) =>
+    const skein = (command: string) =>
+      user.run(`skein ${command} --data-dir '${cluster.dataDir('n0')}'`);
+    const callsOf = (verb: string) =>
       (existsSync(calls) ? readFileSync(calls, 'utf8') : '')
         .split('\n')
         .map((line) => line.split(' '))
         .filter(([first]) => first === verb);
-    const edit = (file, from, to) =>
+    const edit = (file: string, from: string, to: string) =>
       writeFileSync(join(user.cwd, file), user.read(file).replace(from, to));
     /** Runs the pipeline, and returns the modules that were not cached. */
-    const run = async (wantedCode) => {
+    const run = async (wantedCode: number) => {
       rmSync(calls, { force: true });
       const { code, stdout, stderr } = await skein(`run pipeline.ts --out ../results`);
       assert.equal(code, wantedCode, stdout + stderr);
@@ -63,7 +66,7 @@ scenario(
       const executed = modules.filter(({ phase, node }) => phase !== 'cached' && node);
       return [...new Set(executed.map(({ name, item }) => item?.of ?? name))].toSorted();
     };
-    const checkReport = (failures) => {
+    const checkReport = (failures: number) => {
       const junit = user.read('../results/junit.xml');
       assert.match(junit, new RegExp(`<testsuites [^>]*tests="6" failures="${failures}"`));
       const { total, ...files } = JSON.parse(user.read('../results/coverage-summary.json'));
@@ -93,7 +96,7 @@ scenario(
       rmSync(calls);
       const running = run(1);
       const held = () => callsOf('test').find((call) => call.at(-1) !== 'n0');
-      const victim = (await until('a shard runs on another node', held, RUN_MS)).at(-1);
+      const victim = (await until('a shard runs on another node', held, RUN_MS)).at(-1)!;
       await cluster.kill(cluster.node(victim));
       rmSync(hold);
       assert.deepEqual(await running, [
