@@ -292,6 +292,16 @@ export interface ExecutionCache {
   readonly failed: (why: string) => void;
 }
 
+/** The unpacked copies that an executor keeps of caches, which count towards their quota. */
+export interface CacheCopies {
+  /** The bytes of each copy, by the CID of its archive. */
+  readonly sizes: ReadonlyMap<Cid, number>;
+  /** Unlists a copy at once, and deletes its files when they are no longer in use. */
+  remove(archive: Cid): void;
+  /** Called when a copy has been added. */
+  onChange: () => void;
+}
+
 /** One named input of a command: files that are placed together at one path. */
 export interface ExecutionInput {
   /** Name of the environment variable that holds the path. */
@@ -384,6 +394,7 @@ export interface Executor {
    * @default all are copied
    */
   readonly linkedBytesMin?: number;
+  readonly cacheCopies?: CacheCopies;
   /** Measures the working directories that `keepFailed` has preserved. */
   keptDirectories?(done: (directories: readonly KeptDirectory[]) => void): void;
   /**

@@ -117,7 +117,7 @@ export class JobFiles {
       params,
       this.#isProgram,
     );
-    this.#folder = this.#hasFixedPath ? { ...made, fixedRoot: made.path } : made;
+    this.#folder = this.#hasFixedPath ? { ...made, fixedRoot: made.path, mountedCaches: [] } : made;
     return this.#folder;
   }
 

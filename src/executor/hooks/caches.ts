@@ -16,11 +16,13 @@ import {
   unpackCache,
   visitCache,
 } from '../workdir/cache-archive.ts';
+import type { CacheCopy } from '../workdir/cache-copies/layout.ts';
 import { readOrigin, type CacheOrigin } from '../workdir/cache-origin.ts';
 import { Relocation } from '../workdir/cache-relocation.ts';
 import { copyFiles } from '../workdir/copy-files.ts';
 import { TarNames } from '../workdir/tar-reader.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
+import { copyToMount } from './cache-mounts.ts';
 import type { Hook, HookFactory, HookTools, Variables } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
 import { removeModuleTree } from '../workdir/isolation/hand-over.ts';
@@ -39,6 +41,7 @@ type Refusal = 'broken' | 'busy' | 'misplaced';
 const NOT_RESTORED = 'not restored, because its files refer to';
 
 class CachesHook implements Hook {
+  readonly #head: JobHead;
   readonly #caches: NonNullable<JobHead['caches']>;
   readonly #inputs: JobHead['inputs'];
   readonly #prefix: string | undefined;
@@ -53,7 +56,9 @@ class CachesHook implements Hook {
   #built: BuildInputs | undefined;
   #print: ((line: string) => void) | undefined;
 
-  constructor({ caches = [], inputs, environment }: JobHead, id: number, tools: HookTools) {
+  constructor(head: JobHead, id: number, tools: HookTools) {
+    const { caches = [], inputs, environment } = head;
+    this.#head = head;
     this.#caches = caches;
     this.#inputs = inputs;
     this.#prefix = environment?.prefix;
@@ -94,6 +99,7 @@ class CachesHook implements Hook {
     await built.stamp();
     const restored: number[] = [];
     const unpacked: TarNames[] = [];
+    const mounted: CacheCopy[] = [];
     let suspects: readonly number[] = [];
     try {
       for (const [cache, { archive }] of this.#caches.entries()) {
@@ -107,7 +113,19 @@ class CachesHook implements Hook {
           unpacked.push(names);
         }
         const limits = helperLimitsOf(this.#tools);
-        await unpackCache(folder.work, archive, over, limits, this.#relocations.get(cache));
+        const copy = await copyToMount(
+          {
+            head: this.#head,
+            cache: this.#caches[cache]!,
+            origin: this.#origins[cache],
+            folder,
+            unpacker: this.#tools.unpacker,
+            limits,
+          },
+          over,
+        );
+        if (copy !== undefined) mounted.push(copy);
+        else await unpackCache(folder.work, archive, over, limits, this.#relocations.get(cache));
         restored.push(cache);
       }
       if (restored.length === 0) return true;
@@ -124,6 +142,7 @@ class CachesHook implements Hook {
       return false;
     }
     await built.stamp();
+    folder.mountedCaches?.push(...mounted);
     return true;
   }
 

@@ -4,6 +4,7 @@
  */
 import type { ErrorCode } from '../../errors.ts';
 import type { FullDiskReport } from '../../ports/executor.ts';
+import type { CacheUnpacker } from '../workdir/cache-copies/unpacker.ts';
 import type { DiskPressure } from '../workdir/disk-pressure.ts';
 import type { Cgroups } from '../process/cgroups/cgroups.ts';
 import type { KeptDirectories } from '../workdir/kept-directories.ts';
@@ -86,6 +87,8 @@ export interface HookTools {
   readonly onFullDisk?: (id: number, report: FullDiskReport) => void;
   /** Without it, source files are always copied. */
   readonly sources?: SourcePool;
+  /** Without it, dependency caches are never mounted. */
+  readonly unpacker?: CacheUnpacker;
   /** Without it, every execution has a different path. */
   readonly stablePaths?: StablePaths;
   /** Without it, helper programs stay in the node's cgroup. */

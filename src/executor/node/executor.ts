@@ -12,6 +12,7 @@ import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
+  CacheCopies,
   Execution,
   Executor,
   KeptDirectory,
@@ -244,6 +245,10 @@ class NodeExecutor implements ProcessExecutor {
 
   diskUse(done: (bytes: ReadonlyMap<Fence, number>) => void): void {
     void this.#supervised.diskUse().then(done);
+  }
+
+  get cacheCopies(): CacheCopies {
+    return this.#supervised.cacheCopies;
   }
 
   get linkedBytesMin(): number {

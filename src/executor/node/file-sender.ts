@@ -99,6 +99,7 @@ export function cacheHeadsOf(
     caches: caches.map(({ paths, archive, hit, keep }) => ({
       paths,
       archive: archive === undefined ? '' : shelf().pathOf(archive),
+      cid: archive ?? '',
       hit,
       ...(keep === undefined ? {} : { keep }),
     })),

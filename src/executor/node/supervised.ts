@@ -40,6 +40,7 @@ import type {
 } from '../shared/messages.ts';
 import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
+import { CacheCopyList } from './cache-copies.ts';
 import { KeptWatch } from './kept-watch.ts';
 import { outcomeOfLine, withKeyFacts } from './outcome.ts';
 import { storeSummary } from './store-summary.ts';
@@ -60,6 +61,7 @@ export interface SupervisedEvents {
 }
 
 export class SupervisedExecutions {
+  readonly cacheCopies: CacheCopyList;
   readonly #init: ExecutorInit;
   readonly #events: SupervisedEvents;
   readonly #link: SupervisorLink;
@@ -69,6 +71,7 @@ export class SupervisedExecutions {
   /** The executions that `park` has postponed. */
   readonly #parked = new Set<ActiveExecution>();
   readonly #warmGpus = new WarmGpus();
+  #isStopped = false;
   #sources = new RecentSources<true>();
   #deadline = Number.POSITIVE_INFINITY;
   /** The deadline that the supervisor has. It is not updated while there is no execution. */
@@ -95,11 +98,15 @@ export class SupervisedExecutions {
       onLost: (why, couldWork) => this.#onSupervisorLost(why, couldWork),
       notify: (note) => init.observer.notify(note),
     });
-    this.#kept = new KeptWatch(init.workDir, () => {
-      if (!this.prepare()) return false;
-      this.#link.send('prune', 0);
-      return true;
-    });
+    this.#kept = new KeptWatch(init.workDir, () => this.#prune());
+    this.cacheCopies = new CacheCopyList(init.workDir, () => void this.#prune());
+  }
+
+  /** Makes the supervisor delete what is no longer kept. Returns false if it cannot be started now. */
+  #prune(): boolean {
+    if (this.#isStopped || !this.prepare()) return false;
+    this.#link.send('prune', 0);
+    return true;
   }
 
   /** The supervisor's process ID, or undefined while there is none. */
@@ -112,6 +119,7 @@ export class SupervisedExecutions {
     const hasDirectories = await this.#link.killOrphans();
     if (hasDirectories && this.#ensure()) this.#link.retireWhenIdle();
     this.#kept.schedule(0);
+    this.cacheCopies.load();
   }
 
   /** Starts the supervisor or keeps it from retiring. Returns false if it cannot be started now. */
@@ -276,6 +284,7 @@ export class SupervisedExecutions {
 
   /** Kills all supervised executions and stops the supervisor. */
   stopAll(done: () => void): void {
+    this.#isStopped = true;
     this.#kept.stop();
     this.#link.stop(() => {
       for (const active of [...this.#told.values(), ...this.#parked])
@@ -291,6 +300,7 @@ export class SupervisedExecutions {
   #send(active: ActiveExecution, before: Iterator<FilesHead>, head: JobHead, body: string): void {
     const { id } = active;
     this.#told.set(id, active);
+    this.cacheCopies.started(id, active.execution);
     this.#link.hold(true);
     if (this.#deadlineSent !== this.#deadline) this.#sendDeadline();
     const next = (): void => {
@@ -507,6 +517,7 @@ export class SupervisedExecutions {
 
   #forget({ id }: ActiveExecution): void {
     this.#told.delete(id);
+    this.cacheCopies.ended(id);
     this.#releaseIfUnused();
   }
 

@@ -142,6 +142,8 @@ export interface CacheHead {
   readonly paths: readonly string[];
   /** The absolute path of the archive to unpack first, or '' if none was found. */
   readonly archive: string;
+  /** The archive's CID, or ''. */
+  readonly cid: string;
   readonly hit: boolean;
   readonly keep?: KeyedCache['when'];
 }

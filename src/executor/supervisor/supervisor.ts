@@ -57,6 +57,7 @@ import {
   isSupervisorDirectoryName,
   supervisorDirectoryPath,
 } from '../workdir/working-directory.ts';
+import { CacheUnpacker } from '../workdir/cache-copies/unpacker.ts';
 import { removeModuleTree } from '../workdir/isolation/hand-over.ts';
 import { isolateModules } from '../workdir/isolation/module-user.ts';
 
@@ -107,6 +108,7 @@ class Supervisor {
       // A module user could change a pooled directory at any time.
       ...(user === undefined && { sources }),
       stablePaths: new StablePaths(folder, markOf),
+      unpacker: new CacheUnpacker(init.workDir, folder),
       signals,
       pipes: new PipePool(folder, user?.gid),
       killer: this.#killer,
@@ -173,6 +175,7 @@ class Supervisor {
         this.#setDeadline(JSON.parse(line.head) as DeadlineHead);
         return;
       case 'prune':
+        this.#stayFor(this.#tools.unpacker?.emptyTrash());
         this.#stayFor(this.#tools.kept?.prune());
         return;
       case 'free-gpus':

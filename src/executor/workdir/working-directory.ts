@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { rmdir, unlink } from 'node:fs/promises';
 import { join, sep } from 'node:path';
+import type { CacheCopy } from './cache-copies/layout.ts';
 import { DirectoryPool } from './directory-pool.ts';
 import { removeModuleTree } from './isolation/hand-over.ts';
 import { isIsolated } from './isolation/module-user.ts';
@@ -27,6 +28,8 @@ export interface ExecutionDirectory {
   readonly env: Readonly<Record<string, string>>;
   /** The directory that the module sees at the fixed path. All other members are the node's paths. */
   readonly fixedRoot?: string;
+  /** With the fixed path, receives the caches that the module sees under `work`. */
+  readonly mountedCaches?: CacheCopy[];
 }
 
 const FILES = ['output', 'progress', 'summary.md', 'params.json', 'command.sh'] as const;

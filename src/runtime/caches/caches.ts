@@ -6,6 +6,7 @@
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/text/size.ts';
+import type { CacheCopies } from '../../ports/executor.ts';
 import type { CacheMessage } from '../../protocol/blobs/blob-codec.ts';
 import { cidOf, DIGEST_BYTES } from '../../protocol/blobs/cid.ts';
 import { CACHES_MAX } from '../../protocol/limits.ts';
@@ -41,10 +42,15 @@ export class Caches {
     this.#requests = new PendingRequests(context, policy, context.firstId() + 1);
   }
 
+  get #copies(): CacheCopies | undefined {
+    return this.#context.ports.executor.cacheCopies;
+  }
+
   start(): void {
     this.#table.read();
     const storage = this.#context.ports.packages?.storage;
     if (storage !== undefined) storage.onChange = () => this.#evict();
+    if (this.#copies !== undefined) this.#copies.onChange = () => this.#evict();
   }
 
   /**
@@ -102,7 +108,10 @@ export class Caches {
     return '';
   }
 
-  /** Evicts caches and package environments until they fit the quota, except for a new cache. */
+  /**
+   * Evicts caches, their unpacked copies and package environments until they fit the quota, except
+   * for a new cache. A copy goes just before its archive.
+   */
   #evict(added?: CacheEntry): void {
     const own = this.#own();
     const storage = this.#context.ports.packages?.storage;
@@ -110,11 +119,20 @@ export class Caches {
     const blobs = [...new Set(own.map(({ cid }) => cid))]
       .filter((cid) => cid !== added?.cid)
       .map((cid) => this.#blobs.get(cid)!);
-    const others = [...blobs, ...(storage?.list() ?? [])].toSorted((a, b) => a.usedAt - b.usedAt);
+    const copies = Array.from(this.#copies?.sizes ?? [], ([copyOf, size]) => {
+      const archive = this.#blobs.get(copyOf)!;
+      // A copy that can never fit must not displace anything.
+      const usedAt = size + archive.size > this.#quotaBytes ? 0 : archive.usedAt;
+      return { copyOf, size, usedAt };
+    });
+    const others = [...copies, ...blobs, ...(storage?.list() ?? [])].toSorted(
+      (a, b) => a.usedAt - b.usedAt,
+    );
     let bytes = others.reduce((sum, { size }) => sum + size, added?.size ?? 0);
     for (const other of others) {
       if (bytes <= this.#quotaBytes) break;
-      if ('cid' in other) this.#drop(own.filter(({ cid }) => cid === other.cid));
+      if ('copyOf' in other) this.#copies?.remove(other.copyOf);
+      else if ('cid' in other) this.#drop(own.filter(({ cid }) => cid === other.cid));
       else if (other.isEvictable) storage?.remove(other.key);
       else continue;
       bytes -= other.size;
@@ -224,12 +242,14 @@ export class Caches {
     for (const cid of new Set(entries.map((entry) => entry.cid))) this.discard(cid);
   }
 
-  /** Returns this node's caches, dropping entries whose blobs are gone. */
+  /** Returns this node's caches, dropping the entries and unpacked copies whose blobs are gone. */
   #own(): readonly CacheEntry[] {
     const entries = this.#table.entries();
     const here = entries.filter(({ cid }) => this.#blobs.get(cid) !== undefined);
     if (here.length < entries.length)
       this.#table.forget(entries.filter((entry) => !here.includes(entry)));
+    for (const copy of this.#copies?.sizes.keys() ?? [])
+      if (!here.some(({ cid }) => cid === copy)) this.#copies?.remove(copy);
     return here;
   }
 }

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MUSL_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
+import { FIXED_PATH_TOOL, MUSL_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import type { Execution, ExecutionCache } from '../../../src/ports/executor.ts';
 import { Caches } from '../../../src/runtime/caches/caches.ts';
@@ -53,6 +53,9 @@ test('a deleted cache key is not found until it is saved again', () => {
 });
 
 class Caching extends Lab {
+  /** Further fields of the module in `restore`. */
+  spec: Partial<Execution['spec']> = {};
+
   keep(node: SimNode, key: string, archive: File, ageMs = 0): void {
     this.put(node, archive);
     const entry = { key, scope: 's', about: 'linux/x64: a', cid: archive.cid, ageMs };
@@ -71,7 +74,7 @@ class Caching extends Lab {
   restore(node: SimNode): ExecutionCache {
     const cache = { key: 'venv', restoreKeys: [], paths: ['a'], policy: 'pull-push' };
     const execution = {
-      spec: { caches: [cache], requires: { tools: {} } },
+      spec: { caches: [cache], requires: { tools: {} }, ...this.spec },
     } as unknown as Execution;
     const { context, caches, blobs } = node.runtime!;
     const fetch = (blob: File['cid']): Flow<boolean> =>
@@ -303,4 +306,56 @@ test('package environments share the quota with caches, unless they are in use',
   assert.equal(stored.map(({ key }) => key).join(), 'busy,recent');
   assert.equal(lab.remove(nodes[1], 'recent'), context.init.name);
   assert.equal(stored.length, 1);
+});
+
+test('an unpacked copy counts against the quota, and goes with its archive', () => {
+  const { lab, nodes } = caching('copies');
+  const { context, blobs } = nodes[0].runtime!;
+  const sizes = new Map<File['cid'], number>();
+  const copies = {
+    sizes,
+    remove: (gone: File['cid']) => sizes.delete(gone),
+    onChange: (): void => {},
+  };
+  Object.assign(context.ports.executor, { cacheCopies: copies });
+  const caches = new Caches(context, blobs, 10 * MIB);
+  const on = (work: () => void): void => nodes[0].incarnation!.process.run(work);
+  on(() => caches.start());
+  const archives = [file(MIB), file(MIB + 1), file(MIB + 2)];
+  const addCopy = (at: number, bytes: number): string => {
+    sizes.set(archives[at]!.cid, bytes);
+    on(() => copies.onChange());
+    return stored();
+  };
+  const stored = (): string =>
+    archives
+      .map(({ cid }) => (sizes.has(cid) ? 'both' : caches.blobs().has(cid) ? 'archive' : 'none'))
+      .join(' ');
+  for (const [at, archive] of archives.entries()) {
+    lab.put(nodes[0], archive);
+    on(() => caches.keep(seen(`k${at}`, 0, { cid: archive.cid, size: MIB })));
+    lab.run(10);
+  }
+  assert.equal(addCopy(2, 10 * MIB), 'archive archive archive');
+  assert.equal(addCopy(0, 4 * MIB), 'both archive archive');
+  assert.equal(addCopy(2, 4 * MIB), 'archive archive both');
+  assert.equal(addCopy(1, 3.5 * MIB), 'none both both');
+  on(() => caches.receive(context.self, { type: 'dropCaches', id: 1, keys: ['k2'] }));
+  assert.deepEqual([...sizes.keys()], [archives[1]!.cid]);
+});
+
+test('caches with the fixed path and those without it never meet', () => {
+  const { lab, nodes } = caching('fixed-path');
+  for (const node of nodes.slice(0, 2)) {
+    const { context } = node.runtime!;
+    context.capabilities = { ...context.capabilities, tools: { [FIXED_PATH_TOOL]: '' } };
+  }
+  const [plain, fixed] = [file(1000), file(1001)];
+  lab.save(nodes[0], plain, false);
+  lab.spec = { fixedPath: true };
+  lab.save(nodes[0], fixed, false);
+  const restored = (): unknown[] => nodes.map((node) => lab.restore(node).archive);
+  assert.deepEqual(restored(), [fixed.cid, fixed.cid, plain.cid]);
+  lab.spec = {};
+  assert.deepEqual(restored(), [plain.cid, plain.cid, plain.cid]);
 });

@@ -22,6 +22,11 @@ export interface FixedRootPlan {
   readonly user?: ModuleUser | undefined;
   /** The overlay of the module's packages. */
   readonly packages?: Omit<OverlayPlan, 'kind'> | undefined;
+  /**
+   * The directories that appear under `work`, which receives all changes to them. The module user
+   * needs no access to the directories above `parent`.
+   */
+  readonly layers?: { readonly parent: string; readonly names: readonly string[] } | undefined;
 }
 
 const MS_RDONLY = 0x1;
@@ -35,16 +40,18 @@ const UNUSABLE_ERRORS = '2|5|13|107|116';
 
 /** Creates the namespace, which lasts until it is released and its last process has ended. */
 export function holdFixedRoot(plan: FixedRootPlan): Promise<HeldOverlay> {
-  const { kind, directory, user, packages } = plan;
+  const { kind, directory, user, packages, layers } = plan;
+  const lower = layers?.names.join(':') ?? '';
   // The listing has the types, so no entry is examined, which could hang on a network mount.
   const entries = readdirSync('/', { withFileTypes: true })
     .filter(({ name }) => name !== basename(FIXED_PATH))
     .map((entry) => typeOf(entry) + entry.name);
   const args = [kind, directory, packages?.shared ?? '', packages?.directory ?? ''];
   return holdNamespaces(kind, (first) => {
-    const start = throughPerl(first, fixedRootCode, [...args, entries.join('/')]);
+    const start = throughPerl(first, fixedRootCode, [...args, lower, entries.join('/')]);
     const [program = '', ...rest] = start.argv;
-    return { ...start, argv: asUser(kind === 'privileged' ? undefined : user, [program, ...rest]) };
+    const argv = asUser(kind === 'privileged' ? undefined : user, [program, ...rest]);
+    return { ...start, argv, ...(layers && lower !== '' && { cwd: layers.parent }) };
   });
 }
 
@@ -66,7 +73,7 @@ sub copy_entry {
   ($type eq 'd' ? mkdir($to) : open(my $file, '>', $to)) && bind_tree($from, $to);
 }
 
-my ($kind, $directory, $packages, $changes, $entries) = splice(@ARGV, 0, 5);
+my ($kind, $directory, $packages, $changes, $lower, $entries) = splice(@ARGV, 0, 6);
 my ($root, $tmpfs, $work) = ('/', 'tmpfs', "$directory/work");
 if ($kind eq 'unprivileged') {
   enter_user_namespace();
@@ -75,7 +82,17 @@ if ($kind eq 'unprivileged') {
 }
 syscall(${system.mount}, 0, $root, 0, ${MS_SLAVE | MS_REC}, 0) == 0 or give_up('separate the mounts');
 cover_directory($kind, $packages, $changes) if $packages ne '';
+my $scratch = "$directory/overlay-work";
+if ($lower ne '') {
+  mkdir($scratch) or give_up("create $scratch");
+  # With these options, the upper layer has all of each file that was written, linked or moved.
+  my $options = 'redirect_dir=nofollow,metacopy=off,index=off';
+  mount_overlay($kind, $scratch, $work, $scratch, $options, split(/:/, $lower));
+}
+# Even under an overlay, this mount tells the source pool which processes have the directory.
 bind_tree($work, $work) or give_up("mount $work");
+$lower eq '' or bind_tree($scratch, $work) && syscall(${system.unmount}, $scratch, 0) == 0
+  or give_up("move the overlay to $work");
 
 # The new root covers the execution's directory only until it becomes the root.
 my $host = '${FIXED_PATH}';

@@ -1,8 +1,9 @@
 /** An overlay that several programs share, such as the steps and services of one execution. */
 import { close, openSync } from 'node:fs';
-import { failureText, runProgram } from '../../../process/run-program.ts';
+import { failureText, runProgram, type Program } from '../../../process/run-program.ts';
 import type { OverlayKind } from '../../../ports/packages.ts';
-import { inNewOverlay, type OverlayPlan, type Start } from './program.ts';
+import type { ModuleUser } from '../../shared/confinement.ts';
+import { inNewOverlay, inOverlay, type OverlayPlan, type Start } from './program.ts';
 
 const MOUNT_MS_MAX = 60_000;
 /** Reports that the overlay is mounted, and lives until its standard input ends. */
@@ -60,4 +61,17 @@ export async function holdNamespaces(
   }
   const paths = descriptors.map((descriptor) => `/proc/${process.pid}/fd/${descriptor}`);
   return { namespaces: paths.join(':'), release };
+}
+
+/** Runs a helper program, found on PATH, in an overlay. Throws if it fails. */
+export async function runInOverlay(
+  { namespaces }: HeldOverlay,
+  program: readonly string[],
+  user: ModuleUser | undefined,
+  options: Pick<Program, 'timeoutMs' | 'mode'>,
+): Promise<void> {
+  const start = { argv: program, env: { PATH: process.env['PATH'] ?? '' }, cwd: '/' };
+  const { argv, env, cwd } = inOverlay(start, namespaces, user);
+  const result = await runProgram({ ...options, argv: [argv[0]!, ...argv.slice(1)], env, cwd });
+  if (!result.ok) throw new Error(failureText(result));
 }

@@ -3,9 +3,11 @@
  * the directory's own path, in a new mount namespace. Each then becomes the module's program.
  */
 import type { OverlayKind } from '../../../ports/packages.ts';
+import type { ModuleUser } from '../../shared/confinement.ts';
 import {
   commonProgram,
   findPerl,
+  idsOf,
   systemCalls,
   type StartRequest,
   type SystemCalls,
@@ -36,8 +38,8 @@ export function inNewOverlay(start: Start, { kind, shared, directory }: OverlayP
 }
 
 /** Makes a program start in an existing overlay, given the paths of its namespaces. */
-export function inOverlay(start: Start, namespaces: string): Start {
-  return throughPerl(start, joinCode, [namespaces]);
+export function inOverlay(start: Start, namespaces: string, user?: ModuleUser): Start {
+  return throughPerl(start, joinCode, [user === undefined ? '' : idsOf(user), namespaces]);
 }
 
 /** Defines `enter_user_namespace`, `mount_overlay`, and `cover_directory` for an `OverlayPlan`. */
@@ -81,7 +83,7 @@ cover_directory($kind, $shared, $directory);`;
 
 function joinCode(): string {
   return String.raw`
-my $failed = confine('', '', '', '', shift);
+my $failed = confine('', '', shift, '', shift);
 give_up($failed) if $failed;`;
 }
 

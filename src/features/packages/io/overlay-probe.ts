@@ -1,16 +1,14 @@
 /** Finds out which kind of overlay this node can put over its environments. */
 import { mkdir, mkdtemp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { holdOverlay } from '../../../executor/process/overlay/held-overlay.ts';
-import { inOverlay } from '../../../executor/process/overlay/program.ts';
+import { holdOverlay, runInOverlay } from '../../../executor/process/overlay/held-overlay.ts';
 import { removeTree } from '../../../io/disk/remove-tree.ts';
 import type { OverlayKind, OverlaySetting } from '../../../ports/packages.ts';
-import { failureText, runProgram } from '../../../process/run-program.ts';
 
 const PROBE_MS_MAX = 60_000;
 const ROOT_OR_AUTOMOUNTER = /^(?:\S+ ){4}\/ | - autofs /;
 /** Some file systems accept the mount, but cannot record that a directory was replaced. */
-const REPLACE_DIRECTORY = ['/bin/sh', '-c', 'rm -r old && mkdir old && test ! -e old/entry'];
+const REPLACE_DIRECTORY = 'cd "$1" && rm -r old && mkdir old && test ! -e old/entry';
 
 /**
  * A user namespace is not the default, because `sudo` fails in it.
@@ -47,19 +45,10 @@ async function tryOverlay(kind: OverlayKind, parent: string): Promise<OverlayKin
     const shared = join(root, 'shared');
     await mkdir(join(shared, 'old', 'entry'), { recursive: true });
     const overlay = await holdOverlay({ kind, shared, directory: join(root, 'overlay') });
-    const start = {
-      argv: REPLACE_DIRECTORY,
-      env: { PATH: process.env['PATH'] ?? '' },
-      cwd: shared,
-    };
-    const { argv, env } = inOverlay(start, overlay.namespaces);
-    const result = await runProgram({
-      argv: [argv[0]!, ...argv.slice(1)],
-      env,
-      timeoutMs: PROBE_MS_MAX,
-    });
-    overlay.release();
-    if (!result.ok) throw new Error(failureText(result));
+    const argv = ['/bin/sh', '-c', REPLACE_DIRECTORY, 'sh', shared];
+    await runInOverlay(overlay, argv, undefined, { timeoutMs: PROBE_MS_MAX }).finally(
+      overlay.release,
+    );
     return kind;
   } finally {
     await removeTree(root);
