@@ -10,14 +10,15 @@ import {
   at,
   entriesOf,
   has,
+  itemsOf,
   peek,
   readEntries,
+  subtreeText,
   textOf,
   without,
   type YamlMap,
   type YamlValue,
 } from '../yaml-access.ts';
-import { scriptsOf, stepsOf } from './actions/action-call.ts';
 import { reportMissingGit } from './actions/checkout.ts';
 import { inlineLocalActions } from './actions/local-actions.ts';
 import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
@@ -66,12 +67,9 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
     if (!jobs.has(key)) return [];
     return { id: key, ...addJob(scope.job(key, jobs.get(key)!), context, modules) };
   });
-  const sharing = (name: string): SharingJob => {
-    const node = jobs.get(name)!;
-    return { name, node, scripts: () => commandsOf(node) };
-  };
+  const sharing = new Map(Array.from(jobs, ([id, job]) => [id, sharingJob(id, job)]));
   const pairs = requests.flatMap(({ id, shards = [] }) =>
-    Array.from(shards, (shard) => [sharing(shard), sharing(id)] as const),
+    Array.from(shards, (shard) => [sharing.get(shard)!, sharing.get(id)!] as const),
   );
   for (const id of jobsWithFixedPath(pairs, notes))
     (modules.get(id) as Draft).set('fixed-path', true);
@@ -172,11 +170,22 @@ function sourceKey({ gitDepth: depth, gitBase: base }: Omit<Requests, 'params'>)
     : { git: true, ...(depth > 0 && { depth }), ...(base && { base }) };
 }
 
-/** Returns a job's scripts. An action of Docker's, or one that is an image, counts as a call of it. */
-function commandsOf(job: InputNode): string {
-  const steps = stepsOf(job);
-  const usesDocker = steps.some((step) => /^docker[/:]/.test(textOf(peek(step, 'uses')) ?? ''));
-  return `${scriptsOf(steps)}\n${usesDocker ? 'docker' : ''}`;
+function sharingJob(name: string, node: InputNode): SharingJob {
+  const steps = itemsOf(peek(node, 'steps'));
+  const using = (action: RegExp): InputNode[] =>
+    steps.filter((step) => action.test(textOf(peek(step, 'uses')) ?? ''));
+  const scripts = steps.map((step) => subtreeText(peek(step, 'run')));
+  // An action of Docker's, or one that is an image, counts as a call of it.
+  if (using(/^docker[/:]/).length > 0) scripts.push('docker');
+  const downloads = using(/^actions\/download-artifact@/i);
+  return {
+    name,
+    node,
+    scripts: scripts.join('\n'),
+    matrix: peek(node, 'strategy', 'matrix'),
+    runner: peek(node, 'runs-on'),
+    wanted: downloads.map((step) => subtreeText(peek(step, 'with'))).join('\n'),
+  };
 }
 
 /** Returns the parameters for the values that GitHub sets, here or in a called workflow. */

@@ -189,7 +189,11 @@ function setFixedPaths(
   const sharing = ({ job, body }: Module): SharingJob => ({
     name: job.module,
     node: job.node,
-    scripts: () => body.scripts ?? '',
+    scripts: body.scripts ?? '',
+    matrix: peek(job.node, 'parallel'),
+    runner: peek(job.node, 'tags'),
+    // A job receives all artifacts of the earlier stages by default, so only its name is a sign.
+    wanted: job.key,
   });
   const shards = new Map(
     modules.flatMap((one) =>
