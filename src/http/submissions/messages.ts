@@ -4,7 +4,7 @@ import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../erro
 import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { PipelineCheckJson } from '../views/pipelines.ts';
-import type { CompiledCommit } from '../../features/repositories/io/git/compile-commit.ts';
+import type { Compilation } from '../../features/repositories/io/git/compile-commit.ts';
 import type { SubmissionStore } from '../../io/submissions/compile-text.ts';
 
 export type ToThread =
@@ -19,7 +19,7 @@ export type ToThread =
 export type FromThread =
   | {
       readonly type: 'done';
-      readonly result: Result<EncodedSpec | PipelineCheckJson | Registration | CompiledCommit>;
+      readonly result: Result<EncodedSpec | PipelineCheckJson | Registration | Compilation>;
     }
   /** A request to the main thread, which owns the blob store. */
   | {

@@ -9,10 +9,7 @@ import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
 import type { PipelineCheckJson } from '../views/pipelines.ts';
-import type {
-  CommitTask,
-  CompiledCommit,
-} from '../../features/repositories/io/git/compile-commit.ts';
+import type { CommitTask, Compilation } from '../../features/repositories/io/git/compile-commit.ts';
 import { TOO_LARGE_HINT } from '../../io/submissions/check-size.ts';
 import type { SubmissionStore } from '../../io/submissions/compile-text.ts';
 import {
@@ -35,7 +32,7 @@ import {
 const IDLE_MS = 300_000;
 
 type Task = Exclude<ToThread, { type: 'placed' }> & { readonly body: Uint8Array<ArrayBuffer> };
-type Answer = EncodedSpec | PipelineCheckJson | Registration | CompiledCommit;
+type Answer = EncodedSpec | PipelineCheckJson | Registration | Compilation;
 
 interface Job {
   readonly task: Task;
@@ -88,9 +85,9 @@ export class SubmissionThreads {
   }
 
   /** @throws SkeinError as `compileCommit` and `read` do */
-  compileCommit(task: CommitTask): Promise<CompiledCommit> {
+  compileCommit(task: CommitTask): Promise<Compilation> {
     const body = new TextEncoder().encode(JSON.stringify(task));
-    return this.#perform({ type: 'commit', body }) as Promise<CompiledCommit>;
+    return this.#perform({ type: 'commit', body }) as Promise<Compilation>;
   }
 
   async #perform(task: Task): Promise<Answer> {

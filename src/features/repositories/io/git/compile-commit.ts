@@ -45,8 +45,8 @@ export interface CommitTask extends Required<
   readonly tagMarker: string | undefined;
   /** For a pull request, the head of its base. */
   readonly base: string | undefined;
-  /** The branches for `source.base`. */
-  readonly bases?: BaseBranches;
+  /** The branches for `source.base`, unless they have yet to be fetched. */
+  readonly bases?: BaseBranches | undefined;
   readonly lfsFiles: readonly string[];
   readonly passFiltered?: boolean | undefined;
   readonly expectMs?: number | undefined;
@@ -54,8 +54,11 @@ export interface CommitTask extends Required<
 
 export type CompiledCommit = Pick<PreparedBuild, 'outcome' | 'warnings'>;
 
+/** A pipeline with `source.base` is not compiled until its task has the branches. */
+export type Compilation = CompiledCommit | 'needsBases';
+
 /** @throws SkeinError as `loadPipeline` and `compileRun` do */
-export function compileCommit(task: CommitTask, store: BlobPlace): Promise<CompiledCommit> {
+export function compileCommit(task: CommitTask, store: BlobPlace): Promise<Compilation> {
   const { root, lfsFiles, git } = task;
   const tsconfigs = seal(root);
   const pointers = new Set(
@@ -71,7 +74,7 @@ export function compileCommit(task: CommitTask, store: BlobPlace): Promise<Compi
   return confinedTo({ root, pointers, tsconfigs }, () => compile(task, place));
 }
 
-async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledCommit> {
+async function compile(task: CommitTask, place: BlobPlace): Promise<Compilation> {
   const { root, file, git, params } = task;
   const pipeline = await loadPipeline(file);
   const { on, origin } = pipeline;
@@ -88,6 +91,7 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<CompiledComm
       hint: "write `git: true` for the commit's own files, and add other repositories as submodules",
     });
   problems.throwIfAny();
+  if (pipeline.gitBase && task.bases === undefined) return 'needsBases';
   const compiled = await compileRun(pipeline, params, {
     place,
     directory: root,

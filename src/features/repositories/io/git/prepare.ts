@@ -1,5 +1,5 @@
 /** Turns a revision of a followed repository into a run, or into the reason why there is none. */
-import { lstat } from 'node:fs/promises';
+import { lstat, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { errorMessage, isSkeinError, type ErrorCode } from '../../../../errors.ts';
 import { messageOf, repositoryOf } from '../../../../pipeline/git/details.ts';
@@ -15,7 +15,7 @@ import {
   type PushRanges,
 } from '../../core/judge-push.ts';
 import { CommitCheckout } from './checkout.ts';
-import type { CommitTask, CompiledCommit } from './compile-commit.ts';
+import type { CommitTask, Compilation, CompiledCommit } from './compile-commit.ts';
 import { isFiltered, skipMarkerIn, skippedBy } from './filters.ts';
 import { readRanges } from './history.ts';
 import { problemText, relativeTo } from './messages.ts';
@@ -29,7 +29,7 @@ export interface Preparation {
   /** The real path of an empty directory, which the caller removes. */
   readonly scratch: string;
   readonly signal: AbortSignal;
-  readonly compile: (task: CommitTask) => Promise<CompiledCommit>;
+  readonly compile: (task: CommitTask) => Promise<Compilation>;
 }
 
 /** The errors that another attempt would only repeat. */
@@ -155,12 +155,19 @@ function mentionsSkipCiTags(git: Git, { revision, settings }: BuildRequest): Pro
   );
 }
 
+/**
+ * Checks out a commit and compiles its pipeline.
+ * @param fetchesBases Whether the pipeline is known to need the base branches. Others do not wait
+ *   for them, since a default branch can be far larger than the branch that is built.
+ */
 async function build(
   request: BuildRequest,
   refs: RemoteRefs,
   root: string,
-  { remote, mirrors, signal, compile }: Preparation,
+  preparation: Preparation,
+  fetchesBases = false,
 ): Promise<Omit<PreparedBuild, 'revision' | 'head'>> {
+  const { remote, mirrors, signal, compile } = preparation;
   const { event, revision, settings, schedules = [] } = request;
   const { ref, commit, pullRequest } = revision;
   const { defaultBranch } = refs;
@@ -171,7 +178,8 @@ async function build(
   const compared = new Set(ranges && [...ranges.pushed.excluded, ...ranges.untested.excluded]);
   const checkout = new CommitCheckout(mirrors, signal);
   const bases = baseBranchesOf(revision, refs);
-  for (const [, tip] of bases.commits) if (tip !== commit) compared.add(tip);
+  const baseTips = bases.commits.map(([, tip]) => tip).filter((tip) => tip !== commit);
+  if (fetchesBases) for (const tip of baseTips) compared.add(tip);
   const wanted = { commit, others: [...compared].filter(isObjectId), hasTags: true };
   const submodules = await mirrors.clone(remote, wanted, root, signal, async () => {
     const type = (await git('cat-file', '-t', commit)).trim();
@@ -198,7 +206,7 @@ async function build(
       changedFiles: judgement.files,
       tagMarker,
       base: pullRequest && refs.commits.get(`refs/heads/${pullRequest.base}`),
-      bases,
+      bases: fetchesBases || (await hasCommits(git, baseTips)) ? bases : undefined,
       settings,
       passFiltered: settings.passFiltered,
       expectMs: request.expectMs,
@@ -206,12 +214,23 @@ async function build(
       params: { ...settings.params, ...request.params },
       schedules,
     });
-    return { ...compiled, isRewind };
+    if (compiled !== 'needsBases') return { ...compiled, isRewind };
+    await rm(root, { recursive: true, force: true });
+    return await build(request, refs, root, preparation, true);
   } catch (error) {
     // A tag that is skipped anyway must not fail because of its pipeline or its submodules.
     if (tagMarker === undefined || (await mentionsSkipCiTags(git, request))) throw error;
     signal.throwIfAborted();
     return only(skippedBy(tagMarker));
+  }
+}
+
+async function hasCommits(git: Git, commits: readonly string[]): Promise<boolean> {
+  try {
+    for (const commit of commits) await git('cat-file', '-e', `${commit}^{commit}`);
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -354,7 +354,7 @@ test(
     const [task] = compiled.mock.calls.at(-1)!.arguments;
     const check = (file: string): Promise<string> =>
       threads.compileCommit({ ...task, root, file }).then(
-        ({ outcome }) => outcome.type,
+        (result) => (typeof result === 'string' ? result : result.outcome.type),
         (error: unknown) => problemText(root, error as SkeinError),
       );
     for (const [at, [, expected]] of cases.entries()) {
@@ -426,3 +426,16 @@ test(
     assert.deepEqual(changes, ['fixed', 'fixed', ...Array<string>(3).fill('fixed\nreleased')]);
   },
 );
+
+test('only a pipeline with `base` waits for the default branch [full]', { skip }, async (t) => {
+  const folder = await home(t);
+  const app = checkout(folder, 'app', { 'skein.yaml': MODULES });
+  git(app, 'tag', 'v1');
+  commit(app, { large: '' });
+  const { outcome } = await follow(t, `${folder}/node`, app).prepare('v1', { event: 'tag' });
+  assert.equal(outcome.type, 'run');
+  const mirrors = path.join(folder, 'node', 'mirrors');
+  const mirror = path.join(mirrors, readdirSync(mirrors)[0]!);
+  const fetched = git(mirror, '--git-dir=.', 'rev-list', '--all');
+  assert.equal(fetched, git(app, 'rev-parse', 'v1'));
+});
