@@ -230,7 +230,7 @@ function resultWithoutLogDetails(item: ResultItem): ResultItem {
 
 /**
  * Removes what level 6 added to assignments and results: the submitter, the digests of packages,
- * the exact usage and the summary.
+ * the exact usage, `inputsDiffered` and the summary.
  */
 export function withoutPackages<M extends Command | WorkMessage>(message: M): M {
   if (message.type === 'assign')
@@ -240,8 +240,9 @@ export function withoutPackages<M extends Command | WorkMessage>(message: M): M 
     };
   if (message.type !== 'results') return message;
   const items = changed(changed(message.items, resultWithoutSummary), (item: ResultItem) => {
-    const { packages, memoryExact, cpuMs, ...outcome } = item.outcome;
-    return (packages ?? memoryExact ?? cpuMs) === undefined ? item : { ...item, outcome };
+    const { packages, memoryExact, cpuMs, inputsDiffered, ...outcome } = item.outcome;
+    const isOld = (packages ?? memoryExact ?? cpuMs ?? inputsDiffered) === undefined;
+    return isOld ? item : { ...item, outcome };
   });
   return items === message.items ? message : { ...message, items };
 }

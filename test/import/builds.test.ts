@@ -117,7 +117,12 @@ test('of the later GitLab jobs, only one that merges reports gets the fixed path
   const artifacts = 'artifacts: { paths: [out] }';
   for (const [keys, merge, names, isSuggested] of [
     [`parallel: 2, ${artifacts}`, undefined, ['test', 'merge'], false],
-    [`parallel: { matrix: [{ SHARD: [1, 2] }] }, ${artifacts}`, undefined, ['test', 'merge'], false],
+    [
+      `parallel: { matrix: [{ SHARD: [1, 2] }] }, ${artifacts}`,
+      undefined,
+      ['test', 'merge'],
+      false,
+    ],
     [`parallel: 2, ${artifacts}`, 'make', [], true],
     [`parallel: 2, tags: [saas-macos-medium-m1], ${artifacts}`, undefined, [], true],
     [`parallel: { matrix: [{ ARCH: [arm, x86] }] }, ${artifacts}`, 'make', [], false],

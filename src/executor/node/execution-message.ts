@@ -7,7 +7,7 @@ import { kindOf } from '../../records/actions.ts';
 import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
-import { LOST_FILES_TEXT, succeededNeed } from '../../core/cell/state/dependency-results.ts';
+import { lostFilesIn, succeededNeed } from '../../core/cell/state/dependency-results.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv, ModuleExpressionContext } from '../shared/environment.ts';
 import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
@@ -178,10 +178,7 @@ export function needsOf({ needs, needEnds }: Pick<Execution, 'needs' | 'needEnds
  * rebuilt for a cleanup module; the module runs without them.
  */
 export function lostFilesOf({ needEnds = {} }: Pick<Execution, 'needEnds'>): string[] {
-  const { prefix, suffix } = LOST_FILES_TEXT;
-  return Object.values(needEnds).flatMap(({ failures }) =>
-    failures.filter((text) => text.startsWith(prefix) && text.endsWith(suffix)),
-  );
+  return lostFilesIn(Object.values(needEnds));
 }
 
 /** Returns the remarks about lost files. They are a warning if the module asked for all files. */

@@ -43,6 +43,7 @@ import { SHARE_LOST } from './share-guard.ts';
 import { SPACE_TAKEN, type SpaceAdmission } from './space-admission.ts';
 import { FullDiskWitness, type FullDiskHooks } from './full-disk-witness.ts';
 import { PROGRAM_MISSING } from './preparation/programs.ts';
+import { resultOf } from './execution-result.ts';
 import { passesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
 
 const ROUND_SLOT_REST_MS = 2000;
@@ -811,12 +812,6 @@ export class Executions {
     if (!needSpec) for (const claim of claims) this.#declined.add(claim.fence);
     this.#init.decline(claims, needSpec);
   }
-}
-
-function resultOf(item: AssignItem, outcome: Outcome): ResultItem {
-  const { run, module, generation, fence, inputsHash, secrets } = item;
-  const whole = secrets === undefined ? outcome : { ...outcome, secretsVersion: secrets.version };
-  return { run, module, generation, fence, inputsHash, outcome: whole };
 }
 
 function namingGpus(outcome: Outcome, { devices = [] }: GpuGrant): Outcome {

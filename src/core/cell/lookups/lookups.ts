@@ -14,8 +14,9 @@ import { isResumed } from '../rules/reuse/resume.ts';
 import { canTake, resultForImages } from '../rules/reuse/reuse.ts';
 import { REPLACED_KEYS_MAX, type Lookup } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
-import type { ClaimItem, Command, ResultItem } from '../spec/types.ts';
+import type { ClaimItem, Command, Outcome, ResultItem } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
+import { LOST_FILES_TEXT } from '../state/dependency-results.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import {
   isFinal,
@@ -133,7 +134,7 @@ function lookUpResult(
   if (!outcome.ok || !isCached(specOf(module))) return undefined;
   const facts = { images, packages, secretsVersion };
   const isCacheable =
-    session !== undefined && outcome.inputsDiffered !== true && !mayLackInputs(state, module);
+    session !== undefined && !hadOtherInputs(outcome) && !mayLackInputs(state, module);
   const current = isCacheable ? keyOf(state, module, session, facts, unread) : '';
   const key = keyToStore(state, module, fence, current);
   if (key === '') return undefined;
@@ -146,7 +147,13 @@ function lookUpResult(
   return { ...undecided, basis: basisOf(state, module), key, replaces };
 }
 
-/** Whether a clean-up may have run without some of its inputs, because they were lost. */
+/** A node below level 10 reports lost inputs only in its remark, in words that are frozen. */
+function hadOtherInputs({ inputsDiffered, remark = '' }: Outcome): boolean {
+  const { prefix, suffix } = LOST_FILES_TEXT;
+  return inputsDiffered === true || (remark.includes(prefix) && remark.includes(suffix));
+}
+
+/** Whether some inputs of a module are lost for good, so that it may have run without them. */
 function mayLackInputs(state: CellState, module: ModuleRecord): boolean {
   const { run } = module;
   const isLost = (source: ModuleRecord): boolean =>

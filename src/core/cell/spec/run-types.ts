@@ -281,8 +281,8 @@ export interface Outcome {
    */
   readonly unread?: number;
   /**
-   * Set if files on a share may have differed from those that the run lists, so that the result
-   * must not be reused. It exists from level 6 on.
+   * Set if files on a share may have differed from those that the run lists, or if the execution
+   * lacked lost artifacts, so that the result must not be reused. It exists from level 6 on.
    */
   readonly inputsDiffered?: true;
   /**

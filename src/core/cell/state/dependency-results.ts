@@ -33,6 +33,14 @@ export const succeededNeed: NeedEnd = { result: 'success', outcome: 'success', f
  */
 export const LOST_FILES_TEXT = { prefix: 'the files of ', suffix: ' are lost' } as const;
 
+/** Returns the entries for lost artifacts. The execution that gets these results lacks them. */
+export function lostFilesIn(ends: readonly NeedEnd[]): string[] {
+  const { prefix, suffix } = LOST_FILES_TEXT;
+  return ends.flatMap(({ failures }) =>
+    failures.filter((text) => text.startsWith(prefix) && text.endsWith(suffix)),
+  );
+}
+
 export function needEnd(run: RunRecord, position: number): NeedEnd {
   const need = run.modules[position]!;
   if (run.flow === null) return succeededNeed;

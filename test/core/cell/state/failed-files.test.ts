@@ -7,9 +7,11 @@ import { warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { areFilesWanted } from '../../../../src/core/cell/state/files/copies.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
-import { nodeId } from '../../../../src/core/lib/ids.ts';
+import { nodeId, type NodeId } from '../../../../src/core/lib/ids.ts';
 import { lostFilesRemarks } from '../../../../src/executor/node/execution-message.ts';
+import type { AssignItem } from '../../../../src/protocol/messages.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/claims/assigner.ts';
+import { resultOf } from '../../../../src/runtime/worker/execution-result.ts';
 import { failed, module, succeeded, TestCell, type ModuleSketch } from '../support/cells.ts';
 import { cids, list, over } from '../support/foreach-cells.ts';
 import { copyOf, isWhole } from '../support/halves.ts';
@@ -120,6 +122,40 @@ test('a module runs without lost files, warns, and is not cached', () => {
   assert.equal(warningIn(remark!), 'its inputs are incomplete: the files of test are lost');
   end(1, succeeded());
   assert.equal(cell.state.cache.size, 0);
+});
+
+test('a result that lacks lost files is not cached, even if they are back when it arrives', () => {
+  const reports = {
+    'this version': (item: AssignItem) => resultOf(item, succeeded()).outcome,
+    '0.6.0': () => ({ ...succeeded(), remark: 'the files of test are lost' }),
+  };
+  for (const [version, report] of Object.entries(reports)) {
+    const { cell, run, session, end, assigned } = started(
+      {},
+      { ...always, ...include, cache: true },
+    );
+    const setHolder = (node: NodeId, on: boolean) =>
+      cell.apply({ type: 'holders', items: [{ run, module: 0, generation: 1, node, on }] });
+    end(0, withReport(failed(), 'bad'));
+    for (const node of [a, b]) setHolder(node, false);
+    const fence = cell.claim(run, 1, session);
+    const item = assigned();
+    setHolder(b, true);
+    assert.equal(cell.result(run, 1, fence, report(item)), 'accepted');
+    assert.deepEqual([item.inputs, cell.state.cache.size], [[[]], 0], version);
+  }
+});
+
+test('a cleanup module that lacks lost files reports that, and one that has them does not', () => {
+  const flags = [[], [a, b]].map((gone) => {
+    const { cell, run, assigned, end } = started({}, { ...always, cache: true });
+    end(0, withReport(succeeded(), 'good'));
+    cell.apply({ type: 'cancel', run, reason: '' });
+    const items = gone.map((node) => ({ run, module: 0, generation: 1, node, on: false }));
+    cell.apply({ type: 'holders', items });
+    return resultOf(assigned(), succeeded()).outcome.inputsDiffered;
+  });
+  assert.deepEqual(flags, [undefined, true]);
 });
 
 test('the note warns if a failed item has kept nothing, also if the module fails', () => {
