@@ -41,7 +41,7 @@ async function runOwnPipeline(t: TestContext): Promise<void> {
   const runId = (await skein('run', join(import.meta.dirname, '../../skein.yaml'), '-d')).trim();
   const ended = async (): Promise<RunJson['moduleList']> =>
     (await contact.get<RunJson>(`/api/v1/runs/${runId}`)).moduleList.filter(
-      ({ name, finishedAt }) => name !== 'test' && finishedAt !== null,
+      ({ name, phase }) => name !== 'test' && ['succeeded', 'failed'].includes(phase),
     );
   for (let count = 1; count <= MODULES; count++)
     await t.test(`${count} of ${MODULES} modules end`, async () => {
