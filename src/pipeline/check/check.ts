@@ -83,6 +83,7 @@ export function checkPipeline(
   const { envFiles = NO_ENV_FILES, parts: reusable = NO_REUSABLE_PIPELINES } = source;
   const draft = readFields(fields, { ...source, envFiles }, problems);
   const { params, concurrency } = draft.pipeline;
+  const isIndependent = draft.pipeline.independentRows ?? source.common?.independentRows ?? false;
   const given = {
     source: draft.pipeline.source,
     env: draft.env,
@@ -92,7 +93,7 @@ export function checkPipeline(
     home: draft.home,
     fixedPath: draft.fixedPath,
     packages: draft.packages,
-    independentParams: draft.pipeline.independentRows === true ? params : undefined,
+    independentParams: isIndependent ? params : undefined,
     parts: reusable,
   };
   const entries = source.generate === undefined ? moduleEntries(fields, root, problems) : [];
@@ -152,7 +153,7 @@ export function checkPipeline(
         hint: 'set `base: true` in the `source` of this pipeline; all modules of a run share the same source files',
       });
   for (const [name, { pipeline: part, file, span }] of parts)
-    if (part.independentRows === true && pipeline.independentRows !== true)
+    if (part.independentRows === true && !isIndependent)
       problems.add(
         span,
         `module ${quote(name)}: ${quote(file)} sets \`independent-rows\`, which applies only to whole runs`,

@@ -91,7 +91,9 @@ export function reusableUsedBy(module: InputNode): PartUse | undefined {
 
 function sourceOf(root: InputNode | undefined, directory: string | null): CommonSource {
   const source = root?.kind === 'map' ? entryOf(root, 'source') : undefined;
-  return { directory: directory ?? '', patterns: textsOf(source) };
+  const rows = root?.kind === 'map' ? entryOf(root, 'independent-rows') : undefined;
+  const independentRows = rows?.kind === 'scalar' && rows.value === true;
+  return { directory: directory ?? '', patterns: textsOf(source), independentRows };
 }
 
 function textsOf(node: InputNode | undefined): string[] {

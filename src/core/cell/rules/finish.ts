@@ -86,7 +86,7 @@ import { unindexLiveRun } from '../state/scheduling/live-runs.ts';
 import { isDelayed } from '../waits/status.ts';
 import { earlyNeeds } from '../spec/lists/independent-rows.ts';
 import { dependentRows, earlyDependents } from '../state/lists/row-waits.ts';
-import { withMissingRowsWarning } from './endings/missing-rows.ts';
+import { withMissingRows } from './endings/missing-rows.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -148,7 +148,7 @@ function closeModule(
   assert(module.session === 0, 'a final module must not have a live claim');
   const warned = withFailedValuesWarning(state, module, phase, coded(note));
   const whole = withFailedFilesWarning(state, module, phase, warned);
-  const noted = phase === 'succeeded' ? withMissingRowsWarning(state, module, whole) : whole;
+  const noted = phase === 'succeeded' ? withMissingRows(state, module, whole) : whole;
   setPhase(state, module, phase, withLeftOutWarning(module, noted));
   const writable = editModule(state, module);
   writable.finishedAt = state.now;

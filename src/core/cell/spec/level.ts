@@ -162,7 +162,7 @@
  * 10: Version 0.7.0.
  *    - The `shareResults` of an `invocation` have `markers`.
  *    - Modules have `fixedPath`, and nodes advertise the tool `skein:fixed-path`.
- *    - `independentRows` in a module, and the warning `rowsNotPublished`.
+ *    - `independentRows` in a module, and the sentences `rowsSkipped` and `rowsNotPublished`.
  *    - The command `outOfSpace`, and `filledBy` in the `shortage` of a keepalive.
  *    - The warnings `filesDoubtful` and `resultsMayNotFit` in a result's remark.
  *    - The only voter has the later branch of a fork if it lacks a term that it began itself.

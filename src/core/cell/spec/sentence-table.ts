@@ -170,6 +170,7 @@ export const notes = {
   nodeFailedElsewhere: {
     stored: 'skipped as offline, but it ran and failed on {node} on the other side of a partition',
   },
+  rowsSkipped: { stored: 'without {count} of {total} items, whose earlier rows did not succeed' },
   rowsNotPublished: { stored: 'this run has published nothing for {rows}' },
   nodesLeftOut: {
     stored: 'no result is recorded for {nodes}, which only one side of a partition listed',

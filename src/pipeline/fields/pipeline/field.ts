@@ -78,4 +78,6 @@ export interface PipelineFile {
 export interface CommonSource {
   readonly directory: string;
   readonly patterns: readonly string[];
+  /** Whether the outermost pipeline has `independent-rows`, which covers those that it includes. */
+  readonly independentRows?: boolean;
 }

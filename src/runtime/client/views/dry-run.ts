@@ -20,7 +20,7 @@ import { sentence } from '../../../core/cell/spec/sentences.ts';
 import type { CellEvent, RunSpec } from '../../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.ts';
 import { specOf, findRun } from '../../../core/cell/state/accessors.ts';
-import { SUCCESS } from '../../../core/cell/state/conditions.ts';
+import { SUCCESS, isUnanswered } from '../../../core/cell/state/conditions.ts';
 import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';
 import { moduleTitle } from '../../../core/cell/state/names/item-names.ts';
@@ -50,6 +50,7 @@ import {
   type PackageSources,
 } from '../../pins/predicted-packages.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
+import { awaitedRows } from '../../../core/cell/state/lists/row-waits.ts';
 
 /** Looking up one module costs this many `Slice` steps. */
 const MODULE_STEPS = 200;
@@ -303,10 +304,13 @@ function blocked(module: ModuleRecord): Verdict {
   const spec = specOf(module);
   const { condition, needs } = spec;
   if (condition?.under === 0) return { action: 'skip', reason: 'its condition is false' };
-  const need = needs.map((at) => module.run.modules[at]!).find(({ phase }) => !isFinal(phase));
+  // The condition of an existing item that waits only for its own rows has been evaluated.
+  const [row] = module.item === -1 || isUnanswered(module) ? [] : awaitedRows(module);
+  const need =
+    row ?? needs.map((at) => module.run.modules[at]!).find(({ phase }) => !isFinal(phase));
   if (need === undefined) return { action: 'unknown', reason: 'its condition was not evaluated' };
   const name = moduleTitle(need);
-  if (condition !== undefined && (condition.open || (condition.under & SUCCESS) === 0))
+  if (!row && condition !== undefined && (condition.open || (condition.under & SUCCESS) === 0))
     return { action: 'unknown', reason: `its condition is decided once ${name} has finished` };
   if (isResumed(module) || (isCached(spec) && !bypassesCache(module)))
     return { action: 'unknown', reason: `it depends on what ${name} produces` };

@@ -58,6 +58,7 @@ test('a failed row skips its own later items and the gather, and a rerun runs on
   cell.end('trim[1] align[1] count[1]');
   assert.equal(cell.restored().phasesOf('count'), 'skipped succeeded');
   assert.equal(cell.named('gather').note, 'needs trim[0], which failed');
+  assert.match(cell.named('count').note, /^without 1 of 2 items/);
   assert.equal(cell.run.phase, 'failed');
   rerun(cell);
   for (const name of ['trim[0]', 'align[0]', 'count[0]', 'gather']) {
@@ -163,6 +164,9 @@ test('`--failed` does not take the effects of healthy rows for ones that it woul
     successesBehindFailures(cell.run, whole, 'all', slice),
   );
   assert.equal(repeated.size, 0);
+  rerun(cell);
+  assert.equal(cell.phasesOf('deploy'), 'waiting succeeded');
+  assert.equal(cell.run.spec.resumes, undefined);
 });
 
 test('random runs and their reruns end, and restore to the same counts and hashes [both]', () => {

@@ -51,7 +51,11 @@ export function* withGuardedEffects(
       (hasNoteCode(one, 'effectNotRepeated') ||
         (one.item === -1 && (one.phase === 'cancelled' || (one.phase === 'skipped' && follows))));
     if (promised.has(position) && producers.some(isMissing)) return missingResult(name, before);
-    if (needs.every(isTaken) || !producers.some(({ phase }) => phase === 'succeeded')) continue;
+    // The independent rows that follow no failure have been taken over already.
+    const own = producersOf(run, position);
+    const isAtStake = ({ phase, item }: ModuleRecord): boolean =>
+      phase === 'succeeded' && own[item]?.phase !== 'succeeded';
+    if (needs.every(isTaken) || !producers.some(isAtStake)) continue;
     const isListed = foreach?.source.type === 'list' || foreach?.source.type === 'param';
     modules.push({
       module: position,
