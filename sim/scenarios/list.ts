@@ -57,8 +57,8 @@ import { joinAsWorker } from './membership/join-as-worker.ts';
 import { joinBrokenOff } from './membership/join-broken-off.ts';
 import { joinWithEmptyLog } from './membership/join-with-empty-log.ts';
 import { publishApart } from './merged-runs/shares/publish-apart.ts';
-import { groupsApart, independentGroupsApart } from './merged-runs/foreach/groups-apart.ts';
-import { rowsApart, independentRowsApart } from './merged-runs/foreach/rows-apart.ts';
+import { groupsApart } from './merged-runs/foreach/groups-apart.ts';
+import { rowsApart } from './merged-runs/foreach/rows-apart.ts';
 import { failedFilesApart } from './merged-runs/failed-files-apart.ts';
 import { missingProgram } from './scheduling/missing-program.ts';
 import { editOnShare } from './merged-runs/shares/edit-on-share.ts';
@@ -219,11 +219,11 @@ import { minorityPolls } from './stalls/minority-polls.ts';
 import { slowElections } from './stalls/slow-elections.ts';
 import { stallAfterGrowth } from './stalls/stall-after-growth.ts';
 import { crashingModule } from './scheduling/crashing-module.ts';
-import {
-  rowLostBesideFailure,
-  rowsAheadApart,
-  rowUsedApart,
-} from './merged-runs/foreach/independent-rows.ts';
+import { rowLostBesideFailure } from './merged-runs/foreach/row-lost-beside-failure.ts';
+import { rowsAheadApart } from './merged-runs/foreach/rows-ahead-apart.ts';
+import { rowUsedApart } from './merged-runs/foreach/row-used-apart.ts';
+import { independentRowsApart } from './merged-runs/foreach/independent-rows-apart.ts';
+import { independentGroupsApart } from './merged-runs/foreach/independent-groups-apart.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,

@@ -55,7 +55,7 @@ function submit(
   return scene.submitRun(spec, { key: scene.submitRun(spec) });
 }
 
-function play(scene: Scene, isIndependent: boolean): void {
+export function play(scene: Scene, isIndependent: boolean): void {
   const [, second] = pairOf(scene);
   const { demandStarted } = watchItems(scene, (value, { needs }) => {
     const { id, sample } = value as { id: string[]; sample: string };
@@ -87,11 +87,4 @@ export const groupsApart: Scenario = {
   proof: { argument: 'Without `groups`, each group gets the artifact of the row at its position.' },
   scenery: TWO_NODES,
   play: (scene) => play(scene, false),
-};
-
-export const independentGroupsApart: Scenario = {
-  ...groupsApart,
-  name: 'independent-groups-apart',
-  description: 'the same as `groups-apart`, with independent rows and an effectful last stage',
-  play: (scene) => play(scene, true),
 };

@@ -57,7 +57,7 @@ function submit(
   return scene.submitRun(spec, { key: scene.submitRun(spec) });
 }
 
-function play(scene: Scene, isIndependent: boolean): void {
+export function play(scene: Scene, isIndependent: boolean): void {
   const [, second] = pairOf(scene);
   const { started, demandStarted } = watchItems(scene, (value, { name, needs }) => {
     const { id } = value as { id: number };
@@ -93,11 +93,4 @@ export const rowsApart: Scenario = {
   proof: { argument: 'Without `rowNeeds`, each row gets the artifacts of all rows.' },
   scenery: TWO_NODES,
   play: (scene) => play(scene, false),
-};
-
-export const independentRowsApart: Scenario = {
-  ...rowsApart,
-  name: 'independent-rows-apart',
-  description: 'the same as `rows-apart`, with independent rows and an effectful last stage',
-  play: (scene) => play(scene, true),
 };
