@@ -10,8 +10,10 @@ import { holderReason } from '../../../src/core/plan/explain/placement.ts';
 import type { PlannableSession } from '../../../src/core/plan/planner.ts';
 import { listOf } from '../../../sim/workload/files.ts';
 import { module, spec, succeeded } from '../cell/support/cells.ts';
-import { over } from '../cell/support/foreach-cells.ts';
+import { over, end } from '../cell/support/foreach-cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
+import { makes } from '../cell/support/files-cells.ts';
+import { stage } from '../cell/support/row-cells.ts';
 
 const MB = 1_000_000;
 const { cid } = listOf([]);
@@ -93,6 +95,28 @@ test('a slow node gets work only while the batch is long enough to hide it', () 
   assert.equal(bed.begin(repeated(26)).itemsOnB(10_000), 2);
   assert.deepEqual(bed.begin(repeated(6)).fill(), ['a0']);
   assert.match(bed.whyWaiting(1), /^waiting for node-a; node-b is free, .* 10\.0 times as long/);
+});
+
+test('a slow node gets an independent row while enough others are still to become ready', () => {
+  const bed = new Bed();
+  const session = bed.open('c', { capabilities: { slots: 32, labels: { first: '' } } });
+  /** Ends some rows of the first stage, which runs on a node that the planner is not offered. */
+  const begin = (count: number, ended: number): Bed => {
+    const first = stage('first', [], count, {
+      ...makes([]),
+      env: { A: '1' },
+      requires: { labels: ['first'] },
+    });
+    const run = bed.submit([first, stage('second', [0], count, makes([]))]);
+    bed.run = bed.state.runs.get(run)!;
+    for (let row = 0; row < ended; row++) end(bed, run, 2 + row, session);
+    for (let row = ended; row < count; row++) bed.claim(run, 2 + row, session);
+    return bed;
+  };
+  // Without a file, it takes two slow items to rate a node.
+  for (let run = 0; run < 2; run++) assert.equal(begin(6, 6).itemsOnB(10_000), 1);
+  assert.equal(begin(6, 6).itemsOnB(10_000), 0);
+  assert.deepEqual(begin(26, 2).fill(), ['a0', 'b1']);
 });
 
 test('a slow node is used again once it has been fast, or its rating is old', () => {

@@ -13,7 +13,7 @@ import { byTier } from '../../../support/tiers.ts';
 import { cellName, failed, module, spec } from '../support/cells.ts';
 import { left, makes } from '../support/files-cells.ts';
 import { copyOf, goOn, handOver } from '../support/halves.ts';
-import { Rows } from '../support/row-cells.ts';
+import { Rows, stage } from '../support/row-cells.ts';
 
 /** Returns the items of its dependencies that have a row in common with a module or item. */
 function inputsOf(
@@ -100,11 +100,36 @@ test('a merged run ends, and succeeds only with every row made from its recorded
       if (record.phase !== 'succeeded') {
         const isLeftOut =
           modules[record.template]!.condition !== undefined ||
-          inputsOf(record, modules).some(({ phase }) => phase === 'skipped');
+          inputsOf(record, modules).some(
+            (input) =>
+              (record.item === -1 ? run.modules[input.template]! : input).phase === 'skipped',
+          );
         assert.ok(record.phase === 'skipped' && isLeftOut, `${where} is ${record.phase}`);
       } else if (!isWarned)
         assert.equal(record.outcome!.values['from'], inputsText(record, modules), where);
     }
   }
   assert.ok(successes > seeds / 4);
+});
+
+test('an overruled failure lets the gather run, even if the last stage lacks that row', () => {
+  const modules = [
+    stage('trim', [], 2),
+    stage('align', [0], 1),
+    module('gather', [1]),
+    module('other', []),
+  ];
+  const origin = new Rows(modules);
+  const [target, source] = ['1', '2'].map((digit) =>
+    sideOf(origin, modules, cellId(digit.repeat(32))),
+  ) as [Rows, Rows];
+  target.end('trim[0] align[0]');
+  target.end('trim[1]', failed());
+  // A module in progress makes the merge keep the record with the failure.
+  target.claim(target.number, target.named('other').index, target.sessions['a']!);
+  source.claim(source.number, source.named('trim[1]').index, source.sessions['a']!);
+  source.end('trim[0]');
+  handOver(source.state, target);
+  assert.equal(target.restored().phasesOf('align'), 'succeeded');
+  assert.equal(target.phasesOf('gather'), 'waiting');
 });
