@@ -7,6 +7,7 @@ import test, { type TestContext } from 'node:test';
 import { invocationSpecOf } from '../../../src/cli/commands/exec/invocation.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { findEngine, forgetEngine } from '../../../src/executor/capabilities/container-engine.ts';
+import { probeFixedPath } from '../../../src/executor/capabilities/fixed-path.ts';
 import { killQuietly } from '../../../src/executor/process/process-killer.ts';
 import { readProcesses } from '../../../src/executor/process/process-table.ts';
 import { traceparentOf } from '../../../src/io/tracing/ids.ts';
@@ -417,3 +418,19 @@ test(
     assert.ok(await until(() => globSync(join(workDir, 's-*/x*')).length === 0));
   },
 );
+
+test('a container and its services have the fixed path', async (t) => {
+  const support = await probeFixedPath(temporaryFolder(t));
+  if ('problem' in support) return t.skip(support.problem);
+  const { run } = bench(t, { evaluate: evaluateEnv, fixedPath: support });
+  const { ok, tail, values, error } = await run(
+    await lab(t).compile({
+      'fixed-path': true,
+      container: { image: TEST_IMAGE, volumes: ['${{ paths.work }}:/volume'] },
+      services: { db: { run: 'pwd -P > served; sleep 600', ready: 'test -s served' } },
+      steps: [{ run: 'echo "seen=$(pwd -P) $(cat /volume/served)" > "$SKEIN_OUTPUT"' }],
+    }),
+  );
+  assert.ok(ok, `${error?.message}\n${tail}`);
+  assert.deepEqual(values, { seen: '/skein/work /skein/work' });
+});
