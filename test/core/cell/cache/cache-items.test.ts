@@ -27,7 +27,7 @@ import { Bed, cached, command, hints, tree } from '../support/cache-bed.ts';
 test('every module and run field is either part of the cache key or explicitly excluded', () => {
   // A new field is hashed by default. Add it here after deciding that it can affect a result.
   const hashed =
-    'action env files checkpoint caches secrets container serviceContainers sandbox temporaryHome fixedPath variableSecrets strictCache invocation packages rows publishes'.split(
+    'action env files checkpoint caches secrets container serviceContainers sandbox temporaryHome fixedPath failedFiles variableSecrets strictCache invocation packages rows publishes'.split(
       ' ',
     );
   assert.deepEqual(
