@@ -71,6 +71,7 @@ import { publishedApart } from '../scenarios/merged-runs/published-apart.ts';
 import { groupApart } from '../scenarios/merged-runs/group-apart.ts';
 import { overtakenApart } from '../scenarios/merged-runs/overtaken-apart.ts';
 import { duplicateEnds } from '../scenarios/merged-runs/requests/duplicate-ends.ts';
+import { staleSessionMidMerge } from '../scenarios/merges/stale-session-mid-merge.ts';
 import { groupMidMerge } from '../scenarios/merges/group-mid-merge.ts';
 import { keyReused } from '../scenarios/merged-runs/requests/key-reused.ts';
 import { repeatedReruns } from '../scenarios/scheduling/repeated-reruns.ts';
@@ -209,6 +210,7 @@ export const cellDrills = {
   repeatedReruns,
   keyReused,
   groupMidMerge,
+  staleSessionMidMerge,
   duplicateEnds,
   takeoverKeepsId,
   restoredTermReused,

@@ -220,6 +220,12 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'stranger-takes-all', invariants: ['S45'], drill: 'replacedLongAgo', seed: '1' },
   { mutant: 'uncertain-ids-kept', invariants: ['S37', 'S21'], drill: 'oneNumberTwice', seed: '1' },
   { mutant: 'no-look-around', invariants: ['S20'], drill: 'lateNetwork', seed: '2' },
+  {
+    mutant: 'merge-trusts-stale-session',
+    invariants: ['S20'],
+    drill: 'staleSessionMidMerge',
+    seed: '1',
+  },
   { mutant: 'rival-gone-early', invariants: ['S28'], drill: 'leftInTheOldCell', seed: '1' },
   {
     mutant: 'rivals-left-behind',

@@ -103,6 +103,7 @@ import { jobsStartedApart } from './scheduling/jobs-started-apart.ts';
 import { groupApart } from './merged-runs/group-apart.ts';
 import { overtakenApart } from './merged-runs/overtaken-apart.ts';
 import { duplicateEnds } from './merged-runs/requests/duplicate-ends.ts';
+import { staleSessionMidMerge } from './merges/stale-session-mid-merge.ts';
 import { groupMidMerge } from './merges/group-mid-merge.ts';
 import { keyReused } from './merged-runs/requests/key-reused.ts';
 import { duplicateHeld } from './merged-runs/requests/duplicate-held.ts';
@@ -341,6 +342,7 @@ export const scenarios: readonly Scenario[] = [
   duplicateHeld,
   keyReused,
   groupMidMerge,
+  staleSessionMidMerge,
   duplicateEnds,
   rejectedApart,
   auditApart,

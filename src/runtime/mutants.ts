@@ -70,6 +70,7 @@ export type RuntimeMutant =
   | 'reachable-node-vouched'
   | 'no-look-around'
   | 'rival-gone-early'
+  | 'merge-trusts-stale-session'
   | 'move-not-taken-back'
   | 'closed-unsent'
   | 'no-back-pressure'

@@ -362,6 +362,12 @@ export const runtimeMutants = [
       'The only voter assigns work right after a restart, before it can discover a successor cell.',
   },
   {
+    name: 'merge-trusts-stale-session',
+    rule: 'merges: diverged cells',
+    breaks:
+      "A merge source's leader counts as joined because of its session from before the split.",
+  },
+  {
     name: 'rival-gone-early',
     rule: 'merges: diverged cells',
     breaks:

@@ -2,7 +2,7 @@
  * Tracks the merges into this node's cell, and decides when a renewed term must wait for them. A new
  * term makes a merge source send all its runs again. See DESIGN.md.
  */
-import { HEADER_KEYS } from '../../core/cell/merge/chunks.ts';
+import { isHeaderKey } from '../../core/cell/merge/chunks.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 
 /** How long a merge may make no progress before it stops delaying a term. It outlasts a retry. */
@@ -42,8 +42,9 @@ export class IncomingMerges {
       wasOutOfSight: false,
     };
     // A header is no progress, because a blocked merge repeats it.
-    const isHeader = key === HEADER_KEYS.changedRuns || key === HEADER_KEYS.allRuns;
-    const progress = isHeader ? {} : { delaysUntil: now + known.patienceMs, wasOutOfSight: false };
+    const progress = isHeaderKey(key)
+      ? {}
+      : { delaysUntil: now + known.patienceMs, wasOutOfSight: false };
     this.#merges.set(source, { ...known, ...progress, sender, hasBegun: true });
   }
 

@@ -120,6 +120,10 @@ export const WITH_VALUES = '+values';
 /** The key of a merge header says whether the source omits the runs that both cells had unchanged. */
 export const HEADER_KEYS = { changedRuns: 'cell', allRuns: 'cell+all' } as const;
 
+export function isHeaderKey(key: string): boolean {
+  return key === HEADER_KEYS.changedRuns || key === HEADER_KEYS.allRuns;
+}
+
 /**
  * The highest event position accepted from another cell. It keeps event sequence numbers within the
  * range of safe integers.
