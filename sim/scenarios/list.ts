@@ -85,6 +85,7 @@ import { childJobs } from './automation/child-jobs.ts';
 import { secretLimitsApart } from './automation/secret-limits-apart.ts';
 import { secretsApart } from './automation/secrets-apart.ts';
 import { namedNodeApart } from './scheduling/named-node-apart.ts';
+import { fixedPathApart } from './scheduling/fixed-path-apart.ts';
 import { placementApart } from './scheduling/placement-apart.ts';
 import { idleCluster } from './membership/idle-cluster.ts';
 import { offlineListed } from './membership/offline-listed.ts';
@@ -285,6 +286,7 @@ export const scenarios: readonly Scenario[] = [
   childJobs,
   placementApart,
   namedNodeApart,
+  fixedPathApart,
   loneStalls,
   stallAfterGrowth,
   slowElections,

@@ -94,6 +94,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'packages-apart',
   'placement-apart',
   'named-node-apart',
+  'fixed-path-apart',
   'power-loss-and-pauses',
   'prevote-deadlock',
   'queue-at-holder',

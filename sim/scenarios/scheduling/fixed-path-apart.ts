@@ -1,0 +1,66 @@
+/** A partition leaves a node without the fixed path alone with modules that ask for it. */
+import { FIXED_PATH_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
+import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
+import { modulesOf } from '../../runner/stage.ts';
+import type { SimNode } from '../../sim-node.ts';
+import { merge, pairOf, partition, TWO_NODES } from '../apart.ts';
+import type { Scenario } from '../scenario.ts';
+import type { Scene } from '../scene.ts';
+
+const COUNT = 12;
+
+/** Submits cached modules with the fixed path, twice under one request key. */
+function submit(scene: Scene, node: SimNode, key: string, version: string): void {
+  const fields = { fixedPath: true, cache: true } as const;
+  const modules = modulesOf(COUNT, { kind: 'ok', durationMs: 300 }, fields).map((module) => ({
+    ...module,
+    env: { NAME: module.name, VERSION: version },
+  }));
+  const spec = { name: 'shards', params: {}, env: {}, bundles: {}, modules };
+  for (let sent = 0; sent < 2; sent++) scene.submitRun(spec, { node, key });
+  scene.run(10_000);
+}
+
+export const fixedPathApart: Scenario = {
+  name: 'fixed-path-apart',
+  description:
+    'a node without the fixed path is used only while it is alone, and its results warn and are not reused',
+  proof: {
+    argument:
+      'Without `currentRequirement`, both nodes run the first modules. Without the mark in `platformText`, the last run reuses the results of the partition.',
+  },
+  scenery: TWO_NODES,
+  play(scene) {
+    const able = scene.cluster.random.fork('able').pick(scene.cluster.nodes);
+    const unable = scene.others(able)[0]!;
+    scene.crash(able);
+    able.capabilities = { tools: { [FIXED_PATH_TOOL]: '' } };
+    scene.boot(able);
+    scene.run(15_000);
+    const demandRun = (key: string, node: SimNode, executions: number): void => {
+      const { modules } = scene.demandSuccess(key, 30_000);
+      const places = scene.executionsOf(key).map((execution) => execution.node);
+      const isPlaced = places.length === executions && places.every((id) => id === node.id);
+      scene.demand('S19', isPlaced, `the run ${key} ran on [${places.join()}]`);
+      const warned = modules.filter(({ note }) => warningIn(note)?.includes('`fixed-path`')).length;
+      const wanted = node === unable ? COUNT : 0;
+      scene.demand('S19', warned === wanted, `the run ${key} has ${warned} warnings`);
+    };
+
+    submit(scene, unable, 'before', '1');
+    demandRun('before', able, COUNT);
+
+    partition(scene, pairOf(scene)[1]);
+    scene.run(30_000);
+    submit(scene, unable, 'partitioned', '2');
+    submit(scene, unable, 'reused', '2');
+    merge(scene);
+    demandRun('partitioned', unable, COUNT);
+    demandRun('reused', unable, 0);
+
+    submit(scene, unable, 'merged', '2');
+    demandRun('merged', able, COUNT);
+    submit(scene, unable, 'again', '2');
+    demandRun('again', able, 0);
+  },
+};
