@@ -31,8 +31,8 @@ function task(name: string, command: string): ModuleDefinition {
 const modules: Record<string, ModuleDefinition> = {};
 modules['install'] = { source: { folder: '.', paths: workspace }, cache, run: install };
 for (const name of packages) {
-  // The wildcard makes `--out` keep the whole path.
-  const dist = `*/${name}/dist/**`;
+  // The wildcard makes `--out` keep the whole path, and cannot match the mounted `node_modules`.
+  const dist = `packages*/${name}/dist/**`;
   modules[`build-${name}`] = { ...task(name, `pnpm -C packages/${name} build`), outputs: { dist } };
   modules[`test-${name}`] = {
     ...task(name, `pnpm test --shard=\${{ item }}/2 --outputFile=${name}-\${{ item }}.blob`),

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ModuleJson } from '../../../src/http/views/runs.ts';
+import { canMountOverlays } from '../../executor/overlay-support.ts';
 import {
   monorepoEnvironment,
   monorepoTools,
@@ -31,6 +32,7 @@ scenario(
     // Records each call. While `hold` exists, a shard of the tests waits on any node but the first.
     const recorder = `#!/bin/sh
       echo "$1 $SKEIN_MODULE $NODE" >> '${calls}'
+      grep -q ' /skein/work .* - overlay ' /proc/self/mountinfo || echo "unmounted $SKEIN_MODULE" >> '${calls}'
       while [ "$1" = test ] && [ "$NODE" != n0 ] && [ -e '${hold}' ]; do sleep 0.1; done
       exec '${monorepoTools}/pnpm' "$@"`;
     writeFileSync(join(bin, 'pnpm'), recorder, { mode: 0o755 });
@@ -79,6 +81,7 @@ scenario(
     await step('the first run installs once, for all modules', async () => {
       assert.equal((await run(0)).length, 8);
       assert.equal(callsOf('install').length, 1);
+      if (canMountOverlays) assert.deepEqual(callsOf('unmounted'), [['unmounted', 'install']]);
       assert.ok(new Set(callsOf('test').map((call) => call.at(-1))).size > 1);
       checkReport(0);
     });
