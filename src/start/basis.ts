@@ -118,9 +118,9 @@ export interface Basis {
   readonly cgroups: CgroupTree | undefined;
   /** Why there are no `cgroups`, or ''. */
   readonly cgroupsProblem: string;
-  /** The executor's directory. */
-  /** It is undefined on a node that runs no modules. */
+  /** How the node provides the fixed path. It is undefined on a node that runs no modules. */
   readonly fixedPath: FixedPathSupport | undefined;
+  /** The executor's directory. */
   readonly workDir: string;
   /** The cleanup functions for everything opened so far, in opening order. */
   readonly opened: Array<() => unknown>;

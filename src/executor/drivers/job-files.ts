@@ -78,6 +78,10 @@ export class JobFiles {
     return this.#hooks.some((hook) => hook.afterExit !== undefined);
   }
 
+  get hasMountedCaches(): boolean {
+    return (this.#folder?.mountedCaches?.length ?? 0) > 0;
+  }
+
   /** Path of the SKEIN_OUTPUT file. */
   get output(): string {
     return this.#made.output;

@@ -29,42 +29,60 @@ export interface MountRequest {
   readonly limits: HelperLimits;
 }
 
-/** Returns the copy to mount, or undefined if the cache must be unpacked. Throws like `unpackCache`. */
+const HAS_SOURCE_FILES = 'it contains source files';
+
+/**
+ * Returns the copy to mount, or else why the cache must be unpacked. The reason is '' for a module
+ * without the fixed path. Throws like `unpackCache`.
+ */
 export async function copyToMount(
-  { head, cache, origin, folder, unpacker, limits }: MountRequest,
+  request: MountRequest,
   over: AbortSignal,
-): Promise<CacheCopy | undefined> {
-  const { fixedPath, outputs, checkpoint, caches = [] } = head;
-  if (fixedPath === undefined || !('kind' in fixedPath) || unpacker === undefined) return undefined;
-  const isSavedAgain = !cache.hit && cache.keep !== undefined;
-  if (isSavedAgain || origin === undefined || isReadOutside(head)) return undefined;
-  const patterns = [
-    ...outputs.map(({ pattern }) => pattern),
-    ...(checkpoint === undefined ? [] : [checkpoint.folder]),
-    ...caches.flatMap((other) => (other === cache ? [] : other.paths)),
-  ];
-  const isApart = (root: string): boolean =>
-    isVacant(folder.work, root) && !patterns.some((pattern) => overlaps(pattern, root));
-  // This often saves making a copy that could not be used.
-  if (!cache.paths.filter(isLiteral).every(isApart)) return undefined;
-  if (!(await unpacker.canMount(fixedPath.kind))) return undefined;
+): Promise<CacheCopy | string> {
+  const { head, cache, origin, folder, unpacker, limits } = request;
+  const { fixedPath } = head;
+  if (fixedPath === undefined || !('kind' in fixedPath) || unpacker === undefined) return '';
+  if (!cache.hit && cache.keep !== undefined) return 'it will be saved again';
+  if (origin === undefined) return 'an older version saved it';
+  // The literal paths often save making a copy that could not be used.
+  const early = whyReadOutside(head) ?? whyNotApart(request, cache.paths.filter(isLiteral));
+  if (early !== undefined) return early;
+  if (!(await unpacker.canMount(fixedPath.kind))) return 'this node cannot mount an overlay';
   const copy = await unpacker.copyOf(cache.cid, cache.archive, over, limits);
-  if (copy === undefined || !copy.roots.every(isApart) || hasSourceFiles(copy, origin))
-    return undefined;
+  if (copy === undefined) return "the node's unpacked copy is no longer valid";
+  if (copy.hasViteDependencies) return 'Vite could not rename its optimized dependencies';
+  if (hasSourceFiles(copy, origin)) return HAS_SOURCE_FILES;
+  const overlap = whyNotApart(request, copy.roots);
+  if (overlap !== undefined) return overlap;
   // Changed source files must become newer than the cache, whose own times cannot be corrected.
   const newestMs = copy.newestMs + 0.01;
-  return (await fileTimeAfter(folder.path, newestMs, TICK_MS_MAX)) > newestMs ? copy : undefined;
+  const isPast = (await fileTimeAfter(folder.path, newestMs, TICK_MS_MAX)) > newestMs;
+  return isPast ? copy : 'it has a file that is dated in the future';
 }
 
-/** Whether anything outside the module's namespace may read all of its working directory. */
-function isReadOutside(head: ShellHead): boolean {
+/** Names what may read all of the working directory from outside the module's namespace. */
+function whyReadOutside(head: ShellHead): string | undefined {
   const { keepAs, container, serviceContainers = [], services, action } = head;
-  return (
-    keepAs !== undefined ||
-    container !== undefined ||
-    serviceContainers.some(({ service }) => services?.[service]?.run !== '') ||
-    /hashFiles/i.test(JSON.stringify(action ?? ''))
-  );
+  if (keepAs !== undefined) return 'the run has `--keep-failed`';
+  if (container !== undefined) return 'the module has a container';
+  if (serviceContainers.some(({ service }) => services?.[service]?.run !== ''))
+    return 'a service runs a command in a container';
+  return /hashFiles/i.test(JSON.stringify(action ?? '')) ? 'a step calls `hashFiles()`' : undefined;
+}
+
+/** Names what else may have files at or below the paths of a cache. */
+function whyNotApart(
+  { head: { outputs, checkpoint, caches = [] }, cache, folder }: MountRequest,
+  roots: readonly string[],
+): string | undefined {
+  const reaches = (pattern: string): boolean => roots.some((root) => overlaps(pattern, root));
+  const output = outputs.map(({ pattern }) => pattern).find(reaches);
+  if (output !== undefined) return `the output \`${output}\` may reach into it`;
+  if (checkpoint !== undefined && reaches(checkpoint.folder))
+    return 'the checkpoint may reach into it';
+  if (caches.some((other) => other !== cache && other.paths.some(reaches)))
+    return 'another cache may reach into it';
+  return roots.every((root) => isVacant(folder.work, root)) ? undefined : HAS_SOURCE_FILES;
 }
 
 /** Whether the cache has files that were source files when it was saved, and may have to go. */

@@ -112,20 +112,8 @@ class CachesHook implements Hook {
           if (!(await this.#checkNames(cache, folder.path, [...unpacked, names]))) continue;
           unpacked.push(names);
         }
-        const limits = helperLimitsOf(this.#tools);
-        const copy = await copyToMount(
-          {
-            head: this.#head,
-            cache: this.#caches[cache]!,
-            origin: this.#origins[cache],
-            folder,
-            unpacker: this.#tools.unpacker,
-            limits,
-          },
-          over,
-        );
+        const copy = await this.#mountOrUnpack(cache, folder, over);
         if (copy !== undefined) mounted.push(copy);
-        else await unpackCache(folder.work, archive, over, limits, this.#relocations.get(cache));
         restored.push(cache);
       }
       if (restored.length === 0) return true;
@@ -144,6 +132,23 @@ class CachesHook implements Hook {
     await built.stamp();
     folder.mountedCaches?.push(...mounted);
     return true;
+  }
+
+  /** Returns the copy of a cache that is to be mounted, or else unpacks the cache. */
+  async #mountOrUnpack(
+    index: number,
+    folder: ExecutionDirectory,
+    over: AbortSignal,
+  ): Promise<CacheCopy | undefined> {
+    const [head, cache, origin] = [this.#head, this.#caches[index]!, this.#origins[index]];
+    const { unpacker } = this.#tools;
+    const limits = helperLimitsOf(this.#tools);
+    const choice = await copyToMount({ head, cache, origin, folder, unpacker, limits }, over);
+    if (typeof choice !== 'string') return choice;
+    await unpackCache(folder.work, cache.archive, over, limits, this.#relocations.get(index));
+    const name = `the cache of ${cache.paths.join(', ')}`;
+    if (choice !== '') this.#print?.(`${name} was unpacked instead of mounted, because ${choice}`);
+    return undefined;
   }
 
   /** Returns whether a cache works in the directory `path`, and refuses it if not. */

@@ -1,8 +1,6 @@
 /** A mounted dependency cache gives the same results as an unpacked one, and stays unchanged. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
@@ -23,14 +21,10 @@ import {
   type FixedNode,
 } from '../fixed-path-nodes.ts';
 import { command, steps, temporaryFolder, until, type ExecutionOptions } from '../harness.ts';
+import { canMountOverlays } from '../overlay-support.ts';
 import { cacheOf, withOutput } from '../workdir/isolation/lab.ts';
 
-const MOUNT = `cd "$0" && mkdir l u w &&
-  mount -t overlay -o lowerdir=l,upperdir=u,workdir=w,userxattr overlay l; code=$?; chmod -R u+rwx w; exit $code`;
-const probed = fs.mkdtempSync(join(tmpdir(), 'skein-probe-'));
-const canMount = spawnSync('unshare', ['-Urm', 'sh', '-c', MOUNT, probed]).status === 0;
-fs.rmSync(probed, { recursive: true });
-const skip = lacksFixedPath || (!canMount && 'needs overlays');
+const skip = lacksFixedPath || (!canMountOverlays && 'needs overlays');
 
 const PATHS = ['deps', 'packages/*/deps'];
 const SOURCE = { 'packages/a/main': 'a', lock: '1' };
@@ -66,6 +60,11 @@ async function saved(
   ): Promise<ExecutionOptions> =>
     fixed({ inputs: [await node.source(files)], caches: [cacheOf(paths, archive)], ...more });
   return { archive, restoring };
+}
+
+/** Returns a command that uses the system call, without the fallback that `mv` has. */
+function renaming(directory: string): string {
+  return `perl -e 'rename("${directory}", "${directory}-old") or die "$!"'`;
 }
 
 function copiesOf({ workDir }: FixedNode): string[] {
@@ -272,6 +271,45 @@ test(
     assert.deepEqual(await afterRestart({ madeAt: 0 }), []);
   },
 );
+
+test('the log says why a cache was unpacked', { skip }, async (t) => {
+  const node = plainNode(t);
+  const { archive, restoring } = await saved(node);
+  const partial = { ...cacheOf(PATHS, archive), hit: false };
+  const cases = [
+    [await restoring(), undefined],
+    [withOutput('**/two', await restoring()), 'the output `**/two` may reach into it'],
+    [await restoring(SOURCE, { caches: [partial] }), 'it will be saved again'],
+    [await restoring({ ...SOURCE, 'deps/patch': '' }), 'it contains source files'],
+    [await restoring(SOURCE, { keepFailed: true }), 'the run has `--keep-failed`'],
+  ] as const;
+  for (const [options, why] of cases) {
+    const { tail } = await node.run(command(':', options));
+    assert.equal(/unpacked instead of mounted, because (.*)/.exec(tail)?.[1], why);
+  }
+});
+
+test('Vite can rename the directory of its optimized dependencies', { skip }, async (t) => {
+  const node = plainNode(t);
+  const directory = 'deps/.vite/deps';
+  const install = `mkdir -p ${directory}; : > ${directory}/_metadata.json`;
+  const { restoring } = await saved(node, install);
+  const outcome = await node.run(command(`${HOW}; ${renaming(directory)}`, await restoring()));
+  assert.equal(textOf(outcome), 'unpacked');
+});
+
+test('a module that cannot rename a mounted directory is told why', { skip }, async (t) => {
+  const node = plainNode(t);
+  const { restoring } = await saved(node);
+  const script = renaming('deps/lib');
+  for (const execution of [
+    command(script, await restoring()),
+    steps([{ command: script }], await restoring()),
+  ])
+    assert.match((await node.run(execution)).error!.message, /mounted cache.*use `mv`/);
+  const { error } = await node.run(command('echo EXDEV; false', fixed()));
+  assert.equal(error?.message, 'exit code 1');
+});
 
 test('a pattern overlaps a path unless their names rule it out', () => {
   const path = 'packages/a/node_modules';

@@ -133,7 +133,8 @@ async function success(command: EndedCommand): Promise<Verdict> {
  * a lack of resources; its `retry` setting decides whether it runs again.
  */
 function failure(command: Circumstances, code: ErrorCode, cause: string): Verdict {
-  const message = command.tools.cgroup?.withProcessLimit(cause) ?? cause;
+  const explained = withRenameHint(command, cause);
+  const message = command.tools.cgroup?.withProcessLimit(explained) ?? explained;
   const lack = lackOf(command);
   // The writes of other modules have failed too, even if no sample shows it.
   if (spaceShortageOf(lack) === 'work' && reportsNoSpace(command.printed?.() ?? ''))
@@ -141,6 +142,12 @@ function failure(command: Circumstances, code: ErrorCode, cause: string): Verdic
   if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
   if (lack !== '') return { code: 'NODE_EXHAUSTED', message: `${lack}: ${message}` };
   return { code, message };
+}
+
+function withRenameHint({ files, printed }: Circumstances, cause: string): string {
+  return files.hasMountedCaches && /\bEXDEV\b|cross-device link/i.test(printed?.() ?? '')
+    ? `${cause}; a directory in or above a mounted cache cannot be renamed (EXDEV): use \`mv\`, delete the directory first, or set \`fixed-path: false\``
+    : cause;
 }
 
 /**

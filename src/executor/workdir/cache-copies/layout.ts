@@ -18,6 +18,8 @@ export interface CacheCopy {
   readonly cid: string;
   /** The outermost paths of the archive. Their parents exist only to contain them. */
   readonly roots: readonly string[];
+  /** Vite renames their directory when it finds another one, which fails in a lower layer. */
+  readonly hasViteDependencies: boolean;
   readonly bytes: number;
   /** The latest modification time of an entry. */
   readonly newestMs: number;

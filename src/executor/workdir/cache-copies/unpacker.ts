@@ -23,6 +23,8 @@ import { canMountCopies } from './probe.ts';
 /** The unit of `blocks` in `stat`. */
 const BLOCK_BYTES = 512;
 const SLASH = Buffer.from('/');
+/** Matches the index of the dependencies that Vite has optimized, in any `cacheDir`. */
+const VITE_METADATA = /(?:^|\/)deps(?:_\w+)?\/_metadata\.json$/;
 
 export class CacheUnpacker {
   readonly #workDir: string;
@@ -75,9 +77,16 @@ export class CacheUnpacker {
     try {
       fs.mkdirSync(staging, { mode: 0o700 });
       fs.mkdirSync(work);
-      const roots = rootsOf(await visitCache(archive, new TarNames(), over));
+      const names = await visitCache(archive, new TarNames(), over);
       await unpackCache(work, archive, over, limits);
-      const copy = { cid, roots, boot: systemBoot(), madeAt: Date.now(), ...(await measure(work)) };
+      const copy = {
+        cid,
+        roots: rootsOf(names),
+        hasViteDependencies: names.files.some((name) => VITE_METADATA.test(name)),
+        boot: systemBoot(),
+        madeAt: Date.now(),
+        ...(await measure(work)),
+      };
       await handOver(work);
       // The node looks for new copies when an execution ends, so none may appear later.
       over.throwIfAborted();
