@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Cid } from '../../core/lib/ids.ts';
 import { tryOr } from '../../errors.ts';
 import type { CacheCopies, Execution } from '../../ports/executor.ts';
+import type { ModuleUser } from '../shared/confinement.ts';
 import { copiesPath, moveToTrash, readCopy, trashPath } from '../workdir/cache-copies/layout.ts';
 
 /** An older copy is made again, because a cleaner of old files may work in the scratch directory. */
@@ -13,6 +14,7 @@ export class CacheCopyList implements CacheCopies {
   readonly sizes = new Map<Cid, number>();
   onChange = (): void => undefined;
   readonly #workDir: string;
+  readonly #user: ModuleUser | undefined;
   readonly #emptyTrash: () => void;
   /** The archives that each running execution may have mounted, by its ID. */
   readonly #used = new Map<number, readonly Cid[]>();
@@ -20,8 +22,9 @@ export class CacheCopyList implements CacheCopies {
   readonly #removed = new Set<Cid>();
 
   /** @param emptyTrash Makes the supervisor delete the copies in the trash. */
-  constructor(workDir: string, emptyTrash: () => void) {
+  constructor(workDir: string, user: ModuleUser | undefined, emptyTrash: () => void) {
     this.#workDir = workDir;
+    this.#user = user;
     this.#emptyTrash = emptyTrash;
   }
 
@@ -59,7 +62,7 @@ export class CacheCopyList implements CacheCopies {
   /** Lists the copy of an archive if it is valid, and otherwise gives it up. */
   #examine(cid: Cid): void {
     if (this.#removed.has(cid)) return;
-    const copy = readCopy(this.#workDir, cid);
+    const copy = readCopy(this.#workDir, cid, this.#user);
     if (copy !== undefined && Date.now() - copy.madeAt < AGE_MS_MAX) {
       this.sizes.set(cid, copy.bytes);
       return;

@@ -99,7 +99,11 @@ export class SupervisedExecutions {
       notify: (note) => init.observer.notify(note),
     });
     this.#kept = new KeptWatch(init.workDir, () => this.#prune());
-    this.cacheCopies = new CacheCopyList(init.workDir, () => void this.#prune());
+    this.cacheCopies = new CacheCopyList(
+      init.workDir,
+      init.confinement?.user,
+      () => void this.#prune(),
+    );
   }
 
   /** Makes the supervisor delete what is no longer kept. Returns false if it cannot be started now. */

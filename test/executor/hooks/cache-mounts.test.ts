@@ -7,12 +7,14 @@ import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { canSandbox } from '../../../src/executor/capabilities/bubblewrap.ts';
 import { CacheCopyList } from '../../../src/executor/node/cache-copies.ts';
+import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import {
   copiesPath,
   RECORD_NAME,
   trashPath,
 } from '../../../src/executor/workdir/cache-copies/layout.ts';
 import { overlaps } from '../../../src/executor/workdir/cache-copies/overlap.ts';
+import { testBlobs } from '../../support/node-blobs.ts';
 import {
   fixed,
   lacksFixedPath,
@@ -22,7 +24,7 @@ import {
 } from '../fixed-path-nodes.ts';
 import { command, steps, temporaryFolder, until, type ExecutionOptions } from '../harness.ts';
 import { canMountOverlays } from '../overlay-support.ts';
-import { cacheOf, withOutput } from '../workdir/isolation/lab.ts';
+import { cacheOf, lab, skip as lacksModuleUser, withOutput } from '../workdir/isolation/lab.ts';
 
 const skip = lacksFixedPath || (!canMountOverlays && 'needs overlays');
 
@@ -261,7 +263,7 @@ test(
         record,
         JSON.stringify({ ...JSON.parse(fs.readFileSync(record, 'utf8')), ...change }),
       );
-      const list = new CacheCopyList(node.workDir, () => undefined);
+      const list = new CacheCopyList(node.workDir, undefined, () => undefined);
       list.load();
       assert.equal(fs.existsSync(record), list.sizes.size > 0);
       return [...list.sizes.keys()];
@@ -269,6 +271,31 @@ test(
     assert.deepEqual(await afterRestart({}), [archive]);
     assert.deepEqual(await afterRestart({ boot: 'earlier' }), []);
     assert.deepEqual(await afterRestart({ madeAt: 0 }), []);
+  },
+);
+
+test(
+  'a node with another module user does not mount the copies of the earlier one',
+  { skip: skip || lacksModuleUser },
+  async (t) => {
+    const { store } = testBlobs(join(temporaryFolder(t), 'blobs'));
+    const files = executorFileStore(store, { crossesMounts: true });
+    const init = { files, fixedPath: { kind: 'privileged' } } as const;
+    const first = lab(t, undefined, init);
+    const cache = cacheOf(PATHS);
+    textOf(await first.run(command(INSTALL, fixed({ caches: [cache] }))));
+    const append = () =>
+      command(
+        `${HOW}; echo more >> deps/two`,
+        fixed({ caches: [cacheOf(PATHS, cache.result.archive)] }),
+      );
+    assert.equal(textOf(await first.run(append())), 'mounted');
+    await new Promise<void>((resolve) => first.executor.stop(resolve));
+    const user = { ...first.user, uid: first.user.uid + 1 };
+    const confinement = { enforcesLimits: false, user, allowedOptions: [], allowedVolumes: [] };
+    const second = lab(t, first.workDir, { ...init, confinement });
+    await second.executor.warmUp();
+    assert.equal(textOf(await second.run(append())), 'mounted');
   },
 );
 

@@ -12,6 +12,7 @@ import { mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryOr } from '../../../errors.ts';
 import { textOf } from '../../../io/process-limits.ts';
+import type { ModuleUser } from '../../shared/confinement.ts';
 
 export interface CacheCopy {
   /** The CID of the archive, which is also the name of the copy's directory. */
@@ -25,6 +26,8 @@ export interface CacheCopy {
   readonly newestMs: number;
   /** A copy is not synced, so it is valid only until the system restarts. */
   readonly boot: string;
+  /** The IDs of the module user to whom the files belong, or '' for the node's own user. */
+  readonly owner: string;
   /** When the copy was made, in wall-clock ms. */
   readonly madeAt: number;
 }
@@ -43,11 +46,20 @@ export function systemBoot(): string {
   return textOf('/proc/sys/kernel/random/boot_id').trim();
 }
 
-/** Returns undefined if there is no valid copy. */
-export function readCopy(workDir: string, cid: string): CacheCopy | undefined {
+export function ownerText(user: ModuleUser | undefined): string {
+  return user === undefined ? '' : `${user.uid}:${user.gid}`;
+}
+
+/** Returns undefined if there is no copy that is valid for this module user. */
+export function readCopy(
+  workDir: string,
+  cid: string,
+  user: ModuleUser | undefined,
+): CacheCopy | undefined {
   const file = join(copiesPath(workDir), cid, RECORD_NAME);
   const copy = tryOr(() => JSON.parse(readFileSync(file, 'utf8')) as CacheCopy, undefined);
-  return copy?.boot === systemBoot() && copy.boot !== '' ? copy : undefined;
+  if (copy?.owner !== ownerText(user)) return undefined;
+  return copy.boot === systemBoot() && copy.boot !== '' ? copy : undefined;
 }
 
 /** Makes a copy disappear at once, so that none is ever found half deleted. Throws file-system errors. */

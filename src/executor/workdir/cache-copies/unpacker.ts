@@ -9,9 +9,11 @@ import type { HelperLimits } from '../../process/cgroups/limited-program.ts';
 import { unpackCache, visitCache } from '../cache-archive.ts';
 import { STAMPS_PER_TURN } from '../file-stamps.ts';
 import { handOver, removeModuleTree } from '../isolation/hand-over.ts';
+import { isolation } from '../isolation/module-user.ts';
 import { TarNames } from '../tar-reader.ts';
 import {
   copiesPath,
+  ownerText,
   readCopy,
   RECORD_NAME,
   systemBoot,
@@ -60,7 +62,8 @@ export class CacheUnpacker {
   ): Promise<CacheCopy | undefined> {
     // The execution that is making the copy may be cancelled, and the next one then takes over.
     for (let other; (other = this.#making.get(cid));) await other.catch(() => undefined);
-    if (fs.existsSync(join(this.directory, cid))) return readCopy(this.#workDir, cid);
+    if (fs.existsSync(join(this.directory, cid)))
+      return readCopy(this.#workDir, cid, isolation()?.user);
     const making = this.#make(cid, archive, over, limits).finally(() => this.#making.delete(cid));
     this.#making.set(cid, making);
     return await making;
@@ -84,6 +87,7 @@ export class CacheUnpacker {
         roots: rootsOf(names),
         hasViteDependencies: names.files.some((name) => VITE_METADATA.test(name)),
         boot: systemBoot(),
+        owner: ownerText(isolation()?.user),
         madeAt: Date.now(),
         ...(await measure(work)),
       };
