@@ -31,7 +31,7 @@ import {
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
 import { pauseOfRun } from '../state/requests/facts.ts';
-import { appendItems, countItems, expansionOf, itemsOf, producersOf } from '../state/foreach.ts';
+import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
 import { leaveGroup, waitsForTurn } from '../state/scheduling/groups.ts';
 import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';
 import { oweFinalStatus } from '../../../features/notifications/core/statuses.ts';
@@ -79,12 +79,12 @@ import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 import { weightOf } from '../retention/load.ts';
-import { failuresBehind } from '../state/lists/matching-items.ts';
+import { faultsBeforeStage } from '../state/lists/earlier-faults.ts';
 import { blockingNeed, lackingItems } from '../state/lists/same-row.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 import { unindexLiveRun } from '../state/scheduling/live-runs.ts';
 import { isDelayed } from '../waits/status.ts';
-import { earlyNeeds } from '../spec/lists/independent-rows.ts';
+import { earlyNeeds, independentNeeds } from '../spec/lists/independent-rows.ts';
 import { dependentRows, earlyDependents } from '../state/lists/row-waits.ts';
 import { withMissingRows } from './endings/missing-rows.ts';
 
@@ -236,15 +236,20 @@ function releaseChildren(state: CellState, parent: ModuleRecord, events: CellEve
 
 /** Counts a dependency that has ended (-1), or that has to run again (1). */
 export function updateWaitingOn(state: CellState, module: ModuleRecord, by: 1 | -1): void {
-  // A stage stops waiting for an early dependency when that expands, and not when it ends.
-  const isEarly = earlyNeeds(module.run.spec, module.index).length > 0;
-  editModule(state, module).waitingOn = isEarly ? countUnmet(module) : module.waitingOn + by;
+  editModule(state, module).waitingOn += by;
+  recountIfEarly(state, module);
+}
+
+/** What a stage with `earlyNeeds` waits for also depends on their expansion and on its condition. */
+function recountIfEarly(state: CellState, module: ModuleRecord): void {
+  if (earlyNeeds(module.run.spec, module.index).length > 0)
+    editModule(state, module).waitingOn = countUnmet(module);
 }
 
 /** Starts the stages that were waiting only for this one to expand. */
 function releaseEarly(state: CellState, stage: ModuleRecord, events: CellEvent[]): void {
   for (const child of earlyDependents(stage)) {
-    editModule(state, child).waitingOn = countUnmet(child);
+    recountIfEarly(state, child);
     if (child.phase === 'expanded') resumeItems(state, child, events);
     else if (child.phase === 'waiting' && child.waitingOn === 0 && begin(state, child, events))
       releaseChildren(state, child, events);
@@ -298,12 +303,10 @@ function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancel
     }
     case 'dependency': {
       const need = run.modules[unsuccessful!]!;
-      // A stage whose own items have all succeeded is incomplete because of an earlier one.
-      const isStage = need.phase === 'succeeded' && specOf(need).independentRows !== undefined;
-      const cause = isStage
-        ? failuresBehind(producersOf(run, need.index)).find(isFault)
-        : undefined;
-      return ['skipped', dependencyNote(cause ?? need)];
+      // A stage that has run without a fault of its own is incomplete because of an earlier one.
+      const hasRun = need.phase === 'succeeded' || need.phase === 'failed';
+      const [cause = need] = hasRun && !isFault(need) ? faultsBeforeStage(need) : [];
+      return ['skipped', dependencyNote(cause)];
     }
   }
 }
@@ -349,6 +352,13 @@ export function begin(
 ): boolean {
   const verdict = mutant(state.hooks, 'condition-ignored') ? 'run' : judge(module);
   if (verdict === 'skip') {
+    // The leader's decision may have made a stage wait for the end of the earlier ones.
+    recountIfEarly(state, module);
+    if (module.waitingOn > 0 && specOf(module).independentRows !== undefined) {
+      setPhase(state, module, 'waiting', '');
+      events.push(moduleEvent(state, module));
+      return false;
+    }
     closeModule(state, module, ...skippedAs(state, module), events);
     return true;
   }
@@ -484,6 +494,7 @@ export function expandAs(
   const asksAgain = hasRowCondition(run.spec, template.index);
   if (asksAgain) run.flow?.answers.delete(template.index);
   else run.flow?.answers.set(template.index, ALL_STATUSES_MASK);
+  recountIfEarly(state, template);
   for (const item of itemsOf(run, expansion)) {
     if (skipped[item.item] && !asksAgain) {
       closeModule(state, item, 'skipped', conditionFalse(sentence('conditionFalse')), events);
@@ -606,7 +617,7 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
 function mayEndList({ run, index }: ModuleRecord): boolean {
   return (
     run.expansions.get(index)!.open === 0 &&
-    earlyNeeds(run.spec, index).every((need) => isFinal(run.modules[need]!.phase))
+    independentNeeds(run.spec, index).every((need) => isFinal(run.modules[need]!.phase))
   );
 }
 
@@ -653,9 +664,12 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
     return releaseChildren(state, template, events);
   }
   if (awaitsCondition(template)) events.push(moduleEvent(state, template));
-  if (restPhase(template) === 'waiting') return;
   const { run } = template;
   const expansion = run.expansions.get(template.index)!;
+  if (restPhase(template) === 'waiting') {
+    if (isIndependent) holdRows(state, itemsOf(run, expansion), events);
+    return;
+  }
   const count =
     expansion.nodes?.length ?? countItems(run, specOf(template), foreachItemsMax(state.level));
   if (count !== expansion.count) {
@@ -681,6 +695,15 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
   }
 }
 
+/** Keeps rows from starting while their stage waits to be skipped. */
+function holdRows(state: CellState, rows: readonly ModuleRecord[], events: CellEvent[]): void {
+  for (const row of rows) {
+    if (row.phase !== 'ready') continue;
+    setPhase(state, row, 'waiting', '');
+    events.push(moduleEvent(state, row));
+  }
+}
+
 /** Skips or resumes the unfinished rows of a module whose condition was evaluated again. */
 export function decideRows(
   state: CellState,
@@ -689,6 +712,7 @@ export function decideRows(
   events: CellEvent[],
 ): void {
   const { run, index } = template;
+  recountIfEarly(state, template);
   for (const row of itemsOf(run, run.expansions.get(index)!)) {
     run.flow!.answers.set(row.index, items[row.item] ?? under);
     const hasActed = specOf(row).effectful && row.fence !== 0;

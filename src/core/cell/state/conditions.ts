@@ -125,11 +125,14 @@ export function isMet({ run, phase }: ModuleRecord): boolean {
   return run.flow === null ? phase === 'succeeded' : isFinal(phase);
 }
 
-/** Whether a module, or the `foreach` module of an item, is still waiting for a dependency. */
+/**
+ * Whether a module, or the `foreach` module of an item, is still waiting for a dependency. A stage
+ * can start early, but is not skipped early, or its dependants would miss the earlier stage's result.
+ */
 export function awaitsNeed({ run, template }: ModuleRecord, need: number): boolean {
   const record = run.modules[need]!;
-  if (record.phase === 'expanded') return !earlyNeeds(run.spec, template).includes(need);
-  return !isMet(record);
+  if (record.phase !== 'expanded') return !isMet(record);
+  return !earlyNeeds(run.spec, template).includes(need) || judge(run.modules[template]!) === 'skip';
 }
 
 /** Counts the dependencies that a module is still waiting for. An item counts only its own rows. */
@@ -141,15 +144,22 @@ export function countUnmet(module: ModuleRecord): number {
   );
 }
 
+/** This is keyed by a stage's outcome. `Expansion.failed` is not known yet while a run is restored. */
+const hasFailedItem = new WeakMap<object, boolean>();
+
 /**
  * Whether each item of a stage stands for itself. That is not so if the stage was skipped or
  * cancelled, or has failed without a failed item.
  */
 export function goesByRow(stage: ModuleRecord): boolean {
-  const { run, index, phase } = stage;
+  const { run, index, phase, outcome } = stage;
   const expansion = run.expansions.get(index);
   if (specOf(stage).independentRows === undefined || expansion === undefined) return false;
-  return phase === 'failed' ? expansion.failed > 0 : phase === 'expanded' || phase === 'succeeded';
+  if (phase !== 'failed') return phase === 'expanded' || phase === 'succeeded';
+  const { first, count } = expansion;
+  return getOrCreate(hasFailedItem, outcome ?? stage, () =>
+    run.modules.slice(first, first + count).some((item) => item.phase === 'failed'),
+  );
 }
 
 /** Returns the dependencies whose statuses decide whether a module runs. */

@@ -9,7 +9,7 @@ import { NEED_FAILURES_MAX } from '../spec/limits.ts';
 import { shownError } from '../spec/sentences.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
 import { rowNeeds } from '../spec/lists/rows.ts';
-import { failuresBehind } from './lists/matching-items.ts';
+import { faultsBeforeStage } from './lists/earlier-faults.ts';
 
 export const results = ['success', 'failure', 'skipped', 'cancelled'] as const;
 
@@ -44,16 +44,21 @@ export function lostFilesIn(ends: readonly NeedEnd[]): string[] {
 export function needEnd(run: RunRecord, position: number): NeedEnd {
   const need = run.modules[position]!;
   if (run.flow === null) return succeededNeed;
-  if (need.phase === 'succeeded') {
-    // A stage whose own items have not failed must not pass for complete after a failed row.
-    if (specOf(need).independentRows === undefined || run.flow.statuses[position] !== FAILURE)
-      return succeededNeed;
-    const causes = failuresBehind(producersOf(run, position)).slice(0, NEED_FAILURES_MAX);
-    return { result: 'failure', outcome: 'failure', failures: causes.map(failureText) };
-  }
+  const end = ownEnd(need);
+  const isStage = specOf(need).independentRows !== undefined;
+  if (!isStage || run.flow.statuses[position] !== FAILURE) return end;
+  if (need.phase === 'skipped' || need.phase === 'cancelled') return end;
+  // A stage must not pass for complete after a failed row, even if it has no fault of its own.
+  const earlier = faultsBeforeStage(need).slice(0, NEED_FAILURES_MAX).map(failureText);
+  const failures = [...earlier, ...end.failures].slice(0, NEED_FAILURES_MAX);
+  return { result: 'failure', outcome: 'failure', failures };
+}
+
+function ownEnd(need: ModuleRecord): NeedEnd {
+  if (need.phase === 'succeeded') return succeededNeed;
   const outcome =
     need.phase === 'skipped' || need.phase === 'cancelled' ? need.phase : ('failure' as const);
-  const failed = producersOf(run, position).filter(({ phase }) => phase === 'failed');
+  const failed = producersOf(need.run, need.index).filter(({ phase }) => phase === 'failed');
   return {
     outcome,
     result: outcome === 'failure' && !isFault(need) ? 'success' : outcome,

@@ -2,6 +2,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { withIndependentRows } from '../../../../src/pipeline/compile/independent-rows.ts';
+import { withMissingRows } from '../../../../src/core/cell/rules/endings/missing-rows.ts';
+import { reopenRun } from '../../../../src/core/cell/rules/reopen.ts';
+import { coded } from '../../../../src/core/cell/state/notes/note-codes.ts';
+import { earlierResult } from '../../../../src/core/cell/rules/reuse/resume.ts';
+import { shareTool } from '../../../../src/core/cell/spec/shares/share-path.ts';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import { needEnd } from '../../../../src/core/cell/state/dependency-results.ts';
 import { inputsHashOfModule } from '../../../../src/core/cell/state/inputs.ts';
@@ -77,6 +82,61 @@ test('the result of a stage that lacks a failed row is a failure', () => {
   assert.deepEqual([inputs[0]!.length, needEnds![0]!.result], [1, 'failure']);
 });
 
+test('`continue-on-error` in a stage does not hide a failed row of an earlier one', () => {
+  const always = module('report', [1], { condition: compileCondition('always()', {}) });
+  const align = stage('align', [0], 2, { continueOnError: true });
+  const cell = new Rows([stage('trim', [], 2), align, gather(1), always]);
+  cell.end('trim[1]');
+  cell.end('trim[0] align[1]', failed());
+  const { result, failures } = needEnd(cell.restored().run, 1);
+  assert.deepEqual([result, failures.length], ['failure', 2]);
+  assert.equal(cell.named('gather').note, 'needs trim[0], which failed');
+});
+
+test('a gather names the failed row even if its own stage has left that row out', () => {
+  const cell = new Rows([...withCondition('item.id != 2'), gather(1)]);
+  cell.decide();
+  cell.end('trim[2]', failed());
+  cell.end('trim[0] trim[1] align[0] align[1]');
+  assert.equal(cell.named('gather').note, 'needs trim[2], which failed');
+});
+
+test('a resume does not reuse a report on a stage whose result has changed', () => {
+  const always = module('report', [1], { condition: compileCondition('always()', {}) });
+  const modules = [...withCondition('item.id != 2'), always];
+  const cell = new Rows(modules);
+  cell.decide();
+  cell.end('trim[2]', failed());
+  cell.end('trim[0] trim[1] align[0] align[1]');
+  cell.end('report', succeeded());
+  const reused = [{ module: 2, earlier: 2, forced: false }];
+  const resumed = { ...spec(modules), resumes: { run: cell.run.runId, modules: reused } };
+  const reply = cell.apply({ type: 'submit', requestKey: 'resume', spec: resumed });
+  assert.ok(reply.type === 'run');
+  cell.number = reply.run;
+  cell.decide();
+  cell.end('trim[0] trim[1] trim[2] align[0] align[1]');
+  assert.ok(earlierResult(cell.state, cell.named('report')) === 'unusable');
+});
+
+test('a publisher names the rows that `fail-fast` has cancelled in an earlier stage', () => {
+  const trim = stage('trim', [], 3);
+  const publisher = module('publish', [1], {
+    ...makes([takes(1)]),
+    action: { type: 'run', command: 'false' },
+    requires: { tools: { [shareTool('lab')]: '*' } },
+    policy: { limits: [{ key: 'out', max: 1 }] },
+    condition: compileCondition('always()', {}),
+    publishes: { name: 'lab', path: 'out', others: [] },
+  });
+  const failFast = { ...trim, foreach: { ...trim.foreach!, failFast: true } };
+  const cell = new Rows([failFast, stage('align', [0], 3), publisher]);
+  cell.end('trim[0] align[0]');
+  cell.end('trim[1]', failed());
+  const { note } = withMissingRows(cell.state, cell.named('publish'), coded(''));
+  assert.match(note, /nothing for align \(1\) and align \(2\)$/);
+});
+
 test('a stage with fewer rows ends after the earlier stage, so the gather sees its failure', () => {
   const cell = new Rows([stage('trim', [], 2), stage('align', [0], 1), gather(1)]);
   cell.end('trim[0] align[0]');
@@ -87,6 +147,40 @@ test('a stage with fewer rows ends after the earlier stage, so the gather sees i
   assert.equal(cell.restored().ready, 'trim[1]');
   cell.end('trim[1]');
   assert.equal(cell.ready, 'gather');
+});
+
+test('a skipped stage ends after the earlier stage, so a cleanup waits and sees its failure', () => {
+  const alert = module('alert', [1], { condition: compileCondition('failure()', {}) });
+  for (const text of ['false', 'item.id == 9']) {
+    const cell = new Rows([...withCondition(text), alert]);
+    cell.decide();
+    cell.restored().end('trim[0] trim[1]');
+    assert.equal(cell.phasesOf('alert'), 'waiting', text);
+    cell.end('trim[2]', failed());
+    cell.decide();
+    assert.equal(cell.restored().ready, 'alert', text);
+  }
+});
+
+test('a cleanup waits for the earlier stage if another dependency of its stage has failed', () => {
+  const index = module('index', [], { retry: { attempts: 1 }, ...makes([], 'o') });
+  const cleanup = module('cleanup', [3], { condition: compileCondition('always()', {}) });
+  const stages = [stage('trim', [], 2), stage('align', [0, 1], 2), stage('count', [1, 2], 2)];
+  for (const isRebuild of [false, true]) {
+    const cell = new Rows([index, ...stages, cleanup]);
+    if (isRebuild) {
+      cell.end('index', left('o'), 'b');
+      cell.end('trim[0] align[0]', left('o'), 'a');
+      cell.gone('b');
+      cell.lose(cell.number, 0);
+    }
+    cell.end('index', failed(), 'a');
+    cell.decide();
+    assert.equal(cell.restored().phasesOf('cleanup'), 'waiting');
+    cell.end(isRebuild ? 'trim[1]' : 'trim[0] trim[1]', left('o'), 'a');
+    cell.decide();
+    assert.equal(cell.restored().ready, 'cleanup');
+  }
 });
 
 test('a group waits for all its rows, and is skipped only for one of them', () => {
@@ -136,6 +230,45 @@ test('rebuilds a row of a failed stage, and skips its next item if that fails', 
   assert.equal(cell.restored().phasesOf('align'), 'skipped waiting ready');
   cell.end('trim[1]', failed(), 'a');
   assert.equal(cell.restored().phasesOf('align'), 'skipped skipped ready');
+});
+
+test('a stage does not end while a failed one rebuilds a row, so the gather sees that failure', () => {
+  const late = withCondition("needs.trim.result == 'success'");
+  const cell = new Rows([...late, gather(1), stage('check', [0], 3)]);
+  cell.end('trim[0]', failed());
+  cell.end('trim[1]');
+  cell.end('trim[2]', left('o'), 'b');
+  cell.decide();
+  cell.end('align[2]');
+  const { index } = cell.named('align[1]');
+  const fence = cell.claim(cell.number, index, cell.sessions['a']!);
+  cell.gone('b');
+  cell.lose(cell.number, cell.named('trim[2]').index);
+  cell.deliver(cell.number, index, fence, left('o'), 'a');
+  assert.equal(cell.restored().phasesOf('gather'), 'waiting');
+  cell.end('trim[2]', left('o'), 'a');
+  assert.equal(cell.phasesOf('gather'), 'skipped');
+});
+
+test('a merge keeps the failure of a stage that is rebuilding a row', () => {
+  const slow = module('slow', []);
+  const both = module('gather', [1, 3]);
+  const modules = [
+    stage('trim', [], 2),
+    stage('align', [0], 2),
+    stage('check', [0], 2),
+    slow,
+    both,
+  ];
+  const cell = new Rows(modules);
+  cell.end('trim[0]', failed());
+  cell.end('trim[1]', left('o'), 'b');
+  cell.end('align[1]');
+  cell.gone('b');
+  cell.lose(cell.number, cell.named('trim[1]').index);
+  reopenRun(cell.state, cell.run, cell.run.spec, new Set(), []);
+  cell.end('slow', succeeded(), 'a');
+  assert.equal(cell.phasesOf('gather'), 'skipped');
 });
 
 test('does not rebuild a row whose own input has since failed', () => {

@@ -3,7 +3,7 @@ import { formatList } from '../../../text/list.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { specOf } from '../../state/accessors.ts';
 import { producersOf } from '../../state/foreach.ts';
-import { failuresBehind, wasBlocked } from '../../state/lists/matching-items.ts';
+import { causesOfSkips, failuresBehind, wasBlocked } from '../../state/lists/matching-items.ts';
 import { clip } from '../../state/mutate.ts';
 import { titleInLog } from '../../state/names/item-names.ts';
 import type { CodedNote } from '../../state/notes/note-codes.ts';
@@ -39,8 +39,8 @@ export function withMissingRows(
   return { ...note, note: appendWarning(note.note, sentence('rowsNotPublished', { rows })) };
 }
 
-/** A row that a condition has left out is not missed. */
+/** A row that a condition or `--only` has left out is not missed. */
 function isMissing(item: ModuleRecord): boolean {
   if (item.phase !== 'skipped') return item.phase !== 'succeeded';
-  return failuresBehind([item]).length > 0;
+  return causesOfSkips([item]).some((cause) => cause !== undefined);
 }

@@ -34,6 +34,7 @@ import { gathersNeed, isRowNeed } from '../../state/lists/same-row.ts';
 import { gathersRows, matchingIndexes, rowsOfGroups } from '../../spec/lists/groups.ts';
 import { executedConversions } from '../../spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../state/lists/boolean-columns.ts';
+import { faultsBeforeStage } from '../../state/lists/earlier-faults.ts';
 import { failedFilesNeeds } from '../../state/failed-files/rule.ts';
 
 /**
@@ -300,6 +301,9 @@ function isSameDependency(
   const then = producersOf(before, earlier);
   if (then.some(({ outcome }) => outcome?.valuesCut === true)) return false;
   if (!haveSameOutputs(compared(now), compared(then), isWanted)) return false;
+  // Earlier stages are part of the `result` of a stage with independent rows.
+  const followsFault = (stage: ModuleRecord): boolean => faultsBeforeStage(stage).length > 0;
+  if (followsFault(run.modules[need]!) !== followsFault(before.modules[earlier]!)) return false;
   if (isList) {
     // The files of failures are not compared, because a failed module always runs again.
     const hasFailures = [...now, ...then].some(({ phase }) => phase === 'failed');
