@@ -256,8 +256,16 @@ export class ConditionChecker implements Checker {
     for (const at of stages)
       for (const need of counting(at))
         if (isSameTable(spec, spec.modules[at]!, need)) stages.add(need);
+    // A stage that is also reached through a module that gathers it counts as a whole.
+    const gathered = new Set(
+      [...stages].flatMap((at) =>
+        counting(at).filter((need) => !isSameTable(spec, spec.modules[at]!, need)),
+      ),
+    );
+    for (const each of gathered) for (const need of counting(each)) gathered.add(need);
     const hasFailedRow = (at: number): boolean =>
       stages.has(at) &&
+      !gathered.has(at) &&
       phases.get(at) === 'failed' &&
       [...run.templates].some(([item, of]) => of === at && phases.get(item) === 'failed');
     const all = [...before]

@@ -65,7 +65,9 @@ export class RowChecker implements Checker {
       const taken = (files?.inputs ?? []).filter((one) => 'module' in one && one.module === stage);
       const successes = rows.filter(({ phase }) => phase === 'succeeded').length;
       for (const { variable } of taken) expected.set(variable, successes);
-      const wrong = rows.find((row) => !isFinal(row.phase) || isBehindFault(row));
+      const wrong =
+        rows.find((row) => !isFinal(row.phase) || isBehindFault(row)) ??
+        (independentRows ? undefined : faultBefore(run.modules[stage]!));
       const name = `${moduleName(module)} of ${run.runId}`;
       if (wrong !== undefined)
         this.#report(
@@ -100,6 +102,20 @@ function isBehindFault(item: ModuleRecord): boolean {
   if (item.phase === 'failed') return !continueOnError && !excusedItems?.includes(item.item);
   if (item.phase !== 'skipped') return item.phase === 'cancelled';
   return condition === undefined && earlierRows(item).some(isBehindFault);
+}
+
+/** Returns a fault in an earlier stage. That of a rebuild may have come after `stage` had ended. */
+function faultBefore(stage: ModuleRecord): ModuleRecord | undefined {
+  const { run } = stage;
+  for (const need of specOf(stage).needs) {
+    if (!isSameTable(run.spec, specOf(stage), need)) continue;
+    const fault =
+      producersOf(run, need).find(
+        (row) => row.phase === 'failed' && row.generation === 1 && isBehindFault(row),
+      ) ?? faultBefore(run.modules[need]!);
+    if (fault !== undefined) return fault;
+  }
+  return undefined;
 }
 
 function earlierRows(item: ModuleRecord): ModuleRecord[] {

@@ -51,6 +51,15 @@ test('S246: a gather must not start after a failed row, or without an artifact',
   assert.deepEqual(violations(broken, 'gather', 'claimed'), ['S246']);
 });
 
+test('S246: a gather must not start after a failed row that its stage lacks', () => {
+  const gather = module('gather', [1], makes([takes(1)]));
+  const other = module('other', []);
+  const cell = new Rows([stage('trim', [], 2), stage('align', [0], 1), gather, other]);
+  cell.end('trim[0] align[0]');
+  cell.end('trim[1]', failed());
+  assert.deepEqual(violations(cell, 'gather', 'claimed'), ['S246']);
+});
+
 test('S247: a healthy row must not be skipped', () => {
   const cell = started();
   cell.end('trim[1]', failed());
