@@ -99,8 +99,8 @@ export class RunTracker {
   /**
    * Adds the items of a `foreach` module, which are then counted instead of the module. A merge can
    * replace them with those of another list.
+   * @param phase The first phase of the items. Independent rows wait for their earlier stages.
    */
-  /** @param phase The first phase of the items. Independent rows wait for their earlier stages. */
   #expand(known: TrackedModule, items: number, phase: 'ready' | 'waiting' = 'ready'): void {
     const before = this.#expanded.get(known.name);
     if (before === items) return;

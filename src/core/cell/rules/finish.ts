@@ -17,16 +17,12 @@ import {
 } from '../spec/limits.ts';
 import {
   CANCELLED,
-  conditionText,
-  decidingNeeds,
   countUnmet,
   hasFault,
   isDone,
   isFault,
   judge,
   statusOfEnded,
-  SUCCESS,
-  unplaceableLacks,
 } from '../state/conditions.ts';
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
@@ -39,7 +35,15 @@ import { worksInRounds } from '../streams/receivers.ts';
 import { claimEnded } from './executions/claim-ended.ts';
 import { decideCleanUp } from './endings/clean-up.ts';
 import { decideRunResult } from './endings/run-result.ts';
-import { decideSkipReason, type SkipFacts } from './endings/skip-reason.ts';
+import {
+  blockedNote,
+  blockedRows,
+  cancelNote,
+  conditionFalse,
+  endingNote,
+  NO_REASON,
+  skippedAs,
+} from './endings/skip-notes.ts';
 import { recordDeferred } from './partitions/foreign-results.ts';
 import { ownFailure } from './executions/outcome.ts';
 import { titleInLog } from '../state/names/item-names.ts';
@@ -59,29 +63,20 @@ import {
 } from '../state/state.ts';
 import { summarise, valuesBytes } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
-import type {
-  CellEvent,
-  Condition,
-  Decision,
-  ModulePhase,
-  Outcome,
-  RunPhase,
-} from '../spec/types.ts';
+import type { CellEvent, Decision, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { awaitsCondition, nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
 import { recordResult } from '../../../features/triggers/core/occasions/results.ts';
 import { withFailedFilesWarning } from '../state/failed-files/warning.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
-import { coded, NOTE_CODES, type Note } from '../state/notes/note-codes.ts';
+import { coded, type Note } from '../state/notes/note-codes.ts';
 import { runsOnEveryNode } from '../spec/lists/foreach-spec.ts';
 import { NODE_UNAVAILABLE } from '../state/lists/node-lists.ts';
 import { matchingNodes } from './every-node/matching-nodes.ts';
 import { noNodeRan, skippedNodesNote, withLeftOutWarning } from './every-node/summary.ts';
 import { weightOf } from '../retention/load.ts';
-import { faultsBeforeStage } from '../state/lists/earlier-faults.ts';
-import { blockingNeed, lackingItems } from '../state/lists/same-row.ts';
-import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
+import { hasRowCondition } from '../spec/lists/rows.ts';
 import { unindexLiveRun } from '../state/scheduling/live-runs.ts';
 import { isDelayed } from '../waits/status.ts';
 import { earlyNeeds, independentNeeds } from '../spec/lists/independent-rows.ts';
@@ -278,67 +273,6 @@ function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]
   closeModule(state, module, phase, note, events);
 }
 
-/** Returns the final phase and the note for a module that will not run. */
-function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancelled', Note] {
-  const { run } = module;
-  const { ending, statuses } = run.flow!;
-  if (ending !== null) return ['cancelled', endingNote(ending)];
-  const spec = specOf(module);
-  const { condition } = spec;
-  const lacks = unplaceableLacks(run.spec, spec.name);
-  if (lacks !== undefined) return ['skipped', sentence('unplaceable', { lacks })];
-  const needs = decidingNeeds(module);
-  const unsuccessful = needs.find((at) => statuses[at] !== SUCCESS);
-  const reason = decideSkipReason({
-    condition: sourceOfCondition(condition),
-    requiresSuccess: condition?.under === SUCCESS,
-    hasDependencyNotes: supports(state.level, 'dependencyNotes'),
-    hasUnsuccessfulDependency: unsuccessful !== undefined,
-    areAllDependenciesSkipped: () => needs.every((at) => run.modules[at]!.phase === 'skipped'),
-  });
-  switch (reason) {
-    case 'condition': {
-      const note = sentence('conditionFalseWithText', { condition: conditionText(spec) });
-      return ['skipped', conditionFalse(note)];
-    }
-    case 'dependency': {
-      const need = run.modules[unsuccessful!]!;
-      // A stage that has run without a fault of its own is incomplete because of an earlier one.
-      const hasRun = need.phase === 'succeeded' || need.phase === 'failed';
-      const [cause = need] = hasRun && !isFault(need) ? faultsBeforeStage(need) : [];
-      return ['skipped', dependencyNote(cause)];
-    }
-  }
-}
-
-function sourceOfCondition(condition: Condition | undefined): SkipFacts['condition'] {
-  if (condition === undefined) return 'none';
-  if (condition.written === undefined) return 'own';
-  return condition.written === '' ? 'inherited' : 'extended';
-}
-
-function conditionFalse(note: string): Note {
-  return { note, noteCodes: NOTE_CODES.conditionFalse };
-}
-
-function dependencyNote(need: ModuleRecord): string {
-  const { phase } = need;
-  const module = moduleName(need);
-  if (phase === 'failed') return sentence('dependencyFailed', { module });
-  if (phase === 'succeeded') return sentence('dependencyRanAnyway', { module });
-  return sentence('dependencyEnded', { module, phase });
-}
-
-/** The default reason for a cancelled run. */
-const NO_REASON = sentence('cancelled');
-
-function endingNote({ phase, reason, cancelled }: Ending): string {
-  if (phase === 'failed') return sentence('runFailed', { reason });
-  return cancelled && reason === NO_REASON
-    ? sentence('runCancelled')
-    : sentence('runCancelledFor', { reason });
-}
-
 /**
  * Starts a module whose dependencies have ended. The module becomes ready, expands its `foreach`,
  * is skipped, or waits for the leader to evaluate its condition.
@@ -505,24 +439,6 @@ export function expandAs(
     }
   }
   releaseEarly(state, template, events);
-}
-
-/** Returns the unfinished rows that lack the same row of a dependency, each with its note. */
-function blockedRows({ run, index }: ModuleRecord): (readonly [ModuleRecord, string])[] {
-  if (rowNeeds(run.spec, index).length === 0) return [];
-  return itemsOf(run, run.expansions.get(index)!).flatMap((row) => {
-    const note = isFinal(row.phase) || row.waitingOn > 0 ? undefined : blockedNote(row);
-    return note === undefined ? [] : [[row, note] as const];
-  });
-}
-
-/** Returns why a row cannot run after its earlier rows have ended, or undefined if it can. */
-function blockedNote(row: ModuleRecord): string | undefined {
-  const need = blockingNeed(row);
-  if (need === undefined) return undefined;
-  const [other] = lackingItems(row, need);
-  const module = row.run.spec.modules[need]!.name;
-  return other ? dependencyNote(other) : sentence('dependencyEnded', { module, phase: 'skipped' });
 }
 
 /** Skips an independent row or makes it ready, unless it still waits for something. */
@@ -932,10 +848,6 @@ export function cancelRun(
       endOpen(state, run, sentence('runCancelledAgain'), events);
       return endRun(state, run, phase, runReason, events);
   }
-}
-
-function cancelNote(reason: string): string {
-  return reason === '' ? sentence('runCancelled') : sentence('runCancelledFor', { reason });
 }
 
 /** Whether a run has had its turn, so that its clean-up modules may start. */
