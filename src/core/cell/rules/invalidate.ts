@@ -30,6 +30,7 @@ import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { reopenWave, restPhase } from '../state/waves.ts';
 import { approvalsBehind, isBypassed } from '../waits/ask-again.ts';
+import { statusWhileOpen } from '../state/lists/earlier-faults.ts';
 import { dependentRows } from '../state/lists/row-waits.ts';
 
 export function invalidate(state: CellState, { items }: CommandOf<'invalidate'>): Applied {
@@ -204,7 +205,7 @@ function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: 
       generation: template.generation + 1,
     });
     holdsWaves = run.waves !== null && reopenWave(run.waves, template.index);
-    if (run.flow !== null) run.flow.statuses[template.index] = 0;
+    if (run.flow !== null) run.flow.statuses[template.index] = statusWhileOpen(template);
     setPhase(
       state,
       template,

@@ -15,13 +15,7 @@ import { originOf } from '../state/lineage/lineage.ts';
 import { dropClaim, editModule, editRun, keepPast, setPhase } from '../state/mutate.ts';
 import { raiseMemory } from '../state/scheduling/raised-memory.ts';
 import { newRun } from '../state/run-record.ts';
-import {
-  isFinal,
-  type CellState,
-  type ModuleRecord,
-  type RunConditions,
-  type RunRecord,
-} from '../state/state.ts';
+import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { forgetResult } from './reuse/cache.ts';
 import { claimEnded } from './executions/claim-ended.ts';
@@ -40,7 +34,7 @@ import { isUnreached } from '../state/lists/node-lists.ts';
 import { wasBlocked } from '../state/lists/matching-items.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
-import { faultsBeforeStage } from '../state/lists/earlier-faults.ts';
+import { statusWhileOpen } from '../state/lists/earlier-faults.ts';
 import { dependsOnAny, hasSeparateRows } from '../state/lists/dependencies.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
@@ -122,7 +116,9 @@ export function reopenRun(
     }
     editModule(state, template).waitingOn = countUnmet(template);
     if (flow !== null)
-      flow.statuses[at] = isFinal(template.phase) ? statusAgain(template, flow) : 0;
+      flow.statuses[at] = isFinal(template.phase)
+        ? statusOfEnded(template, flow)
+        : statusWhileOpen(template);
     if (waves !== null && !isFinal(template.phase)) waves.open[waves.of[at]!]!++;
   }
   if (waves !== null) nextWave(Object.assign(waves, { current: 0 }));
@@ -133,11 +129,6 @@ export function reopenRun(
     events.push(moduleEvent(state, module));
   }
   expandFirst(state, run, events);
-}
-
-/** An earlier stage has no status while it rebuilds a row, but its failed rows still count. */
-function statusAgain(ended: ModuleRecord, flow: RunConditions): number {
-  return faultsBeforeStage(ended).length > 0 ? FAILURE : statusOfEnded(ended, flow);
 }
 
 /** Makes a finished run live, with everything that is derived from its full spec. */

@@ -324,7 +324,10 @@ export interface Ending {
 
 /** The extra state of a live run that uses conditions or `continue-on-error` (`conditions.ts`). */
 export interface RunConditions {
-  /** The status of each module of the spec, by position. It is 0 until the module has ended. */
+  /**
+   * The status of each module of the spec, by position. It is 0 until the module has ended, except
+   * for a reopened stage (`statusWhileOpen`).
+   */
   readonly statuses: Uint8Array;
   /**
    * The results of the conditions that the leader has evaluated, by module or item position. Each

@@ -250,6 +250,23 @@ test('a stage does not end while a failed one rebuilds a row, so the gather sees
   assert.equal(cell.phasesOf('gather'), 'skipped');
 });
 
+test('a report that ends while a failed stage rebuilds a row still passes the failure on', () => {
+  const report = module('report', [0], { condition: compileCondition('always()', {}) });
+  const modules = [stage('trim', [], 2), stage('align', [0], 2), report, module('release', [2])];
+  for (const merges of [false, true]) {
+    const cell = new Rows(modules);
+    cell.end('trim[0]', failed());
+    cell.end('trim[1]', left('o'), 'b');
+    cell.decide();
+    const fence = cell.claim(cell.number, 2, cell.sessions['a']!);
+    cell.gone('b');
+    cell.lose(cell.number, cell.named('trim[1]').index);
+    if (merges) reopenRun(cell.state, cell.run, cell.run.spec, new Set(), []);
+    cell.restored().deliver(cell.number, 2, fence, succeeded(), 'a');
+    assert.equal(cell.phasesOf('release'), 'skipped');
+  }
+});
+
 test('a merge keeps the failure of a stage that is rebuilding a row', () => {
   const slow = module('slow', []);
   const both = module('gather', [1, 3]);
