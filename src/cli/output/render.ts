@@ -219,6 +219,8 @@ interface SummaryOptions {
   readonly isLocal?: boolean;
   /** Whether the run is of a task, which need not be the default export of its file. */
   readonly isJob?: boolean;
+  /** Whether a new run is the better way to continue after an edit. */
+  readonly isIncremental?: boolean;
 }
 
 export function summaryBlock(
@@ -270,7 +272,14 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
   if (isJob && !canResumeJob(run)) return [`   Retry: ${rerun}`];
   const resume = `skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
   if (trigger === undefined)
-    return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];
+    return [
+      `   Retry: ${rerun}`,
+      `   Retry with changed files: ${resume}`,
+      // A resume keeps every success, even one that an edit has made stale.
+      ...(origin.isIncremental === true
+        ? ['   To also repeat the successes that an edit affects, leave out --resume']
+        : []),
+    ];
   if (isJob && triggerUpdate === undefined && trigger.name === run.name)
     return [
       `   After an edit: ${REDEPLOY_TASKS}`,

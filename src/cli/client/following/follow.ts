@@ -1,5 +1,5 @@
 /** Follows a run until it finishes, for `skein run` and `skein runs watch`. */
-import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../core/lib/assert.ts';
 import { streamingNotice } from '../../../core/text/streaming.ts';
 import { SkeinError, usageError } from '../../../errors.ts';
@@ -26,6 +26,8 @@ import { logsOption, outputOption, timeoutOptions } from '../../options.ts';
 import { writer } from '../writes/write.ts';
 import { failureAdvice } from '../../hints/failure-advice.ts';
 import { isFailedJob } from '../is-job.ts';
+import { filesOf } from '../../../core/cell/spec/files/files.ts';
+import { SOURCE_VARIABLE } from '../../../core/cell/spec/files/source.ts';
 import { independentRowsHint } from '../../output/row-lines.ts';
 
 export interface FollowOptions {
@@ -403,7 +405,9 @@ class Follower {
     const hint = spec && independentRowsHint(spec, final);
     if (hint !== undefined) line(io.stdout, hint);
     const isJob = file === undefined && (await isFailedJob(this.#client, final));
-    const summary = summaryBlock(final, io.now(), paint, { file, triggerUpdate, isLocal, isJob });
+    const isIncremental = spec !== undefined && isIncrementalBuild(spec);
+    const origin = { file, triggerUpdate, isLocal, isJob, isIncremental };
+    const summary = summaryBlock(final, io.now(), paint, origin);
     line(io.stdout, `\n${summary}`);
     const result = spec && taskResultLine(spec, final);
     if (result !== undefined) line(io.stdout, result);
@@ -418,4 +422,12 @@ class Follower {
         : `view: ${this.#client.origin ?? httpUrl}/runs/${final.runId}`,
     );
   }
+}
+
+/** Whether a new run would repeat only what an edit affects, and no effect. */
+function isIncrementalBuild({ modules }: RunSpec): boolean {
+  const cachesSources = (module: ModuleSpec): boolean =>
+    module.cache === true &&
+    filesOf(module).inputs.some(({ variable }) => variable === SOURCE_VARIABLE);
+  return modules.some(cachesSources) && !modules.some(({ effectful }) => effectful);
 }
