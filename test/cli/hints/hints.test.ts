@@ -38,11 +38,16 @@ test("recognises a dependency's output in the errors of common programs", () => 
     "FileNotFoundError: [Errno 2] No such file or directory: 'app.o'",
     "Error: ENOENT: no such file or directory, open 'app.o'",
     "Error: Cannot find module '/data/work/s-1a/x7/work/app.o'",
+    "Error: Cannot find module '/skein/work/app.o'",
     "make: *** No rule to make target 'app.o', needed by 'app'.  Stop.",
     'sh: 1: ./app.o: not found',
   ])
     assert.match(hintFor('link', tail), /To get app.o from build.*outputs.objects/, tail);
   assert.match(hintFor('link', 'cat: dist/a.js: No such file or directory'), /outputs.site/);
+});
+
+test('does not take a missing npm package for a file named "package"', () => {
+  assert.ok(!hintFor('link', "Error: Cannot find package 'config' imported from /a.js"));
 });
 
 test('the hint names the step that is still missing', () => {

@@ -7,7 +7,7 @@ import { scriptOf } from '../../../records/actions.ts';
 /** Each matches a common program's complaint, and captures the path. The first match decides. */
 const COMPLAINTS = [
   /(?:no such file or directory|cannot find module|no rule to make target)[^'"‘`]{0,20}['"‘`]([^'"’]+)/i,
-  /(?:cannot|can't|could not|unable to) (?:open|find|stat|access|read|cd to)(?: file| jarfile)? ['"‘]?([^\s'"’:]+)/i,
+  /(?:cannot|can't|could not|unable to) (?:open|find(?! package )|stat|access|read|cd to)(?: file| jarfile)? ['"‘]?([^\s'"’:]+)/i,
   /([^\s'"‘’:]+)['"’]?:? (?:cannot open: )?(?:no such file|does not exist)/i,
   /(\.\/[^\s:]+): not found/,
 ];
@@ -56,6 +56,6 @@ function missingPaths(tail: string): string[] {
     .slice(-LINES_MAX)
     .filter((text) => text.length <= LINE_LENGTH_MAX)
     .flatMap((text) => COMPLAINTS.map((pattern) => pattern.exec(text)?.[1]).find(Boolean) ?? [])
-    .map((path) => path.replace(/^\.\/|^\/.*\/x\d+\/work\//, ''))
+    .map((path) => path.replace(/^\.\/|^\/(?:.*\/x\d+|skein)\/work\//, ''))
     .filter((path) => !/^(?:[/~]|\.\.)/.test(path));
 }
