@@ -1,6 +1,7 @@
 /** Finds out whether this node can give modules the fixed path. */
 import { chmod, mkdir, mkdtemp, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage } from '../../errors.ts';
 import { removeTree } from '../../io/disk/remove-tree.ts';
 import type { OverlayKind } from '../../ports/packages.ts';
@@ -8,6 +9,9 @@ import { findStarter } from '../process/module-spawner.ts';
 import { holdFixedRoot } from '../process/overlay/fixed-root.ts';
 import type { ModuleUser } from '../shared/confinement.ts';
 import { FIXED_PATH, type FixedPathSupport } from '../shared/fixed-path.ts';
+
+/** The probe delays the node's start, and would wait for a network mount in `/` that hangs. */
+const PROBE_MS_MAX = 10_000;
 
 /**
  * Tries the node's own rights, and then a user namespace. Never rejects.
@@ -27,7 +31,11 @@ export async function probeFixedPath(
     directory = await mkdtemp(join(workDir, 'probe-'));
     await mkdir(join(directory, 'work'));
     await chmod(directory, 0o755);
-    return { kind: await workingKind(directory, user) };
+    const kind = await Promise.race([
+      workingKind(directory, user),
+      sleep(PROBE_MS_MAX, undefined, { ref: false }),
+    ]);
+    return kind === undefined ? { problem: 'mounting it took too long' } : { kind };
   } catch (error) {
     return { problem: errorMessage(error).replace(/^.*skein: /s, 'the node ') };
   } finally {
