@@ -32,7 +32,8 @@ const ZEROS = Buffer.alloc(1024 * 1024);
 
 const reasons: Readonly<Record<string, string>> = {
   EROFS: 'the share is mounted read-only on this node',
-  EACCES: 'the user that runs modules on this node may not write there',
+  EACCES:
+    'the user that runs modules on this node may not write there; give the users of all nodes write access, or run them as one user',
   ENOSPC: 'the share is full',
   EDQUOT: 'the disk quota on the share is exceeded',
   EISDIR: 'a directory has that name',
