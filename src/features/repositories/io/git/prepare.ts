@@ -215,14 +215,14 @@ async function build(
       schedules,
     });
     if (compiled !== 'needsBases') return { ...compiled, isRewind };
-    await rm(root, { recursive: true, force: true });
-    return await build(request, refs, root, preparation, true);
   } catch (error) {
     // A tag that is skipped anyway must not fail because of its pipeline or its submodules.
     if (tagMarker === undefined || (await mentionsSkipCiTags(git, request))) throw error;
     signal.throwIfAborted();
     return only(skippedBy(tagMarker));
   }
+  await rm(root, { recursive: true, force: true });
+  return await build(request, refs, root, preparation, true);
 }
 
 async function hasCommits(git: Git, commits: readonly string[]): Promise<boolean> {
