@@ -275,7 +275,7 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
     return [
       `   Retry: ${rerun}`,
       `   Retry with changed files: ${resume}`,
-      // A resume keeps every success, even one that an edit has made stale.
+      // A resume keeps a success even if its source files have changed.
       ...(origin.isIncremental === true
         ? ['   To also repeat the successes that an edit affects, leave out --resume']
         : []),
