@@ -572,6 +572,16 @@ export const commands: Command[] = [
   },
   { type: 'move', now: 3, senior: cell },
   { type: 'adopt', now: 3, cell, key: '7', part: 0, parts: 2, bytes: new Uint8Array([1, 2]) },
+  {
+    type: 'adopt',
+    now: 3,
+    cell,
+    key: 'cell',
+    part: 0,
+    parts: 1,
+    bytes: new Uint8Array([1]),
+    staleNode: node,
+  },
   { type: 'close', now: 3, senior: cell, upTo: 9 },
   { type: 'close', now: 3, senior: cell, upTo: 9, seniorNodes: [node] },
 ];

@@ -1,6 +1,7 @@
 /** Turns a client's request into the log commands that record it. */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
 import { requestRow } from '../../protocol/client-request.ts';
 import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
@@ -12,8 +13,14 @@ import { withoutLeadingMarks } from '../../core/lib/byte-order-mark.ts';
 /**
  * Returns the commands for a request. A large submission becomes several parts, and the last one
  * creates the run.
+ * @param staleNode See the command `adopt`.
  */
-export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Leader): Command[] {
+export function commandsOf(
+  given: ClientRequest,
+  bytes: Uint8Array,
+  leader: Leader,
+  staleNode?: NodeId,
+): Command[] {
   const request = withStableKey(requestAtLevel(given, leader.level));
   const now = leader.stamp();
   switch (request.type) {
@@ -44,7 +51,12 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
       return partsOf(bytes).map((part) => ({ ...common, type: 'submitPart', ...part }));
     }
     case 'adopt':
-      return partsOf(bytes).map((part) => ({ ...request, now, ...part }));
+      return partsOf(bytes).map((part) => ({
+        ...request,
+        now,
+        ...part,
+        ...(staleNode && { staleNode }),
+      }));
     default:
       return [{ ...request, type: requestRow(request).command, now } as Command];
   }

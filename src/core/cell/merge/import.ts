@@ -154,7 +154,7 @@ function takeTerms(state: CellState, reader: EncodedReader, events: CellEvent[])
 
 function takeHeader(
   state: CellState,
-  { cell, key }: ImportCommand,
+  { cell, key, staleNode }: ImportCommand,
   sender: Sender,
   header: MergeHeader,
   events: CellEvent[],
@@ -170,7 +170,7 @@ function takeHeader(
       'RUN_NOT_FOUND',
       'the two logs differ before the split, so all runs must be sent',
     );
-  trackSource(state, cell, header, events);
+  trackSource(state, cell, header, events, staleNode);
   if (!supports(state.level, 'mergeFacts')) takeReleasedKeys(state, header, events);
   else if (!supports(sender.level, 'mergeFacts')) {
     rememberForeignKeys(state, migrateForeignKeys(state, header.requests), header.requestHorizon);

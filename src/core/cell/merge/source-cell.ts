@@ -9,16 +9,19 @@ import { namesOf } from '../state/lineage/lineage.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import type { MergeHeader } from './chunks.ts';
 
+/** @param staleNode A node of the source whose session here predates the split. */
 export function trackSource(
   state: CellState,
   cell: CellId,
   { absent, exclusive, requests, divergedCells: rivals }: MergeHeader,
   events: CellEvent[],
+  staleNode?: NodeId,
 ): void {
   const known = state.lineage.divergedCells.get(cell);
   // Keep waiting for these nodes even if they have a session here. The session may predate the
   // partition, so the node could be leading the other cell by now.
   const awaited = new Set(absentNodes(state));
+  if (staleNode !== undefined) awaited.add(staleNode);
   // The source cell may have copies of this cell's runs if the two share a history.
   const names = namesOf(state);
   const isRelated = names.has(cell) || requests.some((request) => names.has(request.cell));

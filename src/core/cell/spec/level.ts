@@ -167,6 +167,7 @@
  *    - The warnings `filesDoubtful` and `resultsMayNotFit` in a result's remark.
  *    - The only voter has the later branch of a fork if it lacks a term that it began itself.
  *    - Modules have `failedFiles`, for which the failures of their dependencies have `holders`.
+ *    - The command `adopt` has `staleNode`.
  */
 export const LEVEL = 10;
 
@@ -428,6 +429,8 @@ export const featureLevels = {
   shareMarkers: 10,
   /** The leader fails a list whose run has filled all nodes, and cannot stream. */
   outOfSpace: 10,
+  /** A merge waits for the source's leader even if that has an old session in the target. */
+  staleSenders: 10,
   /** The only voter leaves its cell if its log lacks a term that it began itself. */
   forgottenTerms: 10,
 };
