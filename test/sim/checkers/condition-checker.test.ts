@@ -3,11 +3,17 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { FAILURE } from '../../../src/core/cell/state/conditions.ts';
 import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
-import type { CellEvent, Command, ModulePhase } from '../../../src/core/cell/spec/types.ts';
+import type {
+  CellEvent,
+  Command,
+  ModulePhase,
+  RunSpec,
+} from '../../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
 import { ConditionChecker } from '../../../sim/checkers/scheduling/conditions.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
+import { stage } from '../../core/cell/support/row-cells.ts';
 import { CELL, entry, Reports } from './fakes.ts';
 
 const RUN = { run: 1, runId: 'r' as RunId, at: 0 };
@@ -22,15 +28,17 @@ const pipeline = spec([
 class Story {
   readonly reports = new Reports();
   readonly #checker = new ConditionChecker(this.reports.report);
+  readonly #spec: RunSpec;
   #index = 1;
 
-  constructor() {
+  constructor(runSpec = pipeline) {
+    this.#spec = runSpec;
     this.#apply({ type: 'runSubmitted', ...RUN });
   }
 
   #apply(event: CellEvent | undefined, command?: Command): void {
     this.#index += 1;
-    const state = { runs: new Map([[1, { spec: pipeline, flow: {}, rerunOf: 0 }]]) };
+    const state = { runs: new Map([[1, { spec: this.#spec, flow: {}, rerunOf: 0 }]]) };
     this.#checker.applied({
       node: { replica: { state } } as unknown as Applied['node'],
       cell: CELL,
@@ -51,6 +59,10 @@ class Story {
     this.#apply(undefined, { type: 'cancel', now: 0, run: 1, reason: '' });
   }
 
+  expand(position: number, first: number, count: number): void {
+    this.#apply({ type: 'expanded', ...RUN, module: position, first, count });
+  }
+
   module(position: number, phase: ModulePhase): void {
     const nobody = { fence: 0, session: 0, attempt: 1, note: '' };
     this.#apply({ type: 'module', ...RUN, module: position, phase, ...nobody });
@@ -67,6 +79,26 @@ test('S39: a failure handler never runs after a success, and no module runs befo
   const early = new Story();
   early.module(2, 'claimed');
   assert.deepEqual(early.reported, ['S39']);
+});
+
+test('S39: a failed stage stops a healthy row only if a gather lies between them too', () => {
+  const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } };
+  const claimHealthyRow = (needs: number[]): string[] => {
+    const [trim, gather, align, firstTrim, firstAlign] = [0, 1, 2, 3, 5];
+    const story = new Story(
+      spec([stage('trim', [], 2), module('gather', [trim], always), stage('align', needs, 2)]),
+    );
+    story.expand(trim, firstTrim, 2);
+    story.module(firstTrim, 'succeeded');
+    story.module(firstTrim + 1, 'failed');
+    story.module(trim, 'failed');
+    story.module(gather, 'succeeded');
+    story.expand(align, firstAlign, 2);
+    story.module(firstAlign, 'claimed');
+    return story.reported;
+  };
+  assert.deepEqual(claimHealthyRow([0]), []);
+  assert.deepEqual(claimHealthyRow([0, 1]), ['S39']);
 });
 
 test('S40: a clean-up module is skipped only if the run is cancelled twice', () => {
