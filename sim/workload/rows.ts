@@ -1,5 +1,6 @@
-/** Gives simulated runs some stages over a table, with independent rows, and a module that gathers them. */
-import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
+/** Gives simulated runs some stages over a table, with independent rows, and modules that gather them. */
+import type { Condition, Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
+import { CANCELLED } from '../../src/core/cell/state/conditions.ts';
 import { compileCondition } from '../../src/pipeline/expressions/condition.ts';
 import { withIndependentRows } from '../../src/pipeline/compile/independent-rows.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -32,6 +33,11 @@ export function withRows(random: Prng, spec: RunSpec): RunSpec {
     ...drawModule(random, 'gather', [], [modules.length - 1]),
     ...(random.chance(0.2) && { condition: compileCondition('!cancelled()', {}) }),
   });
+  if (random.chance(0.6)) {
+    const need = random.int(first, modules.length - 1);
+    modules.push(drawReport(random, need, modules[need]!.name));
+    modules.push(drawModule(random, 'release', [modules.length - 1], []));
+  }
   const policy = spec.policy && { ...spec.policy, barrier: 'none' as const };
   return withIndependentRows({ ...spec, modules, ...(policy && { policy }) });
 }
@@ -85,8 +91,31 @@ function drawItems(
   };
 }
 
+/** Draws a module that reacts to the result of a stage or of the gather. */
+function drawReport(random: Prng, need: number, needName: string): ModuleSpec {
+  const texts = ['always()', 'failure()', `always() && needs.${needName}.result != 'success'`];
+  return {
+    ...drawModule(random, 'report', [], [need]),
+    condition: conditionOf(random.pick(texts)),
+    ...(random.chance(0.2) && { continueOnError: true }),
+  };
+}
+
 function drawCondition(random: Prng, need: string | undefined): Pick<ModuleSpec, 'condition'> {
-  if (!random.chance(0.25)) return {};
-  const texts = ['item.id != 1', ...(need ? [`needs.${need}.outcome == 'success'`] : [])];
-  return { condition: compileCondition(random.pick(texts), {}) };
+  if (!random.chance(0.35)) return {};
+  const texts = ['item.id != 1', 'false'];
+  if (need !== undefined)
+    texts.push(
+      `needs.${need}.outcome == 'success'`,
+      `needs.${need}.result == 'success'`,
+      'always()',
+      'failure()',
+    );
+  return { condition: conditionOf(random.pick(texts)) };
+}
+
+function conditionOf(text: string): Condition {
+  const condition = compileCondition(text, {});
+  // Simulated modules read all outputs of their dependencies, even of cancelled ones.
+  return (condition.under & CANCELLED) === 0 ? condition : { ...condition, awaitsStop: true };
 }

@@ -643,8 +643,9 @@ export class ClaimChecker implements Checker {
   ): Followed['values'] {
     const { foreach, rows, groups } = reader;
     const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
-    if (rows !== undefined && rows.param === modules[need]!.rows?.param) {
-      const { first } = run.expansions.get(need)!;
+    // A stage that was skipped as a whole has no items.
+    const first = run.expansions.get(need)?.first;
+    if (rows !== undefined && rows.param === modules[need]!.rows?.param && first !== undefined) {
       const needed = modules[need]!.groups;
       const ownRows = groups?.ofRows.flatMap((group, at) => (group === row ? at : [])) ?? [row];
       const members = [...new Set(ownRows.map((at) => first + (needed?.ofRows[at] ?? at)))];

@@ -8,6 +8,8 @@
  *   fault, and gets the artifacts of every row that has succeeded.
  * @invariant S247 An independent row is skipped only if its stage, its `if` or one of its own rows
  *   gives a reason.
+ * @invariant S248 A stage with independent rows succeeds or is skipped only after the earlier stages
+ *   have ended, so that its dependants see their result.
  */
 import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
@@ -33,6 +35,7 @@ export class RowChecker implements Checker {
       if (module === undefined || module.run.summary || module.phase !== event.phase) continue;
       if (event.phase === 'claimed') this.#claimed(module);
       if (event.phase === 'skipped' && module.item !== -1) this.#skipped(module);
+      if (['succeeded', 'skipped'].includes(event.phase) && module.item === -1) this.#ended(module);
     }
   }
 
@@ -77,6 +80,19 @@ export class RowChecker implements Checker {
       else if (independentRows && taken.length > 0 && successes === 0)
         this.#report('S245', `${name} was claimed without an artifact of its rows`);
     }
+  }
+
+  #ended(stage: ModuleRecord): void {
+    const { run, phase } = stage;
+    const open = specOf(stage)
+      .needs.filter((need) => isSameTable(run.spec, specOf(stage), need))
+      .map((need) => run.modules[need]!)
+      .find((earlier) => !isFinal(earlier.phase));
+    if (open !== undefined)
+      this.#report(
+        'S248',
+        `${moduleName(stage)} of ${run.runId} is ${phase} although ${moduleName(open)} is ${open.phase}`,
+      );
   }
 
   #skipped(item: ModuleRecord): void {

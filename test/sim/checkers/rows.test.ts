@@ -66,3 +66,11 @@ test('S247: a healthy row must not be skipped', () => {
   assert.deepEqual(violations(cell, 'align[1]', 'skipped'), []);
   assert.deepEqual(violations(cell, 'align[0]', 'skipped'), ['S247']);
 });
+
+test('S248: a stage must not end before the earlier one', () => {
+  assert.deepEqual(violations(started(), 'align', 'skipped'), ['S248']);
+  assert.deepEqual(violations(started(), 'align', 'succeeded'), ['S248']);
+  const cell = started();
+  cell.end('trim[1]');
+  assert.deepEqual(violations(cell, 'align', 'skipped'), []);
+});

@@ -5,9 +5,10 @@ import { Prng } from '../../../../sim/kernel/prng.ts';
 import { withRows } from '../../../../sim/workload/rows.ts';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import { moduleName } from '../../../../src/core/cell/state/accessors.ts';
+import { isCleanup } from '../../../../src/core/cell/state/failed-values/rule.ts';
 import { producersOf } from '../../../../src/core/cell/state/foreach.ts';
 import { hasNoteCode } from '../../../../src/core/cell/state/notes/note-codes.ts';
-import type { ModuleRecord } from '../../../../src/core/cell/state/state.ts';
+import type { ModuleRecord, RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { cellId, type CellId } from '../../../../src/core/lib/ids.ts';
 import { byTier } from '../../../support/tiers.ts';
 import { cellName, failed, module, spec } from '../support/cells.ts';
@@ -35,6 +36,20 @@ function inputsText(record: ModuleRecord, modules: readonly ModuleSpec[]): strin
   return inputsOf(record, modules)
     .map(({ outcome }) => JSON.stringify(outcome?.values['n'] ?? null))
     .join();
+}
+
+/** Whether an ancestor was skipped as a whole, which counts even behind a module with `always()`. */
+function followsSkip(run: RunRecord, at: number, modules: readonly ModuleSpec[]): boolean {
+  return modules[at]!.needs.some((need) => {
+    const record = run.modules[need]!;
+    const wasSkipped = record.phase === 'skipped' || isCleanupOfOtherSide(record, modules);
+    return wasSkipped || followsSkip(run, need, modules);
+  });
+}
+
+/** A merge records a cleanup that ran for an overruled failure, but its dependants saw it as skipped. */
+function isCleanupOfOtherSide(record: ModuleRecord, modules: readonly ModuleSpec[]): boolean {
+  return isCleanup(modules[record.template]!) && record.note.endsWith('recorded it as skipped');
 }
 
 /** Runs ready modules. Each result records its inputs, and often differs between two executions. */
@@ -100,13 +115,15 @@ test('a merged run ends, and succeeds only with every row made from its recorded
       if (record.phase !== 'succeeded') {
         const isLeftOut =
           modules[record.template]!.condition !== undefined ||
-          inputsOf(record, modules).some(
-            (input) =>
-              (record.item === -1 ? run.modules[input.template]! : input).phase === 'skipped',
-          );
+          (record.item !== -1 &&
+            inputsOf(record, modules).some(({ phase }) => phase === 'skipped')) ||
+          followsSkip(run, record.template, modules);
         assert.ok(record.phase === 'skipped' && isLeftOut, `${where} is ${record.phase}`);
-      } else if (!isWarned)
-        assert.equal(record.outcome!.values['from'], inputsText(record, modules), where);
+        continue;
+      }
+      const involved = [record, ...inputsOf(record, modules)];
+      if (isWarned || involved.some((one) => isCleanupOfOtherSide(one, modules))) continue;
+      assert.equal(record.outcome!.values['from'], inputsText(record, modules), where);
     }
   }
   assert.ok(successes > seeds / 4);
