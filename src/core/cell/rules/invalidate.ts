@@ -10,7 +10,7 @@ import { logOf, storedLength } from '../state/files/execution-log.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { childrenOf, moduleName, openNeeds, specOf } from '../state/accessors.ts';
 import { forgetResult } from './reuse/cache.ts';
-import { judge } from '../state/conditions.ts';
+import { judge, statusWhileOpen } from '../state/conditions.ts';
 import { isAwaitedLeftOver, mustRebuildIfLost, presentHolders } from '../state/files/copies.ts';
 import { failRun, moduleEvent, updateWaitingOn, maybeEndRun, resumeRow } from './finish.ts';
 import { valuesBytes } from './summary.ts';
@@ -30,7 +30,6 @@ import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { reopenWave, restPhase } from '../state/waves.ts';
 import { approvalsBehind, isBypassed } from '../waits/ask-again.ts';
-import { statusWhileOpen } from '../state/lists/earlier-faults.ts';
 import { dependentRows } from '../state/lists/row-waits.ts';
 
 export function invalidate(state: CellState, { items }: CommandOf<'invalidate'>): Applied {
@@ -176,7 +175,8 @@ function reopen(
   Object.assign(writable, { outcome: null, holders: [], valuesDigest: null, reusedFrom: 0 });
   if (module.item !== -1) return reopenItem(state, module, loss, events);
   const holdsWaves = run.waves !== null && reopenWave(run.waves, module.index);
-  if (run.flow !== null) run.flow.statuses[module.index] = 0;
+  if (run.flow !== null)
+    run.flow.statuses[module.index] = statusWhileOpen(module, run.flow, state.level);
   setPhase(state, module, restPhase(module), note);
   events.push(moduleEvent(state, module));
   holdChildren(state, module, events);
@@ -205,7 +205,8 @@ function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: 
       generation: template.generation + 1,
     });
     holdsWaves = run.waves !== null && reopenWave(run.waves, template.index);
-    if (run.flow !== null) run.flow.statuses[template.index] = statusWhileOpen(template);
+    if (run.flow !== null)
+      run.flow.statuses[template.index] = statusWhileOpen(template, run.flow, state.level);
     setPhase(
       state,
       template,

@@ -7,7 +7,13 @@ import { topologicalOrder } from '../spec/needs.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import type { CellEvent, RunSpec } from '../spec/types.ts';
 import { isRejected, liveFences, specOf } from '../state/accessors.ts';
-import { countUnmet, FAILURE, isFault, statusOfEnded } from '../state/conditions.ts';
+import {
+  countUnmet,
+  FAILURE,
+  isFault,
+  statusOfEnded,
+  statusWhileOpen,
+} from '../state/conditions.ts';
 import { storedLength } from '../state/files/execution-log.ts';
 import { appendItems, expansionOf, producersOf } from '../state/foreach.ts';
 import { joinGroup, lastTurn } from '../state/scheduling/groups.ts';
@@ -34,7 +40,6 @@ import { isUnreached } from '../state/lists/node-lists.ts';
 import { wasBlocked } from '../state/lists/matching-items.ts';
 import { hasRowCondition, rowNeeds } from '../spec/lists/rows.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
-import { statusWhileOpen } from '../state/lists/earlier-faults.ts';
 import { dependsOnAny, hasSeparateRows } from '../state/lists/dependencies.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
@@ -118,7 +123,7 @@ export function reopenRun(
     if (flow !== null)
       flow.statuses[at] = isFinal(template.phase)
         ? statusOfEnded(template, flow)
-        : statusWhileOpen(template);
+        : statusWhileOpen(template, flow, state.level);
     if (waves !== null && !isFinal(template.phase)) waves.open[waves.of[at]!]!++;
   }
   if (waves !== null) nextWave(Object.assign(waves, { current: 0 }));

@@ -168,6 +168,7 @@
  *    - The only voter has the later branch of a fork if it lacks a term that it began itself.
  *    - Modules have `failedFiles`, for which the failures of their dependencies have `holders`.
  *    - The command `adopt` has `staleNode`.
+ *    - A module that runs again keeps the status of a failed or skipped ancestor.
  */
 export const LEVEL = 10;
 
@@ -433,6 +434,8 @@ export const featureLevels = {
   staleSenders: 10,
   /** The only voter leaves its cell if its log lacks a term that it began itself. */
   forgottenTerms: 10,
+  /** A module that runs again keeps the status of a failed or skipped ancestor. */
+  rebuildStatuses: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -326,7 +326,7 @@ export interface Ending {
 export interface RunConditions {
   /**
    * The status of each module of the spec, by position. It is 0 until the module has ended, except
-   * for a reopened stage (`statusWhileOpen`).
+   * after a rebuild or merge (`statusWhileOpen`).
    */
   readonly statuses: Uint8Array;
   /**

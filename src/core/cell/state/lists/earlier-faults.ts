@@ -1,6 +1,6 @@
 /** Finds the failed rows that make a later stage incomplete, even if none of its own items has failed. */
 import { specOf } from '../accessors.ts';
-import { countingNeeds, FAILURE, isFault } from '../conditions.ts';
+import { countingNeeds, isFault } from '../conditions.ts';
 import { producersOf } from '../foreach.ts';
 import type { ModuleRecord } from '../state.ts';
 
@@ -21,14 +21,4 @@ export function faultsBeforeStage(stage: ModuleRecord): ModuleRecord[] {
     .filter((at) => run.modules[at]!.phase !== 'succeeded')
     .sort((a, b) => a - b)
     .flatMap((at) => producersOf(run, at).filter(isFault));
-}
-
-/**
- * Returns the status of a module that has to run again. A stage keeps its failure, because a
- * dependant that is already running may end first, and must pass that on.
- */
-export function statusWhileOpen(module: ModuleRecord): number {
-  if (specOf(module).independentRows === undefined) return 0;
-  const hasFault = producersOf(module.run, module.index).some(isFault);
-  return hasFault || faultsBeforeStage(module).length > 0 ? FAILURE : 0;
 }
