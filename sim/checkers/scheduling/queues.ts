@@ -17,10 +17,13 @@ import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 
-/** Longer than the product's bound by more than any clock drift. */
-const LONG_MS = 6000;
+/**
+ * A module this long exceeds the product's bound even if an execution takes 20 % less, as simulated
+ * ones may, and a clock that is slow by `DRIFT_MAX` measures it.
+ */
+const LONG_MS = 6550;
 /** The same for the items of a list of large files, which are claimed ahead to fetch them early. */
-const LONG_WITH_LARGE_FILE_MS = 18_000;
+const LONG_WITH_LARGE_FILE_MS = 19_650;
 
 interface Claim {
   readonly name: string;
