@@ -39,6 +39,8 @@ export class HousekeepingChecker implements Checker {
   readonly #joined = new Map<NodeId, Set<CellId>>();
   /** The predecessors of each cell, and the cells that it has imported from. */
   readonly #sources = new Map<CellId, Set<CellId>>();
+  /** The runs that each cell has finished, as `cell runId`. Retention may have removed them since. */
+  readonly #finished = new Set<string>();
   /** For each node, the blobs needed when its last sweep started and the runs that needed them. */
   readonly #needed = new Map<NodeView, Needed>();
   sweeps = 0;
@@ -58,7 +60,9 @@ export class HousekeepingChecker implements Checker {
   }
 
   applied(applied: Applied): void {
-    const { node, command } = applied;
+    const { node, cell, command, events } = applied;
+    for (const event of events)
+      if (event.type === 'runFinal') this.#finished.add(`${cell} ${event.runId}`);
     this.#cells.applied(applied);
     this.#noteHistory(applied);
     this.#nodes.add(command?.type === 'sessionOpen' ? command.node : node.id);
@@ -111,7 +115,8 @@ export class HousekeepingChecker implements Checker {
   #hasFinishedFor(node: NodeView, runId: string): boolean {
     const state = this.#cells.states.get(cellOf(node) as CellId);
     const run = state && findRun(state, runId);
-    return run !== undefined && isRunFinal(run.phase);
+    if (run === undefined) return this.#finished.has(`${cellOf(node)} ${runId}`);
+    return isRunFinal(run.phase);
   }
 
   /** Whether the node has been in the cell, or in one that has a predecessor or an import in common. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
-import type { FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
+import type { CellEvent, FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
 import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import { HousekeepingChecker } from '../../../sim/checkers/files/housekeeping.ts';
@@ -30,14 +30,14 @@ class Story {
     this.applied();
   }
 
-  applied(cell = CELL, node = this.node): void {
+  applied(cell = CELL, node = this.node, events: CellEvent[] = []): void {
     this.checker.applied({
       node,
       cell,
       entry: entry(1, 1),
       command: undefined,
       reply: undefined,
-      events: [],
+      events,
       first: true,
     });
   }
@@ -121,7 +121,7 @@ test('S32: a node cannot know what a cell needs that shares no history with its 
 });
 
 test("S32: only a run that has finished in the node's own cell gives up the last copy", () => {
-  const story = ({ isFinishedHere = true, hasSecondRun = false }): Reports => {
+  const story = ({ isFinishedHere = true, hasSecondRun = false, isRemoved = false }): Reports => {
     const one = besideAnotherCell({});
     const runElsewhere = (number: number): void => {
       const runId = runIdOf(CELL, number);
@@ -132,10 +132,16 @@ test("S32: only a run that has finished in the node's own cell gives up the last
     if (hasSecondRun) runElsewhere(2);
     one.node.state.cellId = CELL;
     if (isFinishedHere) one.run(1, 'succeeded');
+    if (isRemoved) {
+      const run = { run: 1, runId: runIdOf(CELL, 1), at: 0 };
+      one.applied(CELL, one.node, [{ type: 'runFinal', ...run, phase: 'succeeded' }]);
+      one.node.state.runs.delete(1);
+    }
     one.checker.sweeping(one.node);
     return one.removed();
   };
   assert.deepEqual(story({}).excused, ['S32/finished-run']);
+  assert.deepEqual(story({ isRemoved: true }).excused, ['S32/finished-run']);
   story({ isFinishedHere: false }).only('S32');
   story({ hasSecondRun: true }).only('S32');
 });
