@@ -400,3 +400,28 @@ test('the work for each row does not grow with the table or its groups [both]', 
     assert.ok(many < 1.1 * few, `${few} reads for each row grew to ${many}`);
   }
 });
+
+test('a publisher examines a skipped group once, however many rows follow it', () => {
+  const count = 100;
+  const groups = { by: ['s'], ofRows: Array.from({ length: count }, () => 0) };
+  const publisher = module('publish', [2], {
+    ...makes([takes(2)]),
+    action: { type: 'run', command: 'false' },
+    requires: { ...gather(2).requires, tools: { [shareTool('lab')]: '*' } },
+    policy: { limits: [{ key: 'out', max: 1 }] },
+    condition: compileCondition('always()', {}),
+    publishes: { name: 'lab', path: 'out', others: [] },
+  });
+  const model = stage('model', [0], 1, { groups });
+  const cell = new Rows([stage('trim', [], count), model, stage('apply', [1], count), publisher]);
+  for (let at = 0; at < count; at++) cell.end(`trim[${at}]`, at === 0 ? failed() : left('o'));
+  const record = cell.named('publish');
+  let reads = 0;
+  const get = (target: readonly ModuleRecord[], key: string | symbol): unknown => {
+    reads++;
+    return Reflect.get(target, key);
+  };
+  Object.assign(cell.run, { modules: new Proxy(cell.run.modules, { get }) });
+  assert.match(withMissingRows(cell.state, record, coded('')).note, /and 97 more$/);
+  assert.ok(reads < 10 * count, `${reads} reads`);
+});

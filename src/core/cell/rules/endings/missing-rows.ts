@@ -3,7 +3,7 @@ import { formatList } from '../../../text/list.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { specOf } from '../../state/accessors.ts';
 import { producersOf } from '../../state/foreach.ts';
-import { causesOfSkips, failuresBehind, wasBlocked } from '../../state/lists/matching-items.ts';
+import { failuresBehind, missedRowTest, wasBlocked } from '../../state/lists/matching-items.ts';
 import { clip } from '../../state/mutate.ts';
 import { titleInLog } from '../../state/names/item-names.ts';
 import type { CodedNote } from '../../state/notes/note-codes.ts';
@@ -30,17 +30,11 @@ export function withMissingRows(
       : { ...note, note: sentence('rowsSkipped', { count, total: items.length }) };
   }
   if (publishes === undefined || !run.spec.modules[needs[0]!]?.independentRows) return note;
-  const missing = producersOf(run, needs[0]!).filter(isMissing);
+  const missing = producersOf(run, needs[0]!).filter(missedRowTest());
   if (missing.length === 0) return note;
   const names = missing
     .slice(0, NAMES_SHOWN_MAX)
     .map((item) => clip(titleInLog(state, item), NAME_LENGTH_MAX));
   const rows = formatList(names, { total: missing.length });
   return { ...note, note: appendWarning(note.note, sentence('rowsNotPublished', { rows })) };
-}
-
-/** A row that a condition or `--only` has left out is not missed. */
-function isMissing(item: ModuleRecord): boolean {
-  if (item.phase !== 'skipped') return item.phase !== 'succeeded';
-  return causesOfSkips([item]).some((cause) => cause !== undefined);
 }

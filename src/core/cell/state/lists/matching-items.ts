@@ -57,6 +57,21 @@ export function causesOfSkips(
   return causes;
 }
 
+/**
+ * Returns a test of whether an item has no result because of a failure or a cancel, and not because
+ * a condition or `--only` has left it out. It examines each group once, however many rows follow it.
+ */
+export function missedRowTest(): (item: ModuleRecord) => boolean {
+  const known = new Map<ModuleRecord, boolean>();
+  const hasMissedRow = (row: ModuleRecord): boolean =>
+    rowNeeds(row.run.spec, row.template).some((need) => sameRows(row, need).some(isMissed));
+  const isMissed = (item: ModuleRecord): boolean => {
+    if (item.phase !== 'skipped') return item.phase === 'failed' || item.phase === 'cancelled';
+    return getOrCreate(known, item, () => !isFilteredOut(item) && hasMissedRow(item));
+  };
+  return isMissed;
+}
+
 /** Whether a row was left out by a condition that was evaluated before its earlier stages ended. */
 function isFilteredOut(row: ModuleRecord): boolean {
   return specOf(row).independentRows?.startsEarly === true && !wasBlocked(row);
