@@ -104,7 +104,7 @@ import { jobsStartedApart } from './scheduling/jobs-started-apart.ts';
 import { groupApart } from './merged-runs/group-apart.ts';
 import { overtakenApart } from './merged-runs/overtaken-apart.ts';
 import { duplicateEnds } from './merged-runs/requests/duplicate-ends.ts';
-import { staleSessionMidMerge } from './merges/stale-session-mid-merge.ts';
+import { staleSessionMidMerge, wakeMidMerge } from './merges/stale-session-mid-merge.ts';
 import { groupMidMerge } from './merges/group-mid-merge.ts';
 import { keyReused } from './merged-runs/requests/key-reused.ts';
 import { duplicateHeld } from './merged-runs/requests/duplicate-held.ts';
@@ -345,6 +345,7 @@ export const scenarios: readonly Scenario[] = [
   keyReused,
   groupMidMerge,
   staleSessionMidMerge,
+  wakeMidMerge,
   duplicateEnds,
   rejectedApart,
   auditApart,
