@@ -15,6 +15,7 @@ import {
 } from '../../../src/executor/workdir/cache-copies/layout.ts';
 import { overlaps } from '../../../src/executor/workdir/cache-copies/overlap.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
+import { lacks } from '../../support/portable.ts';
 import {
   fixed,
   lacksFixedPath,
@@ -316,27 +317,35 @@ test('the log says why a cache was unpacked', { skip }, async (t) => {
   }
 });
 
-test('Vite can rename the directory of its optimized dependencies', { skip }, async (t) => {
-  const node = plainNode(t);
-  const directory = 'deps/.vite/deps';
-  const install = `mkdir -p ${directory}; : > ${directory}/_metadata.json`;
-  const { restoring } = await saved(node, install);
-  const outcome = await node.run(command(`${HOW}; ${renaming(directory)}`, await restoring()));
-  assert.equal(textOf(outcome), 'unpacked');
-});
+test(
+  'Vite can rename the directory of its optimized dependencies',
+  { skip: skip || lacks('perl') },
+  async (t) => {
+    const node = plainNode(t);
+    const directory = 'deps/.vite/deps';
+    const install = `mkdir -p ${directory}; : > ${directory}/_metadata.json`;
+    const { restoring } = await saved(node, install);
+    const outcome = await node.run(command(`${HOW}; ${renaming(directory)}`, await restoring()));
+    assert.equal(textOf(outcome), 'unpacked');
+  },
+);
 
-test('a module that cannot rename a mounted directory is told why', { skip }, async (t) => {
-  const node = plainNode(t);
-  const { restoring } = await saved(node);
-  const script = renaming('deps/lib');
-  for (const execution of [
-    command(script, await restoring()),
-    steps([{ command: script }], await restoring()),
-  ])
-    assert.match((await node.run(execution)).error!.message, /mounted cache.*use `mv`/);
-  const { error } = await node.run(command('echo EXDEV; false', fixed()));
-  assert.equal(error?.message, 'exit code 1');
-});
+test(
+  'a module that cannot rename a mounted directory is told why',
+  { skip: skip || lacks('perl') },
+  async (t) => {
+    const node = plainNode(t);
+    const { restoring } = await saved(node);
+    const script = renaming('deps/lib');
+    for (const execution of [
+      command(script, await restoring()),
+      steps([{ command: script }], await restoring()),
+    ])
+      assert.match((await node.run(execution)).error!.message, /mounted cache.*use `mv`/);
+    const { error } = await node.run(command('echo EXDEV; false', fixed()));
+    assert.equal(error?.message, 'exit code 1');
+  },
+);
 
 test('a pattern overlaps a path unless their names rule it out', () => {
   const path = 'packages/a/node_modules';
