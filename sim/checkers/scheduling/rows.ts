@@ -100,7 +100,12 @@ export class RowChecker implements Checker {
     const { independentRows, condition } = specOf(item);
     if (independentRows === undefined || condition !== undefined) return;
     const isStopped = ['skipped', 'cancelled'].includes(run.modules[template]!.phase);
-    if (!isStopped && earlierRows(item).every(({ phase }) => phase === 'succeeded'))
+    // A cleanup stage has no independent rows, but its rows are paired all the same.
+    const { needs, rows } = specOf(item);
+    const own = needs
+      .filter((need) => run.spec.modules[need]!.rows?.param === rows?.param)
+      .flatMap((need) => ownRows(item, need));
+    if (!isStopped && own.every(({ phase }) => phase === 'succeeded'))
       this.#report('S247', `${moduleName(item)} of ${run.runId} was skipped for no row of its own`);
   }
 }
