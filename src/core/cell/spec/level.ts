@@ -169,6 +169,7 @@
  *    - Modules have `failedFiles`, for which the failures of their dependencies have `holders`.
  *    - The command `adopt` has `staleNode`.
  *    - A module that runs again keeps the status of a failed or skipped ancestor.
+ *    - A module that has run in a merged cell is not claimed ahead.
  */
 export const LEVEL = 10;
 
@@ -436,6 +437,8 @@ export const featureLevels = {
   forgottenTerms: 10,
   /** A module that runs again keeps the status of a failed or skipped ancestor. */
   rebuildStatuses: 10,
+  /** A module that has run in a merged cell is not claimed ahead. */
+  mergedLosses: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

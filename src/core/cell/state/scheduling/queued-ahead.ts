@@ -74,6 +74,8 @@ export function mayQueue({ level }: CellState, module: ModuleRecord): boolean {
     supports(level, 'claimsAhead') &&
     attempt + startedAt + failures + losses === 0 &&
     fence === countedFence &&
+    // A merge copies a lost execution, but not the count of losses.
+    (module.past.length === 0 || !supports(level, 'mergedLosses')) &&
     // The window of results cannot hold back what is already queued.
     !module.run.streams &&
     requirement.milliCpu > 0 &&
