@@ -99,6 +99,9 @@ import { triggerInLastLog } from './automation/trigger-in-last-log.ts';
 import { cancelResent } from './merges/cancel-resent.ts';
 import { publishedApart } from './merged-runs/published-apart.ts';
 import { jobsApart } from './scheduling/jobs-apart.ts';
+import { jobsCorrectedClock } from './scheduling/jobs-corrected-clock.ts';
+import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
+import { jobsWrongClockApart } from './scheduling/jobs-wrong-clock-apart.ts';
 import { jobsFailover } from './scheduling/jobs-failover.ts';
 import { jobsStartedApart } from './scheduling/jobs-started-apart.ts';
 import { groupApart } from './merged-runs/group-apart.ts';
@@ -340,6 +343,9 @@ export const scenarios: readonly Scenario[] = [
   jobsApart,
   jobsStartedApart,
   jobsFailover,
+  jobsCorrectedClock,
+  jobsWrongClock,
+  jobsWrongClockApart,
   overtakenApart,
   duplicateApart,
   duplicateHeld,

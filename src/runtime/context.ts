@@ -57,6 +57,11 @@ export class NodeContext {
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};
   /** Returns a node's name for log lines, or the end of its peer ID if the name is unknown. The runtime sets this. */
   nameOf: (node: NodeId | '') => string = (node) => node.slice(-8);
+  /**
+   * How far the majority of the cluster's clocks was ahead of this node's when a leader last said
+   * so. It is forgotten when this node's clock is set.
+   */
+  majorityAheadMs: number | undefined;
   /** Whether the cell is idle, as known to any node and to its leader. The runtime sets this. */
   idle: { readonly isIdle: boolean; readonly leadsIdleCell: boolean } = {
     isIdle: false,

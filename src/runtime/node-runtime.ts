@@ -573,6 +573,7 @@ export class NodeRuntime {
     return new SuspendWatch(this.context, {
       suspended: (sleptMs) => this.#suspended(sleptMs),
       clockSet: (byMs) => {
+        this.context.majorityAheadMs = undefined;
         this.replica?.wallSet();
         this.blobs.clockSet(byMs);
         this.housekeeper.clockSet();

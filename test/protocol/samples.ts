@@ -538,6 +538,7 @@ export const commands: Command[] = [
     images: [{ name: 'docker.io/library/node:22', arch: 'x64', id: 'sha256:0123' }],
   },
   { type: 'waits', now: 3, runs: [5, 9] },
+  { type: 'waits', now: 3, runs: [5], agreedWall: 4 },
   {
     type: 'answer',
     now: 3,

@@ -71,7 +71,8 @@ export class WaitChecker implements Checker {
     if (hasEnded && module.reusedFrom === 0) this.#ended(state, module, command);
   }
 
-  #ended(state: CellState, module: ModuleRecord, { type }: Command): void {
+  #ended(state: CellState, module: ModuleRecord, command: Command): void {
+    const { type } = command;
     const { run, phase, startedAt } = module;
     const { needs, wait, timeoutMs } = specOf(module);
     const name = nameOf(module);
@@ -82,7 +83,9 @@ export class WaitChecker implements Checker {
     const isDelay = wait!.isDelay === true;
     const from = isDelay ? run.submittedAt : startedAt;
     const needsAnswer = phase === 'succeeded' && wait!.kind === 'approval';
-    if (type !== 'answer' && (type !== 'waits' || needsAnswer || state.now < from + dueMs))
+    const wall = type === 'waits' ? (command.agreedWall ?? 0) : 0;
+    const isEarly = wait!.dueAt === undefined ? state.now < from + dueMs : wall < wait!.dueAt;
+    if (type !== 'answer' && (type !== 'waits' || needsAnswer || isEarly))
       this.#report('S75', `${name} ${phase} without an answer and before its time`);
     const others = [...state.lineage.divergedCells.values()];
     const isLeft = others.some(({ exclusive, yields, after, imports }) => {

@@ -9,6 +9,7 @@ import type { SimNode } from '../../sim-node.ts';
 import { jobSpec } from '../../workload/job-spec.ts';
 import type { Scene } from '../scene.ts';
 
+export const HOUR_MS = 3_600_000;
 export const MUTEX = { mutex: 'user' };
 export const LIMIT = { limit: { key: 'api', max: 2 } };
 /** This covers the opening of a wait, a claim and the drift of clocks. */
@@ -29,6 +30,16 @@ export function sendTwice(
   scene.submitRun(spec, { node, key });
   scene.run(50);
   return key;
+}
+
+/** Sends a job with a delay, and returns its key and the virtual time at which it is due. */
+export function sendDelayed(
+  scene: Scene,
+  node: SimNode,
+  delayMs: number,
+): { readonly key: string; readonly dueAt: number } {
+  const key = sendTwice(scene, node, { delay: `${delayMs}ms` });
+  return { key, dueAt: scene.cluster.kernel.now + delayMs };
 }
 
 /** Sends a job that the other side of a partition has accepted. */

@@ -6,6 +6,7 @@ import type { Limit, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { optionError } from '../../errors.ts';
+import type { Wait } from '../../records/automation/wait.ts';
 import { JOB_DELAY_MS_MAX } from '../limits.ts';
 import { parseDuration } from '../text/units.ts';
 import type { JobFields } from './job-fields.ts';
@@ -33,7 +34,7 @@ export function withJobOptions(spec: RunSpec, options: JobFields, { name, now }:
   const { modules } = limited;
   return {
     ...limited,
-    modules: delay === undefined ? modules : delayed(modules, delayMsOf(spec, delay, now)),
+    modules: delay === undefined ? modules : delayed(modules, waitFor(spec, delay, now)),
     ...(debounce !== undefined && {
       debounce: new Hasher().text(task.action.sourceName).text(name).text(debounce).hex(),
     }),
@@ -86,6 +87,14 @@ function withLimits(task: ModuleSpec, added: readonly Limit[]): ModuleSpec {
   return { ...task, policy: { ...policy, limits } };
 }
 
+/** A time is stored as it is, so that this machine's clock does not decide when the job is due. */
+function waitFor(spec: RunSpec, delay: string, now: number): Wait {
+  const durationMs = delayMsOf(spec, delay, now);
+  const wait = { kind: 'duration', event: '', durationMs, message: '', isDelay: true } as const;
+  if (parseDuration(delay) !== undefined) return wait;
+  return { ...wait, dueAt: Math.max(1, Date.parse(delay)) };
+}
+
 function delayMsOf({ deadlineMs = Infinity }: RunSpec, delay: string, now: number): number {
   const ms = parseDuration(delay) ?? Math.max(0, Date.parse(delay) - now);
   if (ms > JOB_DELAY_MS_MAX)
@@ -102,9 +111,9 @@ function delayMsOf({ deadlineMs = Infinity }: RunSpec, delay: string, now: numbe
 }
 
 /** Appends a wait, and makes the first modules come after it. */
-function delayed(modules: readonly ModuleSpec[], durationMs: number): ModuleSpec[] {
+function delayed(modules: readonly ModuleSpec[], wait: Wait): ModuleSpec[] {
   const after = [modules.length];
-  const wait: ModuleSpec = {
+  const delay: ModuleSpec = {
     name: DELAY_MODULE,
     needs: [],
     action: { type: 'run', command: 'false' },
@@ -113,11 +122,11 @@ function delayed(modules: readonly ModuleSpec[], durationMs: number): ModuleSpec
     timeoutMs: 0,
     retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
     effectful: false,
-    durationMs,
-    wait: { kind: 'duration', event: '', durationMs, message: '', isDelay: true },
+    durationMs: wait.durationMs,
+    wait,
   };
   return [
     ...modules.map((one) => (one.needs.length === 0 ? { ...one, needs: after, after } : one)),
-    wait,
+    delay,
   ];
 }

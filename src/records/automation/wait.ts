@@ -35,6 +35,15 @@ export const wait = struct({
   ),
   /** Whether this is the `delay` of a job, which counts from its submission and which a rerun skips. */
   isDelay: addedToSpec(9, flag, drop('the job then has an ordinary wait')),
+  /**
+   * When a delay ends by the cluster's wall clock, in ms since 1970. A job that was given a time
+   * brings it, and the reducer derives it for any other. Without it, a delay follows log time.
+   */
+  dueAt: addedToSpec(
+    10,
+    whole(1, Number.MAX_SAFE_INTEGER),
+    drop('the delay then follows log time'),
+  ),
 });
 export type Wait = Infer<typeof wait>;
 

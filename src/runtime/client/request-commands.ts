@@ -1,6 +1,7 @@
 /** Turns a client's request into the log commands that record it. */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
+import { hasDelay } from '../../core/cell/waits/due-time.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { requestRow } from '../../protocol/client-request.ts';
 import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
@@ -33,7 +34,9 @@ export function commandsOf(
     case 'fire': {
       const { fileTimes: _, push: _push, ...released } = request;
       const fields = supports(leader.level, 'fileTimes') ? request : released;
-      return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader) }];
+      const mayBeDelayed = request.kind === 'manual' && request.spec !== '';
+      const clock = mayBeDelayed && agreedWallField(leader);
+      return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader), ...clock }];
     }
     case 'closed':
       return [{ ...request, type: 'rival', now, to: 'over' }];
@@ -47,8 +50,11 @@ export function commandsOf(
       return [{ ...request, now, ...keyScheme(leader) }];
     case 'submit': {
       const common = { ...request, now, ...keyScheme(leader) };
-      if (bytes.length <= SUBMIT_WHOLE_BYTES_MAX) return [{ ...common, spec: decodeSpec(bytes) }];
-      return partsOf(bytes).map((part) => ({ ...common, type: 'submitPart', ...part }));
+      const clock = agreedWallField(leader);
+      if (bytes.length > SUBMIT_WHOLE_BYTES_MAX)
+        return partsOf(bytes).map((part) => ({ ...common, type: 'submitPart', ...part, ...clock }));
+      const spec = decodeSpec(bytes);
+      return [{ ...common, spec, ...(hasDelay(spec) && clock) }];
     }
     case 'adopt':
       return partsOf(bytes).map((part) => ({
@@ -60,6 +66,11 @@ export function commandsOf(
     default:
       return [{ ...request, type: requestRow(request).command, now } as Command];
   }
+}
+
+function agreedWallField(leader: Leader): { readonly agreedWall?: number } {
+  const agreedWall = supports(leader.level, 'wallDelays') ? leader.agreedClock.now() : undefined;
+  return agreedWall === undefined ? {} : { agreedWall };
 }
 
 /**

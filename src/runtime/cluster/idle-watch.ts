@@ -59,7 +59,8 @@ export class IdleWatch {
     const neededMs = Math.max(QUIET_MS_MIN, beacons.silentMs + 2 * this.#overdueMs);
     if (context.now() - quiet.since < neededMs) return false;
     const { state } = replica;
-    quiet.hasWork ??= state.runs.size > state.finished.size && !areAllRunsParked(state);
+    // Any wait counts, because the leader ticks at full speed shortly before one ends.
+    quiet.hasWork ??= state.runs.size > state.finished.size && !areAllRunsParked(state, () => true);
     return !quiet.hasWork;
   }
 

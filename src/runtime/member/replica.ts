@@ -48,7 +48,7 @@ import { SnapshotPace } from './snapshot-pace.ts';
 import { establishesCell } from '../storage/inspect.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
-import { areAllRunsParked } from '../../core/cell/waits/status.ts';
+import { ParkedCheck } from './parked-check.ts';
 import { withLookups } from '../../core/cell/lookups/lookups.ts';
 import { isDivisible } from '../../core/cell/packs/parts.ts';
 import type { VoterReport } from '../../core/raft/leader-poll.ts';
@@ -102,6 +102,7 @@ export class Replica {
   readonly #gate: AckGate;
   readonly #image: SnapshotImage;
   readonly #logClock: LogClock;
+  readonly #parked = new ParkedCheck();
   readonly #applier: Applier;
   readonly #proposals: Proposals;
   readonly #reads = new PendingReads();
@@ -416,7 +417,7 @@ export class Replica {
     const { now, runs, finished, unfinished } = this.state;
     const isIdle =
       runs.size === finished.size ||
-      (this.#logClock.needsCorrection && areAllRunsParked(this.state));
+      (this.#logClock.needsCorrection && this.#parked.holds(this.state, this.#context.now()));
     return this.#logClock.stamp(now, isIdle && unfinished.size === 0);
   }
 

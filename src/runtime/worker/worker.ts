@@ -9,7 +9,7 @@ import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import type { LeaderHint, LinkReport, Shortage, WorkMessage } from '../../protocol/messages.ts';
-import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/sessions/clock-poll.ts';
+import { clockDiffers, CLOCKS_AGREE_MS, isMajority } from '../leader/sessions/clock-poll.ts';
 import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
@@ -622,6 +622,8 @@ export class Worker {
   }: Extract<WorkMessage, { type: 'keepaliveReply' }>): void {
     const own = this.#context.ports.clock.wall();
     const { troubles } = this.#context;
+    const aheadMs = wall - own;
+    if (isMajority({ aheadMs, agreeing, asked })) this.#context.majorityAheadMs = aheadMs;
     if (wall > 0 && Math.abs(own - wall) > 2 * CLOCKS_AGREE_MS)
       troubles.report('clock-differs', clockDiffers(own, wall, agreeing, asked));
     else troubles.clear('clock-differs');

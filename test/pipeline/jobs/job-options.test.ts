@@ -6,6 +6,7 @@ import { TASK_EXPORT } from '../../../src/core/cell/spec/task-modules.ts';
 import type { Reply, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { areAllRunsParked } from '../../../src/core/cell/waits/status.ts';
 import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { runWaitText } from '../../../src/core/plan/explain/waits.ts';
 import { jobFields } from '../../../src/pipeline/jobs/job-fields.ts';
@@ -14,6 +15,7 @@ import { isSameRun } from '../../../src/runtime/client/same-run.ts';
 import { module, spec, start, TestCell, type ModuleSketch } from '../../core/cell/support/cells.ts';
 import { copyOf } from '../../core/cell/support/halves.ts';
 
+const HOUR_MS = 3_600_000;
 const DEBOUNCED = { delay: '1s', debounce: 'page' };
 
 function task(name = 'mail', sketch: ModuleSketch = {}, sourceName = './jobs.ts'): RunSpec {
@@ -42,7 +44,7 @@ function submit(cell: TestCell, run: RunSpec): RunRecord {
 
 function pass(cell: TestCell, ms: number): void {
   cell.now += ms;
-  cell.apply({ type: 'waits', runs: [...cell.state.runs.keys()] });
+  cell.apply({ type: 'waits', runs: [...cell.state.runs.keys()], agreedWall: cell.now });
 }
 
 test('refuses options that are ambiguous or cannot work', () => {
@@ -102,6 +104,51 @@ test('a delay counts from the submission, and a time in the past is due at once'
   assert.equal(runWaitText(later), 'delayed until 2023-11-14T22:13:30Z');
   pass(cell, 1000);
   assert.equal(later.modules[0]!.phase, 'ready');
+});
+
+test('a delay ends by the agreed wall clock, whatever the log time and the client say', () => {
+  const cell = newCell();
+  const agreedWall = start + 3 * HOUR_MS;
+  const accept = (delay: unknown): RunRecord => {
+    const requestKey = `job-${cell.index}`;
+    return runOf(
+      cell,
+      cell.apply({ type: 'submit', requestKey, spec: job({ delay }), agreedWall }),
+    );
+  };
+  const jobs = [accept('1h'), accept(new Date(agreedWall + HOUR_MS))];
+  const phasesAt = (clock: { agreedWall?: number }): string => {
+    cell.apply({ type: 'waits', runs: jobs.map(({ number }) => number), ...clock });
+    return jobs.map(({ modules }) => modules[0]!.phase).join();
+  };
+  cell.now += 9 * HOUR_MS;
+  assert.equal(phasesAt({}), 'waiting,waiting');
+  assert.equal(phasesAt({ agreedWall: agreedWall + HOUR_MS - 1 }), 'waiting,waiting');
+  const restored = copyOf(cell).state.runs.get(jobs[0]!.number)!;
+  assert.equal(runWaitText(restored), 'delayed until 2023-11-15T02:13:20Z');
+  assert.equal(phasesAt({ agreedWall: agreedWall + HOUR_MS }), 'ready,ready');
+});
+
+test('a delay that was accepted without the wall clock follows log time', () => {
+  const cell = newCell();
+  const { number, modules } = submit(cell, job({ delay: '1h' }));
+  cell.apply({ type: 'waits', runs: [number], agreedWall: start + 9 * HOUR_MS });
+  assert.equal(modules[0]!.phase, 'waiting');
+  assert.equal(areAllRunsParked(cell.state), false);
+  cell.now += HOUR_MS;
+  cell.apply({ type: 'waits', runs: [number], agreedWall: 1 });
+  assert.equal(modules[0]!.phase, 'ready');
+});
+
+test('log time may be corrected during a delay, unless the job has a deadline', () => {
+  const cell = newCell();
+  const delay = new Date(start + HOUR_MS);
+  submit(cell, job({ delay }));
+  pass(cell, 1);
+  assert.equal(areAllRunsParked(cell.state), true);
+  submit(cell, job({ delay }, { ...task(), deadlineMs: 2 * HOUR_MS }));
+  pass(cell, 1);
+  assert.equal(areAllRunsParked(cell.state), false);
 });
 
 test('debounce replaces only a delayed job of the same file, task and key', () => {

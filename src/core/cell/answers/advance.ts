@@ -13,6 +13,7 @@ import { editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
 import { isoTime } from '../waits/iso-time.ts';
 import {
+  clockOf,
   elapsesAt,
   endsAt,
   isApproval,
@@ -22,14 +23,16 @@ import {
   timesOutAt,
   waitOf,
   waitsOf,
+  type WaitTimes,
 } from '../waits/status.ts';
 import { takeEarlier } from '../rules/reuse/reuse.ts';
 import { plainValue } from '../../lib/values/output-values.ts';
 
-export function advanceWaits(state: CellState, { runs }: CommandOf<'waits'>): Applied {
+export function advanceWaits(state: CellState, { runs, agreedWall }: CommandOf<'waits'>): Applied {
   if (runs.length > ITEMS_PER_ENTRY_MAX)
     return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} runs in one entry`);
   const events: CellEvent[] = [];
+  const now = { log: state.now, wall: agreedWall ?? -Infinity };
   for (const number of runs) {
     const run = state.runs.get(number);
     for (const module of run === undefined ? [] : waitsOf(run)) {
@@ -38,7 +41,7 @@ export function advanceWaits(state: CellState, { runs }: CommandOf<'waits'>): Ap
         if (isApproval(module))
           notifyApproval(state, module, waitOf(module)!.message, String(module.run.remade));
       }
-      if (mayEnd(state, module, state.now)) endUnanswered(state, module, events);
+      if (mayEnd(state, module, now)) endUnanswered(state, module, events);
     }
   }
   return { reply: ok, events };
@@ -49,9 +52,9 @@ function takeEarlierAnswer(state: CellState, module: ModuleRecord, events: CellE
   return module.outcome === null && takeEarlier(state, module, events);
 }
 
-/** Whether the `waits` command ends this wait at the log time `now`. */
-export function mayEnd(state: CellState, module: ModuleRecord, now: number): boolean {
-  return isOpen(module) && endsAt(module) <= now && mayEndHere(state, module);
+/** Whether the `waits` command ends this wait at the time `now`. */
+export function mayEnd(state: CellState, module: ModuleRecord, now: WaitTimes): boolean {
+  return isOpen(module) && endsAt(module) <= now[clockOf(module)] && mayEndHere(state, module);
 }
 
 /** Opens a wait. This starts its run, which from then on holds its concurrency group. */

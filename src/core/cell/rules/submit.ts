@@ -39,6 +39,7 @@ import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
 import { isFinal, timeAfter, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { withDueTime } from '../waits/due-time.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
 import { notifyReplaced } from '../../../features/notifications/core/causes.ts';
 import { owePendingStatus } from '../../../features/notifications/core/statuses.ts';
@@ -119,7 +120,7 @@ function* prepareParts(
 function* prepareSpec(
   state: CellState,
   index: LogIndex,
-  { requestKey, now }: Submit | SubmitPart,
+  { requestKey, now, agreedWall }: Submit | SubmitPart,
   spec: RunSpec,
   slice: Slice,
 ): Generator<undefined, PreparedRun> {
@@ -137,7 +138,10 @@ function* prepareSpec(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec: withAlignedValues(withOccasion(state, spec, before), state.level),
+      spec: withAlignedValues(
+        withOccasion(state, withDueTime(spec, agreedWall), before),
+        state.level,
+      ),
       requestKey,
       at: timeAfter(state, now),
       revision: index,

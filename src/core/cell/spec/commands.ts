@@ -92,6 +92,9 @@ const by = added(5, actor);
 /** Set if the run was accepted without some files, which the table `uploads` accounts for. */
 const awaitsFiles = added(6, flag);
 
+/** The leader's `AgreedClock`, in ms since 1970. It is set only if a job's `delay` may need it. */
+const agreedWall = added(10, whole(1, Number.MAX_SAFE_INTEGER));
+
 /** Set if the client has the role `admin`. A node below level 6 never sets it. */
 const isAdmin = added(6, flag);
 
@@ -326,6 +329,7 @@ export const commands = {
       legacyKeys,
       by,
       awaitsFiles,
+      agreedWall,
     }),
     // The specification is in the `bytes` of the enclosing message.
     request: { position: 0, fields: { requestKey: name, by, awaitsFiles } },
@@ -347,6 +351,7 @@ export const commands = {
       legacyKeys,
       by,
       awaitsFiles,
+      agreedWall,
     }),
   },
   /** Cancels a run and stops its executions. */
@@ -704,6 +709,7 @@ export const commands = {
       withdraws: added(6, flag),
       fileTimes: added(6, fileTimes),
       push: added(6, pushedRef),
+      agreedWall,
     },
     request: {
       position: 15,
@@ -731,7 +737,7 @@ export const commands = {
     since: 5,
     ...unlessMoving,
     recognisedBy: 'dueWork',
-    fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX) },
+    fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX), agreedWall },
   },
   /** Approves or rejects a module, or sends an event to a run. */
   answer: {

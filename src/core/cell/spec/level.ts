@@ -170,6 +170,7 @@
  *    - The command `adopt` has `staleNode`.
  *    - A module that runs again keeps the status of a failed or skipped ancestor.
  *    - A module that has run in a merged cell is not claimed ahead.
+ *    - A job's delay has `dueAt`, and `submit`, `submitPart`, `fire` and `waits` have `agreedWall`.
  */
 export const LEVEL = 10;
 
@@ -439,6 +440,8 @@ export const featureLevels = {
   rebuildStatuses: 10,
   /** A module that has run in a merged cell is not claimed ahead. */
   mergedLosses: 10,
+  /** A job's delay ends by the cluster's wall clock. */
+  wallDelays: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -56,10 +56,23 @@ export function isDelayed(run: RunRecord): boolean {
   return waitsOf(run).some((module) => isDelay(module) && !isFinal(module.phase));
 }
 
-/** Returns the log time at which a job's `delay` ends, or 0 if it has none. */
+/** Returns the log time at which a job's `delay` has ended or should end, or 0 if it has none. */
 export function dueAt(run: RunRecord): number {
   const delay = waitsOf(run).find(isDelay);
-  return delay === undefined ? 0 : elapsesAt(delay);
+  if (delay === undefined) return 0;
+  if (clockOf(delay) === 'log') return elapsesAt(delay);
+  return delay.finishedAt || run.submittedAt + waitOf(delay)!.durationMs;
+}
+
+/** A reading of both clocks that waits follow, in ms since 1970. `wall` is -Infinity if unknown. */
+export interface WaitTimes {
+  readonly log: number;
+  readonly wall: number;
+}
+
+/** Names the clock on which a wait's times are measured. */
+export function clockOf(module: ModuleRecord): keyof WaitTimes {
+  return waitOf(module)?.dueAt === undefined ? 'log' : 'wall';
 }
 
 /** Returns the positions of a module's direct and indirect dependencies. */
@@ -121,11 +134,12 @@ export function mayEndHere(state: CellState, module: ModuleRecord): boolean {
   return isDelay(module) ? yieldProblem(state, module.run) === '' : mayDecide(state, module.run);
 }
 
-/** Returns the log time at which an open wait elapses, or Infinity. */
+/** Returns the time at which an open wait elapses, by `clockOf(module)`, or Infinity. */
 export function elapsesAt(module: ModuleRecord): number {
-  const { kind, durationMs } = waitOf(module)!;
-  if (kind !== 'duration') return Infinity;
-  return (isDelay(module) ? module.run.submittedAt : module.startedAt) + durationMs;
+  const wait = waitOf(module)!;
+  if (wait.kind !== 'duration') return Infinity;
+  const from = isDelay(module) ? module.run.submittedAt : module.startedAt;
+  return wait.dueAt ?? from + wait.durationMs;
 }
 
 /** Returns the log time at which an open wait times out, or Infinity. */
@@ -134,13 +148,25 @@ export function timesOutAt(module: ModuleRecord): number {
   return timeoutMs === 0 ? Infinity : module.startedAt + timeoutMs;
 }
 
-/** Returns the log time at which an open wait ends without a further answer, or Infinity. */
+/** Returns when an open wait ends without a further answer, by `clockOf(module)`, or Infinity. */
 export function endsAt(module: ModuleRecord): number {
   return module.outcome === null ? Math.min(elapsesAt(module), timesOutAt(module)) : 0;
 }
 
-/** Whether every live run only waits for answers without a time limit, so no timer is running. */
-export function areAllRunsParked(state: CellState): boolean {
+/** Whether a change of log time would neither shorten nor lengthen an open wait or its job. */
+function ignoresLogTime(module: ModuleRecord): boolean {
+  if (clockOf(module) === 'log') return endsAt(module) === Infinity;
+  return module.run.spec.deadlineMs === undefined;
+}
+
+/**
+ * Whether every live run is at open waits, or is queued behind another run.
+ * @param counts Selects the waits at which a run counts as parked.
+ */
+export function areAllRunsParked(
+  state: CellState,
+  counts: (wait: ModuleRecord) => boolean = ignoresLogTime,
+): boolean {
   for (const { claims } of [...state.sessions.values(), state.workerSession])
     if (claims.size > 0) return false;
   for (const run of state.runs.values()) {
@@ -148,10 +174,7 @@ export function areAllRunsParked(state: CellState): boolean {
     const waits = waitsOf(run).filter(({ phase, startedAt }) => !isFinal(phase) && startedAt !== 0);
     const isQueued =
       run.startedAt === 0 && (aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined;
-    const isParked =
-      countOf(run, 'ready') === 0 &&
-      waits.length > 0 &&
-      waits.every((module) => endsAt(module) === Infinity);
+    const isParked = countOf(run, 'ready') === 0 && waits.length > 0 && waits.every(counts);
     if (!isParked && !isQueued) return false;
   }
   return true;

@@ -53,6 +53,7 @@ import {
   fillsTrigger,
 } from '../../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
+import { withDueTime } from '../../../core/cell/waits/due-time.ts';
 import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from './occasions/progress.ts';
 import { dropsCacheAge, dropsFields, keepsStandIn } from './occasions/older-node.ts';
@@ -388,7 +389,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const origin = sharedOrigin(state, command);
   const home = origin ?? { cell: state.cellId as CellId, number };
   const requestKey = occasionKey(row.id, kind, occasion);
-  const aligned = withAlignedValues(spec, state.level);
+  const aligned = withAlignedValues(withDueTime(spec, command.agreedWall), state.level);
   const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);

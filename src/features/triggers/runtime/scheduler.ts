@@ -13,6 +13,7 @@ import type { nextTime } from '../../../core/schedule/cron.ts';
 import { dueAt, isScheduled, openAfter } from '../core/due.ts';
 import type { ClientRequest } from '../../../protocol/messages.ts';
 import type { NodeContext } from '../../../runtime/context.ts';
+import { ClockSettling } from '../../../runtime/leader/clock-settling.ts';
 import type { Duty, Hold, Holds } from '../../../runtime/leader/duties/duty.ts';
 import { triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
 import { periodsOver } from '../core/withdrawals.ts';
@@ -20,10 +21,6 @@ import type { Compilations } from './compilations.ts';
 
 /** The most triggers that one tick plans or fires, because each takes up to a few milliseconds. */
 const TRIGGERS_PER_TICK_MAX = 50;
-/** The wall clock has jumped if it moves by this much against the monotonic clock. */
-const JUMP_MS = 5000;
-/** The time that the leader needs to poll the clocks, besides two keepalives. */
-const POLL_MS = 1000;
 const RETRY_MS = 500;
 
 export type ScheduledFire = Omit<Extract<Command, { type: 'fire' }>, 'now' | 'legacyKeys'>;
@@ -73,10 +70,7 @@ export class Scheduler implements Duty {
   #searchAt = 0;
   /** The version of its trigger in which each run's time was last found. */
   readonly #confirmed = new WeakMap<RunRecord, string>();
-  /** How far the wall clock was ahead of the monotonic clock at the last tick. */
-  #offset: number;
-  /** The monotonic time at which this leader was elected or its wall clock last jumped. */
-  #unsureSince: number;
+  readonly #settling: ClockSettling;
   #isClockSettled = false;
   /** The monotonic time at which this leader was elected. */
   readonly #electedAt: number;
@@ -86,8 +80,7 @@ export class Scheduler implements Duty {
   constructor(init: SchedulerInit) {
     this.#init = init;
     this.#electedAt = init.context.now();
-    this.#unsureSince = this.#electedAt;
-    this.#offset = init.wall() - this.#unsureSince;
+    this.#settling = new ClockSettling(init.context, init.wall());
   }
 
   isDueWithin(ms: number): boolean {
@@ -159,17 +152,12 @@ export class Scheduler implements Duty {
    * ahead would otherwise fire early, and the real times of that hour would count as done.
    */
   #checkClock(state: CellState, wall: number): boolean {
-    const { context } = this.#init;
-    const now = context.now();
-    if (Math.abs(wall - now - this.#offset) > JUMP_MS) {
-      this.#unsureSince = now;
+    const { hasJumped, isSettled } = this.#settling.check(wall, state.sessions.size);
+    if (hasJumped) {
       this.#earliest = 0;
       this.#plans.clear();
     }
-    this.#offset = wall - now;
-    // Two other clocks are needed to outvote this one.
-    const canBeOutvoted = state.sessions.size > 2;
-    return !canBeOutvoted || now - this.#unsureSince >= 2 * context.timing.keepaliveMs + POLL_MS;
+    return isSettled;
   }
 
   /**

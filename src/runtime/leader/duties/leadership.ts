@@ -30,6 +30,8 @@ export interface Leadership {
   readonly inCopyOrder: CopyOrder;
   readonly store: StateBlobAccess;
   readonly state: () => CellState;
+  /** See `AgreedClock.now`. */
+  readonly agreedWall: () => number | undefined;
   readonly propose: (command: Unstamped, done?: ProposalDone) => void;
   /** Ticks a duty out of turn, unless it is held. The leader's lease may have expired. */
   readonly tickNow: (duty: Duty) => void;

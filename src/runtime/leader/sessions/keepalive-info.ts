@@ -7,7 +7,7 @@ import { OFFLINE_NODES_SENT_MAX } from '../../../protocol/limits.ts';
 import type { WantedTool } from '../../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Replica } from '../../member/replica.ts';
-import { isMajority, referenceClock, type PolledClock } from './clock-poll.ts';
+import { CLOCKS_AGREE_MS, isMajority, referenceClock, type PolledClock } from './clock-poll.ts';
 import type { LeaderSessions } from './leader-sessions.ts';
 import { wantedTools } from './wanted-tools.ts';
 
@@ -56,6 +56,13 @@ export class KeepaliveInfo {
     this.#offlineAt = now + POLL_EVERY_MS;
     this.#offline = offlineNodes(this.#replica.state).slice(0, OFFLINE_NODES_SENT_MAX);
     return this.#offline;
+  }
+
+  /** Records the wall clock in a node's keepalive. A jump is polled at once. */
+  clockReported(session: { clockAheadMs: number | undefined }, wall: number): void {
+    const aheadMs = wall - this.#context.ports.clock.wall();
+    if (Math.abs(aheadMs - (session.clockAheadMs ?? aheadMs)) >= CLOCKS_AGREE_MS) this.#pollAt = 0;
+    session.clockAheadMs = aheadMs;
   }
 
   /**

@@ -217,7 +217,8 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
 function withoutDelay(module: ModuleSpec): ModuleSpec {
   const { wait } = module;
   if (wait?.isDelay !== true) return module;
-  return { ...module, durationMs: 0, wait: { ...wait, durationMs: 0 } };
+  const { dueAt: _dueAt, ...rest } = wait;
+  return { ...module, durationMs: 0, wait: { ...rest, durationMs: 0 } };
 }
 
 interface Earlier {
