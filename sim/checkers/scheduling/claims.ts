@@ -606,7 +606,7 @@ export class ClaimChecker implements Checker {
     // A module that is being rebuilt succeeded earlier, so dependents that are running already have
     // its values.
     const hasGiven = ({ phase, generation, index }: ModuleRecord): boolean =>
-      phase === 'succeeded' ||
+      (phase === 'succeeded' && !this.#isRecordedAtEnd(cell, run, index)) ||
       (generation > 1 && !isFinal(phase)) ||
       (withFailed &&
         (phase === 'failed' || phase === 'cancelled') &&
@@ -615,6 +615,15 @@ export class ClaimChecker implements Checker {
     // The item of a node that was offline or did not match has no values.
     const isOnEveryNode = modules[module]!.foreach?.source.type === 'nodes';
     return isOnEveryNode ? all.filter((each) => run.modules[each]!.phase !== 'skipped') : all;
+  }
+
+  /**
+   * Whether a module has its result only since its run ended, in the entry that is being checked. A
+   * merge defers such a result, so the run's last module has not seen it.
+   */
+  #isRecordedAtEnd(cell: CellId, run: RunRecord, index: number): boolean {
+    const { phase } = this.#modules.get(`${cell} ${run.number}/${index}`) ?? {};
+    return run.summary && (phase === 'cancelled' || phase === 'skipped');
   }
 
   /** Whether a module should get the values that a dependency had set before it failed. */
