@@ -44,7 +44,9 @@ export class RequestChecker implements Checker {
     const hasOtherKeys =
       (former?.length ?? 0) + (homes?.size ?? 0) > 0 || this.#importers.has(cell);
     const isFromElsewhere = before === undefined && reply.duplicate && hasOtherKeys;
-    if (!isFromElsewhere && reply.duplicate !== (before !== undefined))
+    // The new key of a job with `unique` may get an earlier job. S240 checks which one.
+    const isJoined = before === undefined && reply.duplicate && command.spec.unique !== undefined;
+    if (!isFromElsewhere && !isJoined && reply.duplicate !== (before !== undefined))
       this.#report(
         'S21',
         `request ${command.requestKey} was reported as ${reply.duplicate ? 'a duplicate but is new' : 'new but is a duplicate'}`,

@@ -98,6 +98,7 @@ import { rowsWithoutRuns } from './automation/rows-without-runs.ts';
 import { triggerInLastLog } from './automation/trigger-in-last-log.ts';
 import { cancelResent } from './merges/cancel-resent.ts';
 import { publishedApart } from './merged-runs/published-apart.ts';
+import { jobsUnique } from './scheduling/jobs-unique.ts';
 import { jobsApart } from './scheduling/jobs-apart.ts';
 import { jobsCorrectedClock } from './scheduling/jobs-corrected-clock.ts';
 import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
@@ -341,6 +342,7 @@ export const scenarios: readonly Scenario[] = [
   publishedApart,
   groupApart,
   jobsApart,
+  jobsUnique,
   jobsStartedApart,
   jobsFailover,
   jobsCorrectedClock,

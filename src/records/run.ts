@@ -282,6 +282,8 @@ export const runRest = struct({
   debounce: added(9, name, refuse('`debounce`')),
   /** The options `mutex` and `limit` of a job, which its pipeline file lacks when it is compiled again. */
   jobLimits: added(9, list(limit, limits.LIMITS_PER_MODULE_MAX), drop('its task has them too')),
+  /** The digest of a job's task and `unique` value. An unfinished job that has the same takes its place. */
+  unique: added(10, name, refuse('`unique`')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

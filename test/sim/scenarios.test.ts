@@ -66,6 +66,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-corrected-clock',
   'jobs-wrong-clock',
   'jobs-wrong-clock-apart',
+  'jobs-unique',
   'hub-chained',
   'hub-constrained',
   'hub-quorum-loss',

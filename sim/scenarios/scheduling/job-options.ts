@@ -1,8 +1,9 @@
 /**
- * Sends and checks jobs with `delay`, `debounce`, `mutex` and `limit` for the `jobs-*` scenarios.
+ * Sends and checks jobs with `delay`, `debounce`, `unique`, `mutex` and `limit` for the `jobs-*` scenarios.
  *
  * @invariant S240 A job runs when its delay has ended and within its limit, unless a newer job with
- *   its `debounce` key has replaced it during that delay.
+ *   its `debounce` key has replaced it during that delay. A request with `unique` gets the
+ *   unfinished job of its value if there is one, and so does its resend.
  */
 import type { JobFields } from '../../../src/pipeline/jobs/job-fields.ts';
 import type { SimNode } from '../../sim-node.ts';

@@ -18,7 +18,7 @@ const FORESEEN_MODULES_MAX = 64;
 
 /**
  * Builds the run that the Submit at `index` will create.
- * @returns undefined if the Submit creates no run, or the run is too large or may have to wait for
+ * @returns undefined if the Submit may create no run, or the run is too large or may have to wait for
  * its concurrency group.
  */
 export function predictedRun(
@@ -30,6 +30,7 @@ export function predictedRun(
     state.cellId === '' ||
     spec.modules.length > FORESEEN_MODULES_MAX ||
     spec.concurrency !== undefined ||
+    spec.unique !== undefined ||
     state.requests.has(requestKey) ||
     specProblem(spec) !== undefined
   )

@@ -27,6 +27,9 @@ export const jobOptionsShape = {
   debounce: z.string().exactOptional().meta({
     description: 'Cancels the jobs of this task and key whose `delay` has not ended',
   }),
+  unique: z.string().exactOptional().meta({
+    description: 'Returns the unfinished job of this task and value, if there is one',
+  }),
   mutex: z.string().exactOptional().meta({ description: 'A lock that the task holds' }),
   limit: z.strictObject({ key: z.string(), max: z.int() }).exactOptional().meta({
     description: 'Starts the task only while fewer than `max` modules hold `key`',

@@ -3,7 +3,7 @@ import { optionError } from '../../errors.ts';
 import { NAME_LENGTH_MAX, PARALLEL_MAX } from '../../records/limits.ts';
 import { DURATION_FORM, parseDuration } from '../text/units.ts';
 
-export const jobOptionNames = ['delay', 'debounce', 'mutex', 'limit'] as const;
+export const jobOptionNames = ['delay', 'debounce', 'unique', 'mutex', 'limit'] as const;
 
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
 /** Matches a computed number that is too precise for a duration, such as `0.30000000000000004`. */
@@ -13,6 +13,7 @@ export interface JobFields {
   /** A duration, or an ISO 8601 time with its offset. */
   readonly delay?: string;
   readonly debounce?: string;
+  readonly unique?: string;
   readonly mutex?: string;
   readonly limit?: { readonly key: string; readonly max: number };
 }
@@ -22,7 +23,12 @@ export interface JobFields {
  * @throws SkeinError OPTION_INVALID
  */
 export function jobFields(options: Partial<Record<keyof JobFields, unknown>>): JobFields {
-  const { delay, debounce, mutex, limit } = options;
+  const { delay, debounce, unique, mutex, limit } = options;
+  if (unique !== undefined && debounce !== undefined)
+    throw optionError(
+      'unique',
+      '`unique` keeps the first job and `debounce` keeps the last, so a job can have only one of them',
+    );
   if (debounce !== undefined && delay === undefined)
     throw optionError(
       'debounce',
@@ -31,6 +37,7 @@ export function jobFields(options: Partial<Record<keyof JobFields, unknown>>): J
   return {
     ...(delay !== undefined && { delay: checkedDelay(delay) }),
     ...(debounce !== undefined && { debounce: checkedName('debounce', debounce) }),
+    ...(unique !== undefined && { unique: checkedUnique(unique) }),
     ...(mutex !== undefined && { mutex: checkedName('mutex', mutex) }),
     ...(limit !== undefined && { limit: checkedLimit(limit) }),
   };
@@ -56,6 +63,12 @@ function checkedDelay(delay: unknown): string {
 
 function isTime(text: string): boolean {
   return ISO_TIME.test(text) && !Number.isNaN(Date.parse(text));
+}
+
+/** Only its digest is stored, so any text is valid. */
+function checkedUnique(unique: unknown): string {
+  if (typeof unique === 'string') return unique;
+  throw optionError('unique', "`unique` must be a string, as in { unique: 'page-7' }");
 }
 
 function checkedName(option: string, name: unknown): string {

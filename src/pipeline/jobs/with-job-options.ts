@@ -15,7 +15,7 @@ import type { JobFields } from './job-fields.ts';
 const DELAY_MODULE = 'job delay';
 
 interface Start {
-  /** The name of the trigger or the task. A `debounce` key applies within it. */
+  /** The name of the trigger or the task. `debounce` and `unique` apply within it. */
   readonly name: string;
   readonly now: number;
 }
@@ -28,7 +28,9 @@ export function withJobOptions(spec: RunSpec, options: JobFields, { name, now }:
   if (Object.keys(options).length === 0) return spec;
   checkTakesOptions(spec, options);
   const task = submittedTaskOf(spec)!;
-  const { delay, debounce, mutex, limit } = options;
+  const { delay, debounce, unique, mutex, limit } = options;
+  const digestOf = (value: string): string =>
+    new Hasher().text(task.action.sourceName).text(name).text(value).hex();
   const limits = [mutex === undefined ? [] : { key: mutex, max: 1 }, limit ?? []].flat();
   const limited = withJobLimits(spec, limits);
   const { modules } = limited;
@@ -38,6 +40,9 @@ export function withJobOptions(spec: RunSpec, options: JobFields, { name, now }:
     ...(debounce !== undefined && {
       debounce: new Hasher().text(task.action.sourceName).text(name).text(debounce).hex(),
     }),
+    modules: delay === undefined ? modules : delayed(modules, delayMsOf(spec, delay, now)),
+    ...(debounce !== undefined && { debounce: digestOf(debounce) }),
+    ...(unique !== undefined && { unique: digestOf(unique) }),
   };
 }
 

@@ -428,11 +428,12 @@ function mergeHeaderOf({ state, config }: Replica): MergeHeader {
     // Tell the merge target whether this cell may be running exclusive modules. A cell that is
     // waiting for diverged cells starts none, so only its existing claims count.
     exclusive: !hasExclusiveDivergedCell(state) || holdsExclusive(state),
-    requests: Array.from(state.requests, ([key, { run: number, at, home }]) => ({
+    requests: Array.from(state.requests, ([key, { run: number, at, home, isJoined }]) => ({
       key,
       at,
       ...(home ?? originOf(state, number)),
       isKept: state.runs.has(number),
+      ...(isJoined && { isJoined }),
     })),
     requestHorizon: state.requestHorizon,
     nodeNames: [...state.nodeNames],

@@ -1,6 +1,6 @@
 /** The client's methods that start runs. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorMessage, tryOr } from '../../errors.ts';
+import { errorMessage, isSkeinError, SkeinError, tryOr } from '../../errors.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { definitionOf, isMappable } from '../definition.ts';
@@ -111,12 +111,14 @@ class ClusterClient {
     const { key } = options;
     const { client, waiter } = this.#connection;
     const send = (requestKey: string): Promise<AcceptedJson> =>
-      client.call('POST /api/v1/triggers/{trigger}:run', {
-        trigger: name,
-        body,
-        requestKey,
-        isRepeatable: true,
-      });
+      client
+        .call('POST /api/v1/triggers/{trigger}:run', {
+          trigger: name,
+          body,
+          requestKey,
+          isRepeatable: true,
+        })
+        .catch(explainOlderNode);
     const job: Batchable = {
       task: name,
       job: body,
@@ -154,7 +156,7 @@ class ClusterClient {
     } catch (error) {
       if (options.signal?.aborted)
         await Promise.race([
-          this.#cancel(submission, error),
+          this.#cancel(work, submission, error),
           pause(CANCEL_WAIT_MS_MAX, undefined, { ref: false }),
         ]);
       throw error;
@@ -162,9 +164,12 @@ class ClusterClient {
   }
 
   /** @param reason The submission fails with this if it was aborted before it was sent. */
-  async #cancel(submission: Promise<AcceptedJson>, reason: unknown): Promise<void> {
+  async #cancel(work: Work, submission: Promise<AcceptedJson>, reason: unknown): Promise<void> {
     try {
-      await this.#connection.cancel((await submission).runId);
+      const { runId, duplicate } = await submission;
+      // The job that `unique` has returned belongs to another call.
+      if (duplicate && work.kind === 'task' && work.options.unique !== undefined) return;
+      await this.#connection.cancel(runId);
     } catch (error) {
       if (error !== reason)
         warnProcess(`An aborted run could not be cancelled: ${errorMessage(error)}`);
@@ -210,6 +215,14 @@ class ClusterClient {
     );
     return this.#submitter;
   }
+}
+
+function explainOlderNode(error: unknown): never {
+  if (!isSkeinError(error) || !/Unrecognized key.*"unique"/.test(error.message)) throw error;
+  throw new SkeinError(
+    'VERSION_MISMATCH',
+    '`unique` needs a newer version on every node; upgrade Skein on all nodes',
+  );
 }
 
 function jobOf(task: AnyTask, input: unknown, options: JobOptions): Work {

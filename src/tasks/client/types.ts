@@ -29,6 +29,8 @@ export interface JobOptions extends SubmitOptions {
   readonly delay?: string | Date | undefined;
   /** A key. The job cancels those of the same task and key whose `delay` has not ended. It needs `delay`. */
   readonly debounce?: string | undefined;
+  /** Any text. While a job of the same task and value is unfinished, the call returns it and starts none. */
+  readonly unique?: string | undefined;
   /** The name of a lock that the task holds while it runs. All tasks in the cluster share the names. */
   readonly mutex?: string | undefined;
   /** Starts the task only while fewer than `max` tasks in the cluster run with this `key`. */

@@ -62,6 +62,8 @@ test('refuses options that are ambiguous or cannot work', () => {
     [{ delay: '25d' }, /the limit is 24 d/],
     [{ delay: '2m' }, /would miss its `deadline`/, { ...task(), deadlineMs: 60_000 }],
     [{ debounce: '30s' }, /is a key and needs a `delay`/],
+    [{ unique: 7 }, /`unique` must be a string/],
+    [{ ...DEBOUNCED, unique: 'page' }, /only one of them/],
     [{ mutex: '' }, /`mutex` must be a string/],
     [{ mutex: '\0group deploy' }, /`mutex` must be a string/],
     [{ limit: 5 }, /must be \{ key, max \}/],
@@ -90,9 +92,10 @@ test("a job adds to its task's limits, and cannot loosen them", () => {
   assert.deepEqual(modules[0]!.policy!.limits, [own, { key: '${{ a }}', max: 1 }]);
 });
 
-test('an older cluster refuses only debounce', () => {
+test('an older cluster refuses only debounce and unique', () => {
   assert.equal(unknownAt(8, job({ delay: '1s', mutex: 'user' })), undefined);
   assert.equal(unknownAt(8, job(DEBOUNCED)), '`debounce`');
+  assert.equal(unknownAt(9, job({ unique: 'page' })), '`unique`');
 });
 
 test('a delay counts from the submission, and a time in the past is due at once', () => {
@@ -163,6 +166,38 @@ test('debounce replaces only a delayed job of the same file, task and key', () =
     submit(one, job(DEBOUNCED));
     assert.deepEqual([...one.state.finished.keys()], [number]);
   }
+});
+
+test('unique returns only an unfinished job of the same file, task and value', () => {
+  const cell = newCell();
+  const unique = `any\ntext ${'x'.repeat(5000)}`;
+  const first = submit(cell, job({ unique }));
+  submit(cell, job({ unique: 'other' }));
+  submit(cell, job({ unique }, task('index')));
+  submit(cell, job({ unique }, task('mail', {}, './shop.ts')));
+  const second = { type: 'submit', requestKey: 'second', spec: job({ unique }) } as const;
+  const joined = { type: 'run', run: 0, runId: first.runId, duplicate: true };
+  assert.deepEqual(cell.apply(second), joined);
+  assert.equal(cell.state.runs.size, 4);
+  cell.apply({ type: 'cancel', run: first.number, reason: '' });
+  assert.deepEqual(copyOf(cell).state.requests, cell.state.requests);
+  assert.deepEqual(cell.apply(second), joined);
+  assert.notEqual(submit(cell, job({ unique })).runId, first.runId);
+});
+
+test('the rerun of a unique job always starts, and later requests get it', () => {
+  const cell = newCell();
+  const spec = job({ unique: 'page' });
+  const { number: run } = submit(cell, spec);
+  cell.apply({ type: 'cancel', run, reason: '' });
+  const newer = submit(cell, spec);
+  const { runId } = runOf(
+    cell,
+    cell.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: false, modules: [] }),
+  );
+  cell.apply({ type: 'cancel', run: newer.number, reason: '' });
+  const reply = cell.apply({ type: 'submit', requestKey: 'later', spec });
+  assert.deepEqual(reply, { type: 'run', run: 0, runId, duplicate: true });
 });
 
 test('a job that is cancelled during its delay runs no cleanup', () => {

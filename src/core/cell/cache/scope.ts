@@ -70,6 +70,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'origin',
   'concurrency',
   'debounce',
+  'unique',
   'jobLimits',
   'deadlineMs',
   'resumes',

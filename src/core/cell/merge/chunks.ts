@@ -64,7 +64,14 @@ export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedV
     senderPlain(sender),
     absent,
     exclusive,
-    requests.map(({ key, cell, number, at, isKept }) => [key, cell, number, at, isKept]),
+    requests.map(({ key, cell, number, at, isKept, isJoined }) => [
+      key,
+      cell,
+      number,
+      at,
+      isKept,
+      ...(isJoined ? [true] : []),
+    ]),
     requestHorizon,
     nodeNames.map(([node, name]) => [node, name]),
     drained,
@@ -162,6 +169,7 @@ export function readMergeHeader(reader: EncodedReader): MergeHeader {
       number: item.count(),
       at: item.count(),
       isKept: item.flag(),
+      ...(item.remaining > 0 && item.flag() && { isJoined: true as const }),
     })),
     requestHorizon: reader.count(),
     nodeNames: each(reader.list(), ITEMS_PER_ENTRY_MAX).map(

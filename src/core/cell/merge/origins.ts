@@ -45,7 +45,9 @@ export function withFreeId(state: CellState, homes: Origins, run: RunRecord): Or
 
 /** Returns a foreign request with the origin that `withFreeId` gives to its run. */
 export function requestWithFreeId(state: CellState, request: ForeignRequest): ForeignRequest {
-  const { key, at } = request;
+  const { key, at, isJoined } = request;
+  // The origin of a joined request is always that of a run with another key.
+  if (isJoined) return request;
   return isIdTaken(state, request, key, at) ? { ...request, ...displaced(request, key) } : request;
 }
 

@@ -66,6 +66,7 @@ import { runsOnEveryNode } from '../spec/lists/foreach-spec.ts';
 import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 import { replaceDelayed } from './requests/debounce.ts';
+import { joinUnfinishedJob } from './requests/unique.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -173,6 +174,8 @@ export function submit(
     run.number === runOfEntry(state.appliedIndex) && run.submittedAt === state.now,
     'a run must be prepared for the entry that adds it',
   );
+  const joined = type === 'rerun' ? undefined : joinUnfinishedJob(state, run.spec, requestKey);
+  if (joined !== undefined) return refused(joined);
   if (state.runs.size - state.finished.size >= LIVE_RUNS_MAX)
     return refused(
       refuse(

@@ -302,14 +302,19 @@ function* readRequests(
     const key = item.text();
     const run = item.count();
     const at = item.count();
-    const isGenerated = item.remaining === 1 && item.flag();
+    const isJoined = item.remaining === 3;
     const home =
-      item.remaining === 0
+      item.remaining < 2
         ? undefined
         : { cell: item.text() as CellId, number: item.count() as RunNumber };
+    const isGenerated = item.remaining === 1 && item.flag();
     if (mutant(state.hooks, 'dedupe-not-restored')) continue;
     const entry = requestEntry(state, { key, run, at, home });
-    state.requests.set(key, isGenerated ? { ...entry, isGenerated } : entry);
+    state.requests.set(key, {
+      ...entry,
+      ...(isGenerated && { isGenerated }),
+      ...(isJoined && { isJoined }),
+    });
     if (slice.spent(MODULE_STEPS)) yield undefined;
   }
 }

@@ -114,7 +114,8 @@ function encodeHeader(state: CellState): EncodedValue {
       .map(({ run, module, fence, session, keys }) => [run, module, fence, session, keys]),
     [...state.awaitingCopies].sort((a, b) => a - b),
     [...state.nodeNames].map(([node, name]) => [node, name]),
-    Array.from(state.requests, ([key, { run, at, home, isGenerated }]) => {
+    Array.from(state.requests, ([key, { run, at, home, isGenerated, isJoined }]) => {
+      if (isJoined) return [key, run, at, home!.cell, home!.number, isGenerated === true];
       if (home !== undefined) return [key, run, at, home.cell, home.number];
       return isGenerated ? [key, run, at, true] : [key, run, at];
     }),

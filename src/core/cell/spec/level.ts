@@ -171,6 +171,7 @@
  *    - A module that runs again keeps the status of a failed or skipped ancestor.
  *    - A module that has run in a merged cell is not claimed ahead.
  *    - A job's delay has `dueAt`, and `submit`, `submitPart`, `fire` and `waits` have `agreedWall`.
+ *    - Runs have `unique`, and a request key may be joined to the job of another.
  */
 export const LEVEL = 10;
 

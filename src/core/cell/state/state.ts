@@ -551,8 +551,10 @@ export interface RequestEntry {
   readonly at: number;
   /** Derived: when the key was created, by the client's clock (`timeOfKey`). */
   readonly time: number;
-  /** Set if the key is derived from a generated one. Such an entry has no `home`. */
+  /** Set if the key is derived from a generated one. Such an entry has no `home`, unless it is joined. */
   readonly isGenerated?: true;
+  /** Set if the request created no run, because `unique` gave it the job at `home`. `run` is then 0. */
+  readonly isJoined?: true;
 }
 
 /** A multi-part submit that is still missing some parts. */
@@ -846,5 +848,5 @@ export type Writes = Map<string, Reply>;
 
 export type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Names the runs of a trigger, those of them that wait for earlier ones, or those with a `debounce` digest. */
-export type RunLabel = `${'trigger' | 'queued' | 'debounce'} ${string}`;
+/** Names the runs of a trigger, those of them that wait for earlier ones, or those with a `debounce` or `unique` digest. */
+export type RunLabel = `${'trigger' | 'queued' | 'debounce' | 'unique'} ${string}`;

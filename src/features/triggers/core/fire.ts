@@ -23,6 +23,7 @@ import { dropsApprovers } from '../../../core/cell/answers/approvers.ts';
 import { notifySkipped } from '../../notifications/core/unstarted.ts';
 import { cancelRun } from '../../../core/cell/rules/finish.ts';
 import { runPause } from '../../../core/cell/rules/pause.ts';
+import { joinUnfinishedJob } from '../../../core/cell/rules/requests/unique.ts';
 import { submit } from '../../../core/cell/rules/submit.ts';
 import { withTrust } from '../../../core/cell/secrets/trust.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
@@ -41,6 +42,7 @@ import {
 } from '../../../core/cell/state/lineage/lineage.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { answerForKey } from '../../../core/cell/state/requests/requests.ts';
+import { isGeneratedKey } from '../../../core/cell/state/requests/key-eviction.ts';
 import { earlierRunsOf } from '../../../core/cell/state/requests/facts.ts';
 import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import { newRun } from '../../../core/cell/state/run-record.ts';
@@ -305,6 +307,10 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     return queueTime(state, row, command);
   const overlap = isBackfill ? 'allow' : (command.repository?.overlap ?? overlapOf(on, kind));
   const given = decodeStoredRun(command.spec || stored);
+  const requestKey = occasionKey(row.id, kind, occasion);
+  // A request that starts no run is not subject to `overlap` or to any limit.
+  const joined = given && joinUnfinishedJob(state, given, requestKey, isGeneratedKey(occasion));
+  if (joined !== undefined) return only(joined);
   const held = isBackfill ? undefined : holdReason(state, command, given);
   if (held !== undefined && holdCapacity(state, row.id) <= 0)
     return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
@@ -390,6 +396,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const home = origin ?? { cell: state.cellId as CellId, number };
   const requestKey = occasionKey(row.id, kind, occasion);
   const aligned = withAlignedValues(withDueTime(spec, command.agreedWall), state.level);
+  const aligned = withAlignedValues(spec, state.level);
   const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);

@@ -263,7 +263,9 @@ export class RuntimeTriggerApi implements TriggerApi {
         throw new SkeinError(error.code, error.message, {
           hint: 'Ask an admin to make the change.',
         });
-      throw isSkeinError(error, 'VERSION_MISMATCH') ? unsupported(spec) : error;
+      throw isSkeinError(error, 'VERSION_MISMATCH')
+        ? unsupported(this.#runtime.cellLevel, spec)
+        : error;
     });
   }
 }
@@ -311,8 +313,8 @@ export function occasionId(text: string): string {
 }
 
 /** Explains why the cluster's protocol level is too low for a request that brings `spec`. */
-function unsupported(spec: RunSpec | undefined): SkeinError {
-  const feature = spec && unknownAt(featureLevels.triggers, spec);
+function unsupported(level: number, spec: RunSpec | undefined): SkeinError {
+  const feature = spec && unknownAt(Math.max(level, featureLevels.triggers), spec);
   return feature === undefined ? unavailable('triggers') : needsNewer(feature);
 }
 

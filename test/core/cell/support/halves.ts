@@ -62,11 +62,12 @@ export function household(absent: readonly string[], from?: CellState): EncodedV
   return encodeMergeHeader(sender, {
     absent: absent.map(nodeId),
     exclusive: true,
-    requests: Array.from(from?.requests ?? [], ([key, { run, at, home }]) => ({
+    requests: Array.from(from?.requests ?? [], ([key, { run, at, home, isJoined }]) => ({
       key,
       at,
       ...(home ?? originOf(from!, run)),
       isKept: from!.runs.has(run),
+      ...(isJoined && { isJoined }),
     })),
     requestHorizon: from?.requestHorizon ?? 0,
     tombstoneHorizon: from === undefined ? 0 : tombstoneHorizon(from),

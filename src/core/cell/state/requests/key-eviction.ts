@@ -15,13 +15,17 @@ type KeyAndEntry = readonly [key: string, entry: RequestEntry];
 /** Whether a trigger was run under a generated key. Its request key has only a digest of that. */
 export function hasGeneratedOccasion({ level }: CellState, run: RunRecord): boolean {
   const { trigger, occasion } = run.spec;
-  const key = occasion?.id ?? '';
   return (
     supports(level, 'ownKeysLast') &&
     trigger?.kind === 'manual' &&
     isFired(run) &&
-    (uuidV7Time(key) !== undefined || isChildJobKey(key))
+    isGeneratedKey(occasion?.id ?? '')
   );
+}
+
+/** Whether a client or a task has made up this key for one call. */
+export function isGeneratedKey(key: string): boolean {
+  return uuidV7Time(key) !== undefined || isChildJobKey(key);
 }
 
 /**

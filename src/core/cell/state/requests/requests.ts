@@ -67,12 +67,29 @@ export function rememberKey(state: CellState, key: string, run: RunNumber): void
   forgetKeys(state);
 }
 
+/**
+ * Remembers that a request was answered with the job of another one. The entry names that job only
+ * by its origin, so it can be evicted while the job is live, however many requests join it.
+ */
+export function rememberJoinedKey(
+  state: CellState,
+  key: string,
+  home: Origin,
+  isGenerated: boolean,
+): void {
+  const entry = requestEntry(state, { key, run: 0, at: state.now, home });
+  state.requests.set(key, { ...entry, isJoined: true, ...(isGenerated && { isGenerated }) });
+  forgetKeys(state);
+}
+
 /** A request key of another cell, with the origin of the run that it created. */
 export interface ForeignRequest extends Origin {
   readonly key: string;
   readonly at: number;
   /** Whether the other cell still has the run. */
   readonly isKept: boolean;
+  /** See `RequestEntry.isJoined`. */
+  readonly isJoined?: true;
 }
 
 /**
@@ -84,13 +101,13 @@ export function rememberForeignKeys(
   requests: readonly ForeignRequest[],
   horizon: number,
 ): void {
-  for (const { key, cell, number, at, isKept } of requests) {
+  for (const { key, cell, number, at, isKept, isJoined } of requests) {
     const home = { cell, number };
     if (state.requests.has(key) || key.length > REQUEST_KEY_LENGTH_MAX) continue;
-    const run = runOfForeignKey(state, key, home);
+    const run = isJoined ? undefined : runOfForeignKey(state, key, home);
     if (run === undefined && isKept) continue;
     const entry = run === undefined ? { key, run: 0, at, home } : { key, run, at };
-    state.requests.set(key, requestEntry(state, entry));
+    state.requests.set(key, { ...requestEntry(state, entry), ...(isJoined && { isJoined }) });
   }
   state.requestHorizon = Math.max(state.requestHorizon, horizon);
   forgetKeys(state);

@@ -10,6 +10,7 @@ function labelsOf(run: RunRecord): RunLabel[] {
   if (trigger !== '') labels.push(`trigger ${trigger}`);
   if (trigger !== '' && isQueued(run)) labels.push(`queued ${trigger}`);
   if (run.spec.debounce !== undefined) labels.push(`debounce ${run.spec.debounce}`);
+  if (run.spec.unique !== undefined) labels.push(`unique ${run.spec.unique}`);
   return labels;
 }
 
