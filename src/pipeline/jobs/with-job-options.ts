@@ -37,10 +37,6 @@ export function withJobOptions(spec: RunSpec, options: JobFields, { name, now }:
   return {
     ...limited,
     modules: delay === undefined ? modules : delayed(modules, waitFor(spec, delay, now)),
-    ...(debounce !== undefined && {
-      debounce: new Hasher().text(task.action.sourceName).text(name).text(debounce).hex(),
-    }),
-    modules: delay === undefined ? modules : delayed(modules, delayMsOf(spec, delay, now)),
     ...(debounce !== undefined && { debounce: digestOf(debounce) }),
     ...(unique !== undefined && { unique: digestOf(unique) }),
   };

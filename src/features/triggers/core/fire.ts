@@ -394,9 +394,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const number = runOfEntry(state.appliedIndex);
   const origin = sharedOrigin(state, command);
   const home = origin ?? { cell: state.cellId as CellId, number };
-  const requestKey = occasionKey(row.id, kind, occasion);
   const aligned = withAlignedValues(withDueTime(spec, command.agreedWall), state.level);
-  const aligned = withAlignedValues(spec, state.level);
   const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);
