@@ -96,6 +96,7 @@ import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
 import { usersShareSlots } from '../scenarios/scheduling/users-share-slots.ts';
 import { historySurvives } from '../scenarios/history/history-survives.ts';
 import { crashingModule } from '../scenarios/scheduling/crashing-module.ts';
+import { taskPausedApart } from '../scenarios/scheduling/task-paused-apart.ts';
 
 /** Two nodes are partitioned while one of them runs exclusive modules. */
 const cable: Drill = {
@@ -146,6 +147,7 @@ export const cellDrills = {
   streamStalled,
   fullDiskStubs,
   outOfSpace,
+  taskPausedApart,
   cacheAgeApart,
   historySurvives,
   expiredApart,

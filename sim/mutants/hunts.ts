@@ -96,6 +96,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'limit-released-early', invariants: ['S28'], drill: 'printerInGrace', seed: '1' },
   { mutant: 'run-pause-ignored', invariants: ['S29'], drill: 'pausedRun', seed: '1' },
   { mutant: 'queue-pause-ignored', invariants: ['S29'], drill: 'pausedQueue', seed: '1' },
+  { mutant: 'task-pause-ignored', invariants: ['S29'], drill: 'taskPausedApart', seed: '1' },
   { mutant: 'parallel-ignored', invariants: ['S30'], drill: 'oneAtATime', seed: '1' },
   { mutant: 'fail-fast-ignored', invariants: ['S22'], drill: 'failingList', seed: '1' },
   {

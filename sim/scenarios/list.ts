@@ -104,6 +104,7 @@ import { jobsCorrectedClock } from './scheduling/jobs-corrected-clock.ts';
 import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
 import { jobsWrongClockApart } from './scheduling/jobs-wrong-clock-apart.ts';
 import { jobsFailover } from './scheduling/jobs-failover.ts';
+import { taskPausedApart } from './scheduling/task-paused-apart.ts';
 import { jobsStartedApart } from './scheduling/jobs-started-apart.ts';
 import { groupApart } from './merged-runs/group-apart.ts';
 import { overtakenApart } from './merged-runs/overtaken-apart.ts';
@@ -348,6 +349,7 @@ export const scenarios: readonly Scenario[] = [
   jobsCorrectedClock,
   jobsWrongClock,
   jobsWrongClockApart,
+  taskPausedApart,
   overtakenApart,
   duplicateApart,
   duplicateHeld,

@@ -231,6 +231,7 @@ export class WorkTimeline {
         return;
       case 'runAdopted':
       case 'rivals':
+      case 'taskPauses':
       case 'runRetired':
         return;
     }

@@ -459,6 +459,15 @@ export const tables = {
     since: 7,
     isPrivate: true,
   },
+  /** The command `taskPause` writes these rows. */
+  taskPauses: {
+    kind: 'flag',
+    key: 'task name',
+    value: struct({ reason: text(PAUSE_REASON_LENGTH_MAX) }),
+    keysMax: TRIGGERS_MAX,
+    since: 10,
+    isPrivate: true,
+  },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 
 export type TableName = keyof typeof tables;

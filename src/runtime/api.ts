@@ -21,6 +21,7 @@ import type {
   ActiveRuns,
   ModuleExplanation,
   RunExplanation,
+  QueueCounts,
   QueueExplanation,
   QueueView,
 } from './api/queue.ts';
@@ -240,6 +241,11 @@ export interface NodeApi {
   pauseQueue(reason?: string, options?: WriteOptions): Promise<Paused<QueueView>>;
   /** Resumes scheduling after `pauseQueue`. */
   resumeQueue(options?: WriteOptions): Promise<Paused<QueueView>>;
+  /**
+   * Counts the jobs of each task, and the unfinished runs of each pipeline.
+   * @param options.consistency Defaults to 'strong'.
+   */
+  queueCounts?(options?: ReadOptions): Promise<QueueCounts>;
   /**
    * Returns a run's progress, based on the reports that the leader received in the last few
    * seconds.

@@ -67,6 +67,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-wrong-clock',
   'jobs-wrong-clock-apart',
   'jobs-unique',
+  'task-paused-apart',
   'hub-chained',
   'hub-constrained',
   'hub-quorum-loss',

@@ -643,6 +643,11 @@ export const policyMutants = [
     breaks: 'Modules are claimed while the queue is paused.',
   },
   {
+    name: 'task-pause-ignored',
+    rule: 'claims: pause',
+    breaks: 'The jobs of a paused task are claimed.',
+  },
+  {
     name: 'parallel-ignored',
     rule: 'claims: parallelism',
     breaks: 'More modules of a run are claimed at a time than it allows.',

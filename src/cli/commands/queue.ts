@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { shortSpan } from '../../core/text/duration.ts';
 import { commaList } from '../../core/text/list.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
-import type { ActiveRunsJson, QueueJson } from '../../http/views/queue.ts';
+import type { ActiveRunsJson, QueueJson, TaskCountsJson } from '../../http/views/queue.ts';
 import { usageError } from '../../errors.ts';
 import { placementPolicies } from '../../core/cell/spec/policy.ts';
 import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
@@ -14,72 +14,91 @@ import { defineCommand } from '../command.ts';
 import { readOptions, writeOptions } from '../options.ts';
 import { isHumanReadable } from '../output/output.ts';
 import { warnIfUndone } from '../client/writes/undone-write.ts';
-import { askActiveRuns } from '../client/waits/active-runs.ts';
+import { askActiveRuns, askTasks } from '../client/waits/active-runs.ts';
 import { drainedRows, formatRows, waitingRows, type Row } from '../output/work-rows.ts';
 import { runTitle } from '../../core/text/run-title.ts';
+import { pausedTaskRows, taskTable } from '../output/task-table.ts';
 
 const stats = defineCommand({
   usage: 'stats',
   isDefault: true,
   summary: 'Show queued work, free slots and held limits',
   details: [
-    'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Succeeded and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, why runs wait, and the drained nodes. `-o name` prints `running` or `paused`.',
+    'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Succeeded and failed modules are counted in all retained runs. The output also lists the jobs of each task, the holders of each `mutex` and `limit`, why runs wait, and the drained nodes. `-o name` prints `running` or `paused`.',
   ],
   examples: [['Show the queue', 'skein queue stats']],
   options: readOptions,
   async run({ io, client, flags, print, command }) {
     if (command.args.length > 0) await refuseWords(command.parent!, command.args);
     const queue = await client.call('GET /api/v1/queue');
-    const active = isHumanReadable(flags.output) ? await askActiveRuns(client) : undefined;
+    const [active, tasks] = isHumanReadable(flags.output)
+      ? await Promise.all([askActiveRuns(client), askTasks(client)])
+      : [undefined, []];
     print(queue, stateOf(queue), () =>
-      describe(queue, active, io.now(), painter(hasColour(io, io.stdout))),
+      describe(queue, active, tasks, io.now(), painter(hasColour(io, io.stdout))),
     );
     if (queue.limitsCount > queue.limits.length && isHumanReadable(flags.output))
       line(io.stderr, `${queue.limitsCount} limits are held in total.`);
   },
 });
 
+const TASK_ARGUMENT = { task: 'The name of a task, as `skein queue` lists it' };
+
 const pause = defineCommand({
-  usage: 'pause',
-  summary: 'Pause scheduling in the whole cluster',
+  usage: 'pause [task]',
+  summary: 'Pause scheduling in the whole cluster, or for one task',
+  arguments: TASK_ARGUMENT,
   details: [
     'No new modules are started. Modules that are already running continue, and their results count.',
   ],
-  reference: ['New runs are still accepted, and the pause survives restarts.'],
-  examples: [['Pause the cluster for maintenance', 'skein queue pause --reason maintenance']],
+  reference: 'src/cli/commands/queue-pause.md',
+  examples: [
+    ['Pause the cluster for maintenance', 'skein queue pause --reason maintenance'],
+    ['Hold the jobs of one task', 'skein queue pause sync --reason "their API is down"'],
+  ],
   options: { '--reason <text>': 'Record a reason for the pause', ...writeOptions },
-  async run({ io, write, flags, print }) {
-    const queue = await write('POST /api/v1/queue:pause', { body: { reason: flags.reason } });
+  async run({ io, write, flags, print }, task) {
+    const body = { reason: flags.reason };
+    const queue = await (task === undefined
+      ? write('POST /api/v1/queue:pause', { body })
+      : write('POST /api/v1/queue/tasks/{task}:pause', { task: checkedTask(task), body }));
     const undone = await warnIfUndone(
       { io, flags },
-      'the queue is not paused',
+      `${subjectOf(task)} is not paused`,
       () => queue.paused === null,
     );
     const before =
       queue.changed || queue.paused === null
         ? ''
         : ` already, ${pausedText(queue.paused, io.now())}`;
-    const text = `the queue is paused${before}: running modules continue, but no new ones start`;
+    const running = task === undefined ? 'running modules' : 'executing jobs';
+    const text = `${subjectOf(task)} is paused${before}: ${running} continue, but no new ones start`;
     print(queue, stateOf(queue), undone ?? text);
   },
 });
 
 const resume = defineCommand({
-  usage: 'resume',
-  summary: 'Resume scheduling',
-  examples: [['Resume after a pause', 'skein queue resume']],
+  usage: 'resume [task]',
+  summary: 'Resume scheduling in the whole cluster, or for one task',
+  arguments: TASK_ARGUMENT,
+  examples: [
+    ['Resume after a pause', 'skein queue resume'],
+    ['Resume one task', 'skein queue resume sync'],
+  ],
   options: writeOptions,
-  async run({ io, write, flags, print }) {
-    const queue = await write('POST /api/v1/queue:resume');
+  async run({ io, write, flags, print }, task) {
+    const queue = await (task === undefined
+      ? write('POST /api/v1/queue:resume')
+      : write('POST /api/v1/queue/tasks/{task}:resume', { task: checkedTask(task) }));
     const undone = await warnIfUndone(
       { io, flags },
-      'the queue is paused',
+      `${subjectOf(task)} is paused`,
       () => queue.paused !== null,
     );
     print(
       queue,
       stateOf(queue),
-      undone ?? `the queue was ${queue.changed ? 'resumed' : 'not paused'}`,
+      undone ?? `${subjectOf(task)} was ${queue.changed ? 'resumed' : 'not paused'}`,
     );
   },
 });
@@ -118,6 +137,16 @@ export const queueCommand = defineCommand({
   details: ['Without a subcommand, this runs `skein queue stats`.'],
   subcommands: [stats, pause, resume, placement],
 });
+
+function subjectOf(task: string | undefined): string {
+  return task === undefined ? 'the queue' : `the task ${oneLine(task)}`;
+}
+
+/** An empty name usually comes from a shell variable that is not set. */
+function checkedTask(task: string): string {
+  if (task !== '') return task;
+  throw usageError('the name of the task is empty', 'For the whole queue, leave it out.');
+}
 
 function stateOf({ paused }: Pick<QueueJson, 'paused'>): string {
   return paused === null ? 'running' : 'paused';
@@ -181,6 +210,7 @@ const HEAD_WIDTH = 9;
 function describe(
   queue: QueueJson,
   active: ActiveRunsJson | undefined,
+  tasks: readonly TaskCountsJson[],
   now: number,
   paint: Paint,
 ): string {
@@ -210,7 +240,9 @@ function describe(
       `${oneLine(oldest.title ?? oldest.module)} of run ${oldest.shortId} has been ready for ${shortSpan(now - timeOf(oldest.since))}: skein module explain ${oldest.shortId} ${shellQuote(oneLine(oldest.module))}`,
     ]);
   if (active !== undefined) rows.push(...waitingRows(active, paint), ...drainedRows(active, paint));
+  rows.push(...pausedTaskRows(tasks, now, paint));
   const blocks = [formatRows(rows, HEAD_WIDTH)];
+  if (tasks.length > 0) blocks.push(taskTable(tasks));
   const named = new Set(active?.waiting.map(({ runs }) => runs[0]!.runId));
   const others = (queue.waitingRuns ?? []).filter(({ runId }) => !named.has(runId));
   if (others.length > 0) blocks.push(table(others, waitingColumns, false));

@@ -1,6 +1,6 @@
 /** `skein status`: shows what is running, what waits and why, and what needs attention. */
 import type { StatusJson } from '../../http/views/cluster.ts';
-import { askActiveRuns } from '../client/waits/active-runs.ts';
+import { askActiveRuns, askTasks } from '../client/waits/active-runs.ts';
 import type { Client } from '../../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
@@ -14,7 +14,7 @@ export const statusCommand = defineCommand({
   usage: 'status',
   summary: 'Show what runs, what waits and what needs attention',
   details: [
-    'Waiting runs are grouped by their reason, with the command to run next. A run is blocked if no node can take one of its ready modules. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
+    'Waiting runs are grouped by their reason, with the command to run next. The jobs of each task are counted as executing, ready, delayed or failed. A run is blocked if no node can take one of its ready modules. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
     'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition, a problem of a trigger or unavailable files.',
   ],
   reference: 'src/cli/commands/status.md',
@@ -35,15 +35,16 @@ export const statusCommand = defineCommand({
     const status = await client.call('GET /api/v1/status');
     const isForPeople = isHumanReadable(flags.output);
     const checksBlocked = flags.checkBlocked === true;
-    const [active, lists] = await Promise.all([
+    const [active, tasks, lists] = await Promise.all([
       isForPeople || checksBlocked ? askActiveRuns(client) : undefined,
+      isForPeople && status.quorum ? askTasks(client) : [],
       isForPeople && status.quorum ? askLists(client) : { workers: [], triggers: [] },
     ]);
     const isVerbose = flags.verbose === true || flags.output === 'wide';
     const paint = painter(hasColour(io, io.stdout));
     const shown = { ...status, httpUrl: client.origin ?? status.httpUrl };
     print(status, status.node.name, () =>
-      describeStatus({ status: shown, active, ...lists }, isVerbose, io.now(), paint),
+      describeStatus({ status: shown, active, tasks, ...lists }, isVerbose, io.now(), paint),
     );
     if (checksBlocked) {
       if (active === undefined) line(io.stderr, UNCHECKED);

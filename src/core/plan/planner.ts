@@ -240,6 +240,7 @@ export class Planner {
         case 'queuePaused':
           if (!event.on) this.ready.restart(event.at);
           break;
+        case 'taskPauses':
         case 'rivals':
           this.ready.touchAll();
           break;

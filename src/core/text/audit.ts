@@ -46,6 +46,8 @@ const phrases = {
   'queue.pause': ['pause', 'paused', 'the queue'],
   'queue.placement.put': ['set', 'set', 'the placement policy'],
   'queue.resume': ['resume', 'resumed', 'the queue'],
+  'queue.tasks.pause': ['pause', 'paused', 'task {target}'],
+  'queue.tasks.resume': ['resume', 'resumed', 'task {target}'],
   'receivers.add': ['save', 'saved', 'receiver {target}'],
   'receivers.delete': ['remove', 'removed', 'receiver {target}'],
   'receivers.test': ['test', 'tested', 'receiver {target}'],

@@ -5,6 +5,8 @@ import {
   queueExplanationSchema,
   queuePausedSchema,
   queueSchema,
+  taskListSchema,
+  taskPausedSchema,
 } from '../views/queue.ts';
 import { reasonBodySchema, runQuerySchema } from '../server/schemas.ts';
 import { operation } from '../server/operation.ts';
@@ -87,5 +89,34 @@ export const queueOperations = [
     answer: queuePausedSchema,
     handle: async ({ api }, { write }) =>
       declaredFields(queuePausedSchema, { ...older, ...(await api.resumeQueue(write)) }),
+  }),
+  operation('GET /api/v1/queue/tasks', {
+    summary: 'Count the jobs of each task',
+    role: 'viewer',
+    description:
+      'Lists the tasks that are deployed, are paused or have unfinished jobs. Reads from the leader unless `consistency=local` is set.',
+    query: runQuerySchema,
+    answer: taskListSchema,
+    async handle({ api }, { query: { consistency = 'strong' } }) {
+      if (api.queueCounts === undefined) throw notImplemented('this node does not count jobs');
+      const { tasks } = await api.queueCounts({ consistency });
+      return { tasks };
+    },
+  }),
+  operation('POST /api/v1/queue/tasks/{task}:pause', {
+    summary: 'Pause the jobs of one task',
+    role: 'admin',
+    description: 'New jobs are still accepted, and executing ones continue.',
+    isWrite: true,
+    body: reasonBodySchema,
+    answer: taskPausedSchema,
+    handle: ({ api }, { params, body, write }) => api.pauseTask!(params.task, body?.reason, write),
+  }),
+  operation('POST /api/v1/queue/tasks/{task}:resume', {
+    summary: 'Resume the jobs of one task',
+    role: 'admin',
+    isWrite: true,
+    answer: taskPausedSchema,
+    handle: ({ api }, { params, write }) => api.resumeTask!(params.task, write),
   }),
 ];

@@ -24,6 +24,7 @@ const pathParameters: Readonly<Record<string, Schema>> = {
   secret: { description: 'Name of a secret', example: 'DEPLOY_TOKEN' },
   table: { description: 'Name of a replicated table', example: 'pauses' },
   token: { description: 'Name of a token', example: 'ci' },
+  task: { description: "Name of a task's trigger, or of a task without one", example: 'mail' },
   trigger: { description: 'Name or ID of a trigger', example: 'nightly' },
   upload: {
     description: 'Name that the client gave to a resumable upload',

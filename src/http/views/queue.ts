@@ -278,6 +278,28 @@ export const queueSchema = z.strictObject(queueShape).meta({ id: 'Queue' });
 export const queuePausedSchema = z
   .strictObject({ ...queueShape, changed, ...warningShape })
   .meta({ id: 'QueuePaused' });
+
+const taskShape = {
+  name: z.string().meta({ description: "The name of the task's trigger, or else of the task" }),
+  paused: pauseSchema,
+};
+const taskCountsSchema = z
+  .strictObject({
+    ...taskShape,
+    pipeline: z.string().meta({ description: 'The name of its runs' }),
+    executing: count,
+    ready: count.meta({ description: 'Jobs that are due, but have not started' }),
+    delayed: count.meta({ description: 'Jobs that wait for their `delay` or for a retry' }),
+    failed: count.meta({ description: 'Retained jobs that have failed' }),
+  })
+  .meta({ id: 'TaskCounts' });
+export const taskListSchema = z
+  .strictObject({ tasks: z.array(taskCountsSchema) })
+  .meta({ id: 'TaskList' });
+export const taskPausedSchema = z
+  .strictObject({ ...taskShape, changed, ...warningShape })
+  .meta({ id: 'TaskPaused' });
+
 export const runPausedSchema = z
   .strictObject({ ...runSummaryShape, changed, ...warningShape })
   .meta({ id: 'RunPaused' });
@@ -286,6 +308,7 @@ export type QueueExplanationJson = z.infer<typeof queueExplanationSchema>;
 export type ActiveRunsJson = z.infer<typeof activeRunsSchema>;
 export type WaitingGroupJson = ActiveRunsJson['waiting'][number];
 export type QueueJson = z.infer<typeof queueSchema>;
+export type TaskCountsJson = z.infer<typeof taskCountsSchema>;
 export type ModuleExplanationJson = z.infer<typeof moduleExplanationSchema>;
 export type RunExplanationJson = z.infer<typeof runExplanationSchema>;
 

@@ -10,6 +10,7 @@ import type { ClusterStatus, NodeApi, RunEvent } from '../../runtime/api.ts';
 import { BoundedNames } from './bounded-names.ts';
 import { ReadyTimes } from './ready-times.ts';
 import { triggerGauges, type Sample } from './trigger-gauges.ts';
+import { activeSamples, readCounts, taskGauges } from './queue-gauges.ts';
 
 /**
  * The maximum number of distinct pipeline names in labels. The cluster remembers module durations
@@ -271,18 +272,6 @@ export class NodeMetrics {
   async #runs(): Promise<void> {
     const { api } = this.#init;
     const signal = AbortSignal.timeout(2000);
-    const active = async (status: 'pending' | 'running', state: string): Promise<Sample[]> => {
-      const { groups } = await api.runList({ limit: 1000, byName: true, status, signal });
-      const sums = new Map<string, number>();
-      for (const { name, count } of groups) {
-        const label = this.#names.of(name);
-        sums.set(label, (sums.get(label) ?? 0) + count);
-      }
-      return Array.from(sums, ([name, count]) => [
-        { cicd_pipeline_name: name, cicd_pipeline_run_state: state },
-        count,
-      ]);
-    };
     try {
       const { modules, paused, oldest } = await api.queue({ consistency: 'local', signal });
       this.#set('skein_queue_paused', 'Whether the queue is paused', [
@@ -298,11 +287,14 @@ export class NodeMetrics {
         [{ phase: 'ready' }, modules.ready],
         [{ phase: 'running' }, modules.claimed],
       ]);
+      const { pipelines, tasks } = await readCounts(api, signal);
       this.#set(
         'cicd_pipeline_run_active',
-        'Unfinished runs in the cluster, by pipeline and state',
-        [...(await active('pending', 'pending')), ...(await active('running', 'executing'))],
+        'Unfinished runs in the cluster, by pipeline and state. Ready and delayed jobs are `pending`',
+        activeSamples(pipelines, (name) => this.#names.of(name)),
       );
+      for (const { name, help, samples, labelNames } of taskGauges(tasks))
+        this.#set(name, help, samples, labelNames);
       if (this.#knowsPipelines) return;
       const { groups } = await api.runList({ limit: PIPELINES_MAX / 2, byName: true, signal });
       for (const { name } of groups) this.#names.of(name);

@@ -3,7 +3,7 @@ import type { TriggerSummary } from '../../runtime/api.ts';
 
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-interface GaugeValues {
+export interface GaugeValues {
   readonly name: string;
   readonly help: string;
   readonly labelNames: string[];

@@ -225,3 +225,33 @@ export interface QueueView {
     readonly slotsMax?: number;
   }[];
 }
+
+/** The jobs of one task. */
+export interface TaskCounts {
+  /** The name of the task's trigger, or of the task if its jobs are submitted without one. */
+  readonly name: string;
+  /** The name of its runs. It differs from `name` if the trigger was given another name. */
+  readonly pipeline: string;
+  /** Why and when the task was paused; null if it is not paused. */
+  readonly paused: Pause | null;
+  readonly executing: number;
+  /** The jobs that are due, and wait for a slot, a limit or the end of a pause. */
+  readonly ready: number;
+  /** The jobs that wait for the end of their `delay`, or for their next attempt. */
+  readonly delayed: number;
+  /** The retained jobs that have failed. */
+  readonly failed: number;
+}
+
+/** The unfinished runs with one name. A job is pending whenever it is not executing. */
+export interface PipelineCounts {
+  readonly name: string;
+  readonly pending: number;
+  readonly executing: number;
+}
+
+export interface QueueCounts {
+  /** The tasks that are deployed, are paused or have unfinished jobs, sorted by name. */
+  readonly tasks: readonly TaskCounts[];
+  readonly pipelines: readonly PipelineCounts[];
+}

@@ -56,6 +56,8 @@ import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import { grantedFenceMs, wantedFenceMs } from '../../core/cell/tables/fence-timeout.ts';
 import { LazyAnswer } from './views/lazy-answer.ts';
 import { activeRuns } from './views/active-runs.ts';
+import { queueCounts } from './views/task-counts.ts';
+import { pauseOfTask } from '../../core/cell/state/scheduling/task-queues.ts';
 
 const internal = { isInternal: true } as const;
 
@@ -81,6 +83,10 @@ const queries = {
     { since: 'fenceTimeout' },
   ),
   queue: query(nothing, (state, _, { context }) => queueView(state, context().now ?? 0)),
+  queueCounts: query(nothing, (state, _, { context }) =>
+    queueCounts(state, context().now ?? state.now),
+  ),
+  taskPause: query(text, pauseOfTask, { since: 'taskPauses' }),
   explainQueue: query(nothing, (state, _, { context, slice }) =>
     queueExplanation(state, new Explainer(state, context()), slice),
   ),

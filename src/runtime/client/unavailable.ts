@@ -23,6 +23,7 @@ const subjects = {
   retention: 'retention settings and kept runs',
   cacheAge: 'retention settings for cached results',
   reproductions: 'reproductions of modules',
+  taskPauses: 'pauses of single tasks',
 } satisfies Partial<Record<Feature, string>>;
 
 export type NamedFeature = keyof typeof subjects;

@@ -44,6 +44,11 @@ export function Overview() {
   const unstarted = useRunList(isPartial ? { status: 'pending', limit: RUNS_LOADED } : undefined, {
     pauseMs: 2000,
   }).list;
+  // Behind a backlog, the newest runs are all unfinished.
+  const isBuried = isPartial && (status.value?.runs.finished ?? 0) > 0;
+  const succeeded = useFinished(isBuried, 'succeeded');
+  const failed = useFinished(isBuried, 'failed');
+  const cancelled = useFinished(isBuried, 'cancelled');
   if (newest === undefined)
     return (
       <Page>
@@ -94,11 +99,21 @@ export function Overview() {
         <div class="stack">
           <Approvals runs={live} />
           {upcoming.length > 0 && <Upcoming times={upcoming} />}
-          <RecentlyFinished runs={known.filter((run) => !isLive(run))} />
+          <RecentlyFinished
+            runs={mergedRuns(succeeded, failed, cancelled, known).filter((run) => !isLive(run))}
+          />
         </div>
       </div>
     </Page>
   );
+}
+
+function useFinished(
+  isNeeded: boolean,
+  phase: 'succeeded' | 'failed' | 'cancelled',
+): readonly RunSummaryJson[] | undefined {
+  const filter = isNeeded ? { phase, limit: FINISHED_SHOWN } : undefined;
+  return useRunList(filter, { pauseMs: POLL_MS }).list?.runs;
 }
 
 function isLive({ finishedAt }: RunSummaryJson): boolean {

@@ -2,6 +2,7 @@
 import { Button } from '../ui/button.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { Pipelines, usePipelines } from './pipelines.tsx';
+import { Tasks } from './tasks.tsx';
 
 export function PipelinesPage() {
   return (
@@ -11,6 +12,7 @@ export function PipelinesPage() {
           New run
         </Button>
       </PageHeader>
+      <Tasks />
       <Content />
     </Page>
   );

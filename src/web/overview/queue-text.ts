@@ -12,6 +12,7 @@ export type WaitingRun = NonNullable<QueueJson['waitingRuns']>[number];
 const titles: Partial<Record<Reason['code'], string>> = {
   retry: 'Waiting to retry',
   'queue-paused': 'The queue is paused',
+  'task-paused': 'The task is paused',
   'run-paused': 'The run is paused',
   parallel: 'Limited by max-parallel',
   apart: 'Held because the cluster was split',

@@ -19,6 +19,7 @@ import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { groupText, waitingText, type WaitingRun } from './queue-text.ts';
 import { RunLink } from './run-link.tsx';
 import { runTitle } from '../../core/text/run-title.ts';
+import { Tasks } from './tasks.tsx';
 
 const POLL_MS = 2000;
 const RUNS_SHOWN = 5;
@@ -48,6 +49,7 @@ export function Queue() {
           <Totals queue={queue} />
           <div class="columns">
             <div class="stack">
+              <Tasks />
               <QueuedModules waits={waits} oldest={queue.oldest} />
               <WaitingRuns queue={queue} />
               <PausedRuns queue={queue} />

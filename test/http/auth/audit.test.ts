@@ -19,6 +19,7 @@ import { ClusterAccess } from '../../../src/runtime/client/cluster-access.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
 import { createToken, nodeServer, OWNER, serve } from './access-cluster.ts';
+import { jobSpec } from '../../../sim/workload/job-spec.ts';
 
 /** The audited operations that are not one write to the log. docs/reference/cli/audit.md lists them. */
 const AUDITED_FIRST = [
@@ -133,6 +134,9 @@ test('every audited route commits its entry together with its write [full]', asy
     await check(`POST /api/v1/queue:${verb}`, `queue.${verb}`);
     await check(`POST /api/distributed/queue/${verb}`, `queue.${verb}`);
   }
+  await within(cluster, createNodeApi(second.runtime!).submit(jobSpec({ delay: '1d' })));
+  for (const verb of ['pause', 'resume'])
+    await check(`POST /api/v1/queue/tasks/{task=job}:${verb}`, `queue.tasks.${verb} job`);
   await check('PUT /api/v1/queue/placement', 'queue.placement.put', { policy: 'packed' });
   await check('PUT /api/v1/cluster/fence-timeout', 'cluster.fence-timeout.put', {
     timeoutMs: 30_000,

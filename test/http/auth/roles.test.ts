@@ -18,7 +18,7 @@ const granted = {
     GET ~/runs/{run}/modules/{module}/executions ~/runs/{run}/modules/{module}/explain
     GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log
     GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain ~/queue/placement
-    GET ~/runs/{run}/modules/{module}/log/outline ~/queue/runs
+    GET ~/runs/{run}/modules/{module}/log/outline ~/queue/runs ~/queue/tasks
     GET ~/runs/{run}/modules/{module}/reproduction ~/runs/{run}/delivery
     GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
     GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers

@@ -1,6 +1,10 @@
 /** Asks what is running and why runs wait, for commands that also work without the answer. */
 import { RUNS_ASKED_MAX, waitsByRun } from '../../../core/text/waits.ts';
-import type { ActiveRunsJson, WaitingGroupJson } from '../../../http/views/queue.ts';
+import type {
+  ActiveRunsJson,
+  TaskCountsJson,
+  WaitingGroupJson,
+} from '../../../http/views/queue.ts';
 import type { Client } from '../../../client/client.ts';
 
 /** The answer needs the leader, which may just have failed. */
@@ -19,6 +23,15 @@ export function askActiveRuns(
   return client
     .call('GET /api/v1/queue/runs', { query, signal, isOptional: true })
     .catch(() => undefined);
+}
+
+/** Returns the jobs of each task. The list is empty if the node is too old, or too slow. */
+export function askTasks(client: Client): Promise<readonly TaskCountsJson[]> {
+  const signal = AbortSignal.timeout(ANSWER_WAIT_MS);
+  return client.call('GET /api/v1/queue/tasks', { signal, isOptional: true }).then(
+    ({ tasks }) => tasks,
+    () => [],
+  );
 }
 
 /** Returns why each of these runs waits, by its ID. It omits runs that are about to start. */

@@ -22,8 +22,9 @@ import { runsOfKey } from '../state/requests/duplicates.ts';
 import { factsChanged, factValue, pausedStageOf, pauseOfRun } from '../state/requests/facts.ts';
 import { lastTurn, sortGroup } from '../state/scheduling/groups.ts';
 import { isHeldByRestore } from '../state/trigger-runs.ts';
+import { taskPause } from './task-pause.ts';
 
-export const pauseRules = { runPause, queuePause, nodeDrain };
+export const pauseRules = { runPause, queuePause, taskPause, nodeDrain };
 
 /** Pauses or resumes a run. If the run is paused several times, the first reason is kept. */
 export function runPause(state: CellState, command: CommandOf<'runPause'>): Applied {

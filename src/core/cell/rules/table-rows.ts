@@ -197,6 +197,7 @@ const views: Partial<Record<TableName, View>> = {
     const on = state.queuePaused !== null;
     return on === wasOn ? [] : [{ type: 'queuePaused', on, at: state.now }];
   },
+  taskPauses: (state) => [{ type: 'taskPauses', at: state.now }],
 };
 
 const REDUCER_TABLES = [

@@ -990,6 +990,14 @@ export const commands = {
     recognisedBy: 'target',
     fields: { now, run, module: count, reason },
   },
+  /** Pauses a task (`on`), so that no module of its jobs is claimed, or resumes it. */
+  taskPause: {
+    since: 10,
+    ...rowWrite,
+    recognisedBy: 'writeId',
+    fields: { now, task: name, on: flag, reason, write, audit },
+    request: { position: 29, name: 'pauseTask' },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

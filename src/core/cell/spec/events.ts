@@ -91,6 +91,8 @@ export type CellEvent =
   | { readonly type: 'nodeDrain'; readonly node: NodeId; readonly on: boolean }
   | (RunChange & { readonly type: 'runPaused'; readonly on: boolean })
   | { readonly type: 'queuePaused'; readonly on: boolean; readonly at: number }
+  /** Some tasks may have been paused or resumed. */
+  | { readonly type: 'taskPauses'; readonly at: number }
   /** A run is no longer waiting for other runs of its concurrency group. */
   | (RunChange & { readonly type: 'runTurn' })
   /** A run has begun to stream, some of its files were delivered, or its client has reported. */

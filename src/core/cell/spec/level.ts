@@ -172,6 +172,7 @@
  *    - A module that has run in a merged cell is not claimed ahead.
  *    - A job's delay has `dueAt`, and `submit`, `submitPart`, `fire` and `waits` have `agreedWall`.
  *    - Runs have `unique`, and a request key may be joined to the job of another.
+ *    - The command `taskPause`, and the table `taskPauses`.
  */
 export const LEVEL = 10;
 
@@ -443,6 +444,8 @@ export const featureLevels = {
   mergedLosses: 10,
   /** A job's delay ends by the cluster's wall clock. */
   wallDelays: 10,
+  /** The queue of one task can be paused. */
+  taskPauses: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

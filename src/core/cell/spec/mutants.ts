@@ -127,6 +127,7 @@ export type CellMutant =
   | 'limit-released-early'
   | 'run-pause-ignored'
   | 'queue-pause-ignored'
+  | 'task-pause-ignored'
   | 'parallel-ignored'
   | 'barrier-ignored'
   | 'group-ignored'

@@ -6,6 +6,7 @@ export const reasonCodes = [
   'barrier',
   'retry',
   'queue-paused',
+  'task-paused',
   'run-paused',
   /** Another run in the same `concurrency` group is in progress. */
   'group',

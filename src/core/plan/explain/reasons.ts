@@ -51,6 +51,11 @@ import { MILLI } from '../../cell/spec/matching.ts';
 import { chargeOf, isOverSlotLimit } from '../../cell/state/users/slots.ts';
 import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
 import { awaitedRows } from '../../cell/state/lists/row-waits.ts';
+import {
+  hasPausedTask,
+  pauseOfTask,
+  queueNameOf,
+} from '../../cell/state/scheduling/task-queues.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
@@ -257,6 +262,11 @@ export function pauseReasons(state: CellState, run: RunRecord, now: number): Rea
   const reasons: Reason[] = [];
   if (state.queuePaused !== null)
     reasons.push({ code: 'queue-paused', text: `the queue ${paused(state.queuePaused, now)}` });
+  if (hasPausedTask(state, run)) {
+    const task = queueNameOf(run.spec);
+    const text = `the task ${task} ${paused(pauseOfTask(state, task)!, now)}`;
+    reasons.push({ code: 'task-paused', text });
+  }
   if (run.paused !== null)
     reasons.push({ code: 'run-paused', text: `the run ${paused(run.paused, now)}` });
   return reasons;

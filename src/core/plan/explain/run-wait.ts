@@ -21,6 +21,7 @@ import { isProgramTool, ON_BACKLOG_TOOL } from '../../cell/spec/builtin-tools.ts
 import { lacking, type Requirement } from '../../cell/spec/matching.ts';
 import { formatList } from '../../text/list.ts';
 import { mayOpen, waitOf, waitsOf } from '../../cell/waits/status.ts';
+import { queueNameOf } from '../../cell/state/scheduling/task-queues.ts';
 
 /** Why a run waits. */
 export interface RunWait {
@@ -149,10 +150,12 @@ function isBlocking({ code }: Reason, nodes: readonly NodeAssessment[]): boolean
   return !nodes.some(({ verdict, hasFullDisk }) => verdict === 'closed' && hasFullDisk !== true);
 }
 
-function runAdvice(code: ReasonCode, { shortId }: RunRecord): string {
+function runAdvice(code: ReasonCode, { shortId, spec }: RunRecord): string {
   switch (code) {
     case 'queue-paused':
       return 'Resume it: skein queue resume';
+    case 'task-paused':
+      return `Resume it: skein queue resume ${shellQuote(queueNameOf(spec))}`;
     case 'run-paused':
       return `Resume it: skein runs resume ${shortId}`;
     case 'group':

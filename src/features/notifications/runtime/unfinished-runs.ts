@@ -10,6 +10,7 @@ import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/stat
 import { openWaitsOf, waitOf } from '../../../core/cell/waits/status.ts';
 import { admissionReasons, fileReasons, groupReason } from '../../../core/plan/explain/reasons.ts';
 import type { PlacementCheck } from '../../../core/plan/placement-check.ts';
+import { hasPausedTask } from '../../../core/cell/state/scheduling/task-queues.ts';
 
 /** Returns why a run can no longer succeed, or undefined if it can or was cancelled. */
 export function failureOf(state: CellState, run: RunRecord): string | undefined {
@@ -37,6 +38,7 @@ export function awaitedBy(
   if (wait !== undefined) return awaitedByWait(wait);
   if (liveClaims(run) > 0) return undefined;
   if (state.queuePaused !== null) return 'the queue to be resumed';
+  if (hasPausedTask(state, run)) return 'its task to be resumed';
   const ready = run.modules.find(({ phase }) => phase === 'ready');
   return ready && awaitedByReady(state, ready, now);
 }

@@ -22,6 +22,8 @@ import { followOptions, paramOptions, readOptions, writeOptions } from '../../..
 import { uploading } from '../../../cli/client/submission/uploading.ts';
 import { warnIfUndone } from '../../../cli/client/writes/undone-write.ts';
 import { localOrigin, warnOfEdits } from './copied-files.ts';
+import { askTasks } from '../../../cli/client/waits/active-runs.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 const SCHEDULE_HELP =
@@ -185,7 +187,7 @@ const pause = defineCommand({
   arguments: TRIGGER_ARGUMENT,
   examples: [['Pause a trigger', 'skein trigger pause backup --reason "new disk"']],
   options: { '--reason <text>': 'Record why the trigger is paused', ...writeOptions },
-  async run({ io, write, flags, print }, trigger) {
+  async run({ io, client, write, flags, print }, trigger) {
     const paused = await write('POST /api/v1/triggers/{trigger}:pause', {
       trigger,
       body: { reason: flags.reason },
@@ -196,6 +198,13 @@ const pause = defineCommand({
       () => paused.paused === null,
     );
     print(paused, paused.name, undone ?? `Paused the trigger ${paused.name}`);
+    if (!isHumanReadable(flags.output) || undone !== undefined) return;
+    const task = (await askTasks(client)).find(({ name }) => name === paused.name);
+    if (task?.paused === null)
+      line(
+        io.stderr,
+        `The task still accepts and runs jobs. To hold them: skein queue pause ${shellQuote(task.name)}`,
+      );
   },
 });
 

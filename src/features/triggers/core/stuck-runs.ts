@@ -14,6 +14,11 @@ import {
 } from '../../../core/cell/state/trigger-runs.ts';
 import { isApproval, openWaitsOf, dueAt } from '../../../core/cell/waits/status.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
+import {
+  hasPausedTask,
+  pauseOfTask,
+  queueNameOf,
+} from '../../../core/cell/state/scheduling/task-queues.ts';
 
 /** Time for which a pause, an approval or a slow run may hold up a trigger. @limit triggers */
 export const HOLD_UP_MS_MAX = 3_600_000;
@@ -46,11 +51,22 @@ export function whyStuck(
     return now - state.queuePaused.at >= HOLD_UP_MS_MAX && runs.some(isIdle)
       ? 'its runs wait, because the queue has been paused for over an hour; run `skein queue resume`'
       : undefined;
+  if (hasPausedTask(state, first)) return whyPaused(state, queueNameOf(first.spec), runs, now);
   return (
     whyHeldUp(state, { ...trigger, runs }, first, now) ??
     whyIdle(first, now) ??
     whyEndless(runs, now)
   );
+}
+
+function whyPaused(
+  state: CellState,
+  task: string,
+  runs: readonly RunRecord[],
+  now: number,
+): string | undefined {
+  if (now - pauseOfTask(state, task)!.at < HOLD_UP_MS_MAX || !runs.some(isIdle)) return undefined;
+  return `its jobs wait, because the task has been paused for over an hour; run \`skein queue resume ${shellQuote(task)}\``;
 }
 
 /** Says why later times, deliveries or files wait for the oldest run, or are skipped for it. */

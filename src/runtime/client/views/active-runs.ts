@@ -8,13 +8,17 @@ import { runActivity, type RunWait } from '../../../core/plan/explain/run-wait.t
 import type { ActiveRuns, RunSummary, WaitingGroup } from '../../api.ts';
 import { leaderless } from './explanations.ts';
 import { runSummary } from './views.ts';
+import { delayedUntil, stateOfJob } from './task-counts.ts';
+import { taskOfJob } from '../../../core/cell/state/scheduling/task-queues.ts';
 
 /** Unless the caller names the runs, each list of runs and the list of reasons end after this many. */
 const LISTED_MAX = 5;
 
 interface Group {
-  readonly wait: RunWait;
+  wait: RunWait;
   readonly runs: RunRecord[];
+  /** Set for the delayed jobs of one task. It is when the first of `runs`, the earliest, is due. */
+  dueAt?: number;
 }
 
 /**
@@ -41,7 +45,12 @@ export function* activeRuns(
     if (isRunning) running.push(run);
     if (wait === undefined) continue;
     waitingCount += 1;
-    getOrCreate(groups, `${wait.blocked} ${wait.text}`, () => ({ wait, runs: [] })).runs.push(run);
+    // A caller that names runs shows each of them with its own time.
+    if (wanted.length === 0 && isDelayedJob(run, wait, now)) addDelayed(groups, run, wait);
+    else
+      getOrCreate(groups, `${wait.blocked} ${wait.text}`, () => ({ wait, runs: [] })).runs.push(
+        run,
+      );
   }
 
   const listedMax = wanted.length || LISTED_MAX;
@@ -55,7 +64,12 @@ export function* activeRuns(
   }
   const waiting: WaitingGroup[] = [];
   for (const group of [...groups.values()].sort(byUrgency).slice(0, listedMax))
-    waiting.push({ ...group.wait, count: group.runs.length, runs: yield* summaries(group.runs) });
+    waiting.push({
+      ...group.wait,
+      text: textOf(group),
+      count: group.runs.length,
+      runs: yield* summaries(group.runs),
+    });
   return {
     runningCount: running.length,
     running: yield* summaries(running),
@@ -65,14 +79,38 @@ export function* activeRuns(
   };
 }
 
-/** Puts blocked runs first, then those that wait for a person, and then the largest groups. */
-function byUrgency(a: Group, b: Group): number {
-  return urgencyOf(b.wait) - urgencyOf(a.wait) || b.runs.length - a.runs.length;
+function isDelayedJob(run: RunRecord, { code, blocked }: RunWait, now: number): boolean {
+  const isTimed = !blocked && (code === 'wait' || code === 'retry');
+  return isTimed && taskOfJob(run) !== undefined && stateOfJob(run, now) === 'delayed';
 }
 
-function urgencyOf({ blocked, code }: RunWait): number {
+/** Groups delayed jobs by their task, because their times would make one group of each. */
+function addDelayed(groups: Map<string, Group>, run: RunRecord, wait: RunWait): void {
+  const key = `delayed ${wait.code} ${taskOfJob(run)}`;
+  const group = getOrCreate(groups, key, (): Group => ({ wait, runs: [] }));
+  const dueAt = delayedUntil(run);
+  const { runs } = group;
+  runs.push(run);
+  if (dueAt >= (group.dueAt ?? Infinity)) return;
+  [runs[0], runs[runs.length - 1]] = [run, runs[0]!];
+  group.wait = wait;
+  group.dueAt = dueAt;
+}
+
+function textOf({ wait: { code, text }, runs, dueAt }: Group): string {
+  if (dueAt === undefined || runs.length === 1) return text;
+  return code === 'retry' ? `waiting to retry; the earliest: ${text}` : `${text} or later`;
+}
+
+/** Puts blocked runs first, then those that wait for a person, and then the largest groups. */
+function byUrgency(a: Group, b: Group): number {
+  return urgencyOf(b) - urgencyOf(a) || b.runs.length - a.runs.length;
+}
+
+function urgencyOf({ wait: { blocked, code }, dueAt }: Group): number {
   if (blocked) return 2;
-  return code === 'wait' || code === 'queue-paused' || code === 'run-paused' ? 1 : 0;
+  const isPaused = code === 'queue-paused' || code === 'task-paused' || code === 'run-paused';
+  return isPaused || (code === 'wait' && dueAt === undefined) ? 1 : 0;
 }
 
 function drainedNames({ sessions, drained }: CellState): string[] {

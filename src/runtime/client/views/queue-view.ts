@@ -35,6 +35,7 @@ import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/w
 import { describeUser } from '../../../core/cell/state/users/user.ts';
 import { isQueued, startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { commandField } from '../../../core/cell/state/names/exec-names.ts';
+import { hasPausedTask } from '../../../core/cell/state/scheduling/task-queues.ts';
 
 /**
  * Returns the queue summary.
@@ -47,13 +48,9 @@ export function queueView(state: CellState, now: number): QueueView {
   const retained = (phase: 'succeeded' | 'failed'): number =>
     [...state.runs.values()].reduce((sum, run) => sum + shownCount(run, phase), 0);
   const pausedRuns = runs.filter((run) => run.paused !== null);
-  const waitingRuns = runs.flatMap((run): WaitingRun[] => {
-    const { runId, shortId, spec } = run;
-    const waits = groupReason(state, run)[0]?.text ?? runWaitText(run);
-    return waits === ''
-      ? []
-      : [{ runId, shortId, name: spec.name, waits, ...waitingCause(state, run) }];
-  });
+  const waitingRuns = runs.filter(
+    (run) => openWaitsOf(run).length > 0 || groupReason(state, run).length > 0,
+  );
   return {
     paused: state.queuePaused,
     runs: runs.length,
@@ -68,7 +65,7 @@ export function queueView(state: CellState, now: number): QueueView {
         paused: paused!,
       })),
     waitingRunsCount: waitingRuns.length,
-    waitingRuns: waitingRuns.slice(0, RUNS_IN_QUEUE_SHOWN_MAX),
+    waitingRuns: waitingRuns.slice(0, RUNS_IN_QUEUE_SHOWN_MAX).map((run) => waitingRun(state, run)),
     modules: {
       waiting: total('waiting'),
       ready: total('ready'),
@@ -78,7 +75,8 @@ export function queueView(state: CellState, now: number): QueueView {
       failed: retained('failed'),
     },
     priorities: priorities(runs),
-    oldest: oldestReady(runs),
+    // A task that is paused on purpose must not raise the alert for a slow queue.
+    oldest: oldestReady(runs.filter((run) => !hasPausedTask(state, run))),
     slots: slots(state),
     ...limits(state, Math.max(now, state.now)),
     ...users(state, runs),
@@ -99,6 +97,12 @@ function users(state: CellState, runs: readonly RunRecord[]): Pick<QueueView, 'u
     };
   });
   return { users: all.sort((a, b) => b.slots - a.slots).slice(0, USERS_SHOWN_MAX) };
+}
+
+function waitingRun(state: CellState, run: RunRecord): WaitingRun {
+  const { runId, shortId, spec } = run;
+  const waits = groupReason(state, run)[0]?.text ?? runWaitText(run);
+  return { runId, shortId, name: spec.name, waits, ...waitingCause(state, run) };
 }
 
 function waitingCause(state: CellState, run: RunRecord): Pick<WaitingRun, 'behind' | 'wait'> {

@@ -6,6 +6,7 @@ import type { Command } from '../../../core/cell/spec/types.ts';
 import { isQueued } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { NodeContext } from '../../context.ts';
+import { taskOfJob } from '../../../core/cell/state/scheduling/task-queues.ts';
 
 /** The longest delay. A node that has not answered by then is probably unreachable. */
 const RETURN_WAIT_MS_MAX = 500;
@@ -48,13 +49,26 @@ export class PauseReplies {
 }
 
 function recalledBy(state: CellState, command: Command): ModuleRecord[] {
-  const { type } = command;
-  if ((type !== 'runPause' && type !== 'queuePause' && type !== 'nodeDrain') || !command.on)
-    return [];
-  const isCovered = ({ run, nodeId }: ModuleRecord): boolean =>
-    type === 'queuePause' ||
-    (type === 'runPause' ? run.number === command.run : nodeId === command.node);
+  const isCovered = coverageOf(command);
+  if (isCovered === undefined) return [];
   return [...state.sessions.values()].flatMap(({ claims }) =>
     [...claims.values()].filter((module) => isQueued(module) && isCovered(module)),
   );
+}
+
+/** Returns a test for the modules that a command holds back, if it is a pause or a drain. */
+function coverageOf(command: Command): ((module: ModuleRecord) => boolean) | undefined {
+  if (!('on' in command) || !command.on) return undefined;
+  switch (command.type) {
+    case 'queuePause':
+      return () => true;
+    case 'taskPause':
+      return ({ run }) => taskOfJob(run) === command.task;
+    case 'runPause':
+      return ({ run }) => run.number === command.run;
+    case 'nodeDrain':
+      return ({ nodeId }) => nodeId === command.node;
+    default:
+      return undefined;
+  }
 }

@@ -170,6 +170,7 @@ function compare(
     case 'stream':
     case 'delivered':
     case 'outOfSpace':
+    case 'taskPause':
     case 'expire':
     case 'backfill':
     case 'backfillCancel':

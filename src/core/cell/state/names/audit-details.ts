@@ -62,6 +62,7 @@ function reasonOf(command: Command): string | undefined {
     case 'keep':
     case 'queuePause':
     case 'runPause':
+    case 'taskPause':
       return command.reason;
     case 'trigger':
       return command.action === 'pause'

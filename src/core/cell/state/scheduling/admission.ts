@@ -13,6 +13,7 @@ import { awaitsCancelledRun } from '../requests/facts.ts';
 import { queuedBehind } from '../trigger-runs.ts';
 import { isOverSlotLimit } from '../users/slots.ts';
 import { arrivalOf } from '../requests/uploads.ts';
+import { hasPausedTask } from './task-queues.ts';
 
 /** Whether the queue is paused, so that no module may be claimed. */
 export function queueIsPaused(state: CellState): boolean {
@@ -25,6 +26,7 @@ export function queueIsPaused(state: CellState): boolean {
  */
 export function runProblem(state: CellState, run: RunRecord, pending = 0): string {
   if (run.paused !== null && !mutant(state.hooks, 'run-pause-ignored')) return 'the run is paused';
+  if (hasPausedTask(state, run)) return 'its task is paused';
   if (state.held.has(run.number) || awaitsCancelledRun(state, run))
     return 'the run is waiting for its duplicate';
   if (aheadOf(state, run) !== undefined)
