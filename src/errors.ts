@@ -23,6 +23,8 @@ export const errorCodes = {
   RUN_LIVE: 'The run is still in progress; only finished runs can be rerun, kept or removed.',
   RUN_KEPT: 'The run is kept, so it cannot be removed.',
   RUN_SUCCEEDED: 'The run has no failed modules to rerun.',
+  RUN_REPAIRED:
+    'The run needs no rerun, because it or another rerun has succeeded, or one is unfinished.',
   RUN_OUTDATED:
     'Continuing from this run could repeat a side effect that has succeeded in it, or in another rerun or resume.',
   RUN_SPEC_GONE: 'The specification of the run is no longer stored, so it cannot be rerun.',

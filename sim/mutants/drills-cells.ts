@@ -97,6 +97,7 @@ import { usersShareSlots } from '../scenarios/scheduling/users-share-slots.ts';
 import { historySurvives } from '../scenarios/history/history-survives.ts';
 import { crashingModule } from '../scenarios/scheduling/crashing-module.ts';
 import { taskPausedApart } from '../scenarios/scheduling/task-paused-apart.ts';
+import { repairedApart } from '../scenarios/merged-runs/requests/repaired-apart.ts';
 
 /** Two nodes are partitioned while one of them runs exclusive modules. */
 const cable: Drill = {
@@ -148,6 +149,7 @@ export const cellDrills = {
   fullDiskStubs,
   outOfSpace,
   taskPausedApart,
+  repairedApart,
   cacheAgeApart,
   historySurvives,
   expiredApart,

@@ -97,6 +97,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'run-pause-ignored', invariants: ['S29'], drill: 'pausedRun', seed: '1' },
   { mutant: 'queue-pause-ignored', invariants: ['S29'], drill: 'pausedQueue', seed: '1' },
   { mutant: 'task-pause-ignored', invariants: ['S29'], drill: 'taskPausedApart', seed: '1' },
+  { mutant: 'repaired-run-rerun', invariants: ['S255'], drill: 'repairedApart', seed: '1' },
+  { mutant: 'repair-not-recorded', invariants: ['S255'], drill: 'repairedApart', seed: '1' },
   { mutant: 'parallel-ignored', invariants: ['S30'], drill: 'oneAtATime', seed: '1' },
   { mutant: 'fail-fast-ignored', invariants: ['S22'], drill: 'failingList', seed: '1' },
   {

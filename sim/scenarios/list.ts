@@ -105,6 +105,7 @@ import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
 import { jobsWrongClockApart } from './scheduling/jobs-wrong-clock-apart.ts';
 import { jobsFailover } from './scheduling/jobs-failover.ts';
 import { taskPausedApart } from './scheduling/task-paused-apart.ts';
+import { repairedApart } from './merged-runs/requests/repaired-apart.ts';
 import { jobsStartedApart } from './scheduling/jobs-started-apart.ts';
 import { groupApart } from './merged-runs/group-apart.ts';
 import { overtakenApart } from './merged-runs/overtaken-apart.ts';
@@ -350,6 +351,7 @@ export const scenarios: readonly Scenario[] = [
   jobsWrongClock,
   jobsWrongClockApart,
   taskPausedApart,
+  repairedApart,
   overtakenApart,
   duplicateApart,
   duplicateHeld,

@@ -58,6 +58,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   RUN_LIVE: conflict,
   RUN_KEPT: conflict,
   RUN_SUCCEEDED: conflict,
+  RUN_REPAIRED: conflict,
   RUN_OUTDATED: conflict,
   RUN_SPEC_GONE: conflict,
   KEY_EXPIRED: conflict,

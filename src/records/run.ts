@@ -284,6 +284,8 @@ export const runRest = struct({
   jobLimits: added(9, list(limit, limits.LIMITS_PER_MODULE_MAX), drop('its task has them too')),
   /** The digest of a job's task and `unique` value. An unfinished job that has the same takes its place. */
   unique: added(10, name, refuse('`unique`')),
+  /** The failure that a rerun or resume tries to repair (`core/cell/state/requests/repairs.ts`). */
+  repairs: added(10, name, drop('the reducer sets it')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -104,6 +104,9 @@ export const BACKLOG_KEY = 'backlog';
 /** Number of requests whose cancel or pause is remembered. */
 const REQUEST_FACTS_MAX = 10_000;
 
+/** Number of repairs above which those of expired failures are forgotten. It exceeds the retained runs. */
+const REPAIRED_RUNS_MAX = 12_000;
+
 const requestFacts = {
   kind: 'flag',
   key: 'request key',
@@ -465,6 +468,16 @@ export const tables = {
     key: 'task name',
     value: struct({ reason: text(PAUSE_REASON_LENGTH_MAX) }),
     keysMax: TRIGGERS_MAX,
+    since: 10,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows (`core/cell/state/requests/repairs.ts`). */
+  repairedRuns: {
+    kind: 'flag',
+    key: 'failure id',
+    /** The rerun or resume that succeeded. */
+    value: struct({ runId: text(NAME_LENGTH_MAX) }),
+    keysMax: REPAIRED_RUNS_MAX,
     since: 10,
     isPrivate: true,
   },

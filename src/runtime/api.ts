@@ -102,7 +102,7 @@ export interface NodeApi {
    * @param options.failedOnly Reuses the results of successful modules and runs only the rest.
    * @param options.modules Implies `failedOnly`, but also reruns these modules and their
    * dependents, even if they succeeded. The named ones replace their cached results.
-   * @throws SkeinError RUN_LIVE, RUN_SUCCEEDED, RUN_OUTDATED, RUN_SPEC_GONE
+   * @throws SkeinError RUN_LIVE, RUN_SUCCEEDED, RUN_REPAIRED, RUN_OUTDATED, RUN_SPEC_GONE
    */
   rerun(
     run: string,
@@ -112,6 +112,8 @@ export interface NodeApi {
       readonly keepFailed?: boolean;
       /** Executes cached modules too, and replaces their cached results. */
       readonly noCache?: boolean;
+      /** Throws RUN_REPAIRED if the run or a rerun has succeeded, or if a rerun is unfinished. */
+      readonly skipRepaired?: boolean;
       readonly modules?: readonly string[];
       readonly requestKey?: string;
       readonly signal?: AbortSignal;

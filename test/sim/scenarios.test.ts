@@ -68,6 +68,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-wrong-clock-apart',
   'jobs-unique',
   'task-paused-apart',
+  'repaired-apart',
   'hub-chained',
   'hub-constrained',
   'hub-quorum-loss',

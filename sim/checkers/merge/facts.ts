@@ -22,6 +22,7 @@ const USER_TABLES: readonly TableName[] = [
   'receivers',
   'retention',
   'secrets',
+  'taskPauses',
   'tokens',
   'triggers',
   'workers',

@@ -648,6 +648,16 @@ export const policyMutants = [
     breaks: 'The jobs of a paused task are claimed.',
   },
   {
+    name: 'repaired-run-rerun',
+    rule: 'reruns: repaired failures',
+    breaks: '`--skip-repaired` starts a rerun although another one has succeeded or is unfinished.',
+  },
+  {
+    name: 'repair-not-recorded',
+    rule: 'reruns: repaired failures',
+    breaks: 'The cell forgets that a rerun has succeeded.',
+  },
+  {
     name: 'parallel-ignored',
     rule: 'claims: parallelism',
     breaks: 'More modules of a run are claimed at a time than it allows.',

@@ -1,4 +1,4 @@
-/** `skein runs rerun RUN`: submits a finished run again. */
+/** `skein runs rerun RUN…`: submits finished runs again. */
 import type { GitFacts, Json } from '../../core/cell/spec/types.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
@@ -16,18 +16,45 @@ import {
 } from '../options.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
 import { KEEP_FAILED_HELP, NO_CACHE_HELP, printDetached } from './run.ts';
-import { defineCommand } from '../command.ts';
+import { defineCommand, type Session } from '../command.ts';
 import { oneLine } from '../output/format.ts';
-import { isHumanReadable } from '../output/output.ts';
-import type { RunJson } from '../../http/views/runs.ts';
+import { isHumanReadable, printOne } from '../output/output.ts';
+import type { AcceptedJson, RunJson } from '../../http/views/runs.ts';
 import { canResumeJob, isJob } from '../client/is-job.ts';
+import { newestFailures } from '../../core/lib/newest-failures.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { isSkeinError, usageError } from '../../errors.ts';
+import { withNamedRun } from '../client/names/named-run.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { SeveralRuns, type RunWrite } from './runs/several.ts';
 
 const JOB_NOTE =
   "This rerun uses the job's old code, and skips `delay` and `debounce`. It gets a new `idempotencyKey`, and starts its own jobs again.";
 const RESUME_ADVICE = 'To use the current code, run `skein run FILE#TASK --resume RUN`.';
 
+const options = {
+  '--failed': 'Run only the modules that did not succeed',
+  '--skip-repaired': 'Skip a run if it or a rerun has succeeded, or if a rerun is unfinished',
+  '--module <name>': repeatable(
+    'Run this module and its dependents again, as well as the modules that did not succeed (repeatable)',
+  ),
+  '-p, --param <name=value>': repeatable(
+    'Override a parameter; given values are kept, and defaults are evaluated again (repeatable)',
+  ),
+  '--params-file <file>': 'Read parameter overrides from a YAML or JSON file',
+  '--no-cache': NO_CACHE_HELP,
+  ...followOptions,
+  ...outOption,
+  '--keep-failed': KEEP_FAILED_HELP,
+  ...outputOption,
+  ...timeoutOptions,
+  ...submitOptions,
+} as const;
+
+type RerunSession = Session<typeof options>;
+
 export const rerun = defineCommand({
-  usage: 'rerun <run>',
+  usage: 'rerun <run...>',
   summary: 'Submit a finished run again and follow it',
   details: [
     'The rerun is a new run with its own ID. By default all modules run again, unless they have a cached result. `--failed` and `--module` reuse the results of the modules that succeeded. A module that is named in `--module` always executes, and replaces its cached result.',
@@ -35,6 +62,7 @@ export const rerun = defineCommand({
     'A rerun uses the pipeline and the files that were submitted with the original run. To use the current ones, run `skein run FILE --resume RUN`.',
     'Files on a share are listed again. If they have changed, `--failed` and `--module` are refused.',
     'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
+    'Several runs need `--detach`. If one cannot be rerun, the others still are.',
     'The exit code is 6 if the run has not finished, or if `--failed` is refused or no module failed.',
   ],
   reference: 'src/cli/commands/rerun.md',
@@ -45,58 +73,102 @@ export const rerun = defineCommand({
       'skein runs rerun 7f01 --module "encode (intro.mov)"',
     ],
     ['Run again with a different parameter', 'skein runs rerun 7f01 -p crf=18'],
+    [
+      'Repair the failed jobs of a task, once each',
+      'skein runs list --name mail --phase failed --limit 10000 -o name | xargs -r skein runs rerun --failed --skip-repaired --detach',
+    ],
   ],
-  options: {
-    '--failed': 'Run only the modules that did not succeed',
-    '--module <name>': repeatable(
-      'Run this module and its dependents again, as well as the modules that did not succeed (repeatable)',
-    ),
-    '-p, --param <name=value>': repeatable(
-      'Override a parameter; given values are kept, and defaults are evaluated again (repeatable)',
-    ),
-    '--params-file <file>': 'Read parameter overrides from a YAML or JSON file',
-    '--no-cache': NO_CACHE_HELP,
-    ...followOptions,
-    ...outOption,
-    '--keep-failed': KEEP_FAILED_HELP,
-    ...outputOption,
-    ...timeoutOptions,
-    ...submitOptions,
-  },
-  async run({ io, client, write, flags }, run) {
+  options,
+  async run(session, names) {
+    const { flags } = session;
     checkLogs(flags);
-    const folder = await outputDirectory(io, flags);
-    const params = await newParams(io, client, run, flags);
-    const accepted = await write('POST /api/v1/runs/{run}:rerun', {
-      run,
-      body: {
-        failedOnly: flags.failed === true,
-        ...(flags.keepFailed === true && { keepFailed: true }),
-        ...(flags.cache === false && { noCache: true }),
-        modules: flags.module,
-        params,
-      },
-    });
-    if (isHumanReadable(flags.output))
-      for (const note of await originNotes(
-        client,
-        accepted.runId,
-        flags.failed === true ? run : undefined,
-      ))
-        line(io.stderr, note);
-    if (flags.failed === true || flags.module !== undefined)
-      await (
-        await import('./resume/stale.ts')
-      ).warnOfStaleResults(io, client, accepted.runId, flags.module);
-    if (flags.detach === true) return printDetached(io, client, accepted, flags);
-    const ending = await followRun(client, io, accepted.runId, followOptionsOf(flags));
-    return downloadAfter(io, client, ending, {
-      run: accepted.runId,
-      folder,
-      leftovers: flags.leftovers,
-    });
+    const hasParams = flags.param !== undefined || flags.paramsFile !== undefined;
+    if (hasParams && (flags.skipRepaired === true || names.length > 1))
+      throw usageError(
+        `-p and --params-file cannot be combined with ${names.length > 1 ? 'several runs' : '--skip-repaired'}`,
+      );
+    if (names.length === 1)
+      return withNamedRun(session, names[0]!, 'only', (run) => rerunOne(session, run));
+    if (flags.detach !== true)
+      throw usageError('several reruns cannot be followed at once', 'Add --detach.');
+    return rerunSeveral(session, names);
   },
 });
+
+/** Returns the new run, or the reason why `--skip-repaired` has started none. */
+async function submitRerun(
+  { write, flags }: RerunSession,
+  target: RunWrite,
+  params?: Readonly<Record<string, Json>>,
+): Promise<AcceptedJson | string> {
+  const body = {
+    failedOnly: flags.failed === true,
+    ...(flags.keepFailed === true && { keepFailed: true }),
+    ...(flags.cache === false && { noCache: true }),
+    ...(flags.skipRepaired === true && { skipRepaired: true }),
+    modules: flags.module,
+    params,
+  };
+  try {
+    return await write('POST /api/v1/runs/{run}:rerun', { ...target, body });
+  } catch (error) {
+    if (isSkeinError(error, 'RUN_REPAIRED')) return error.message;
+    throw error;
+  }
+}
+
+async function rerunOne(session: RerunSession, run: string): Promise<ExitCode> {
+  const { io, client, flags } = session;
+  const folder = await outputDirectory(io, flags);
+  const accepted = await submitRerun(session, { run }, await newParams(io, client, run, flags));
+  if (typeof accepted === 'string') {
+    line(io.stderr, `Skipped: ${oneLine(accepted)}.`);
+    return exitCodes.ok;
+  }
+  if (isHumanReadable(flags.output))
+    for (const note of await originNotes(
+      client,
+      accepted.runId,
+      flags.failed === true ? run : undefined,
+    ))
+      line(io.stderr, note);
+  if (flags.failed === true || flags.module !== undefined)
+    await (
+      await import('./resume/stale.ts')
+    ).warnOfStaleResults(io, client, accepted.runId, flags.module);
+  if (flags.detach === true) return printDetached(io, client, accepted, flags);
+  const ending = await followRun(client, io, accepted.runId, followOptionsOf(flags));
+  return downloadAfter(io, client, ending, {
+    run: accepted.runId,
+    folder,
+    leftovers: flags.leftovers,
+  });
+}
+
+async function rerunSeveral(session: RerunSession, names: readonly string[]): Promise<ExitCode> {
+  const { io, flags } = session;
+  // This refuses `--out`, which needs a run that is followed.
+  await outputDirectory(io, flags);
+  const several = new SeveralRuns(session);
+  const found = await several.find(names, 'only');
+  const runs = flags.skipRepaired === true ? newestFailures(found) : found;
+  let started = 0;
+  let skipped = found.length - runs.length;
+  await several.each(runs, async (target) => {
+    const accepted = await submitRerun(session, target);
+    if (typeof accepted === 'string') {
+      skipped += 1;
+      return;
+    }
+    started += 1;
+    printOne(io, flags.output, accepted, accepted.runId, () => accepted.runId);
+  });
+  if (isHumanReadable(flags.output)) {
+    const others = skipped === 0 ? '' : `, and skipped ${formatCount(skipped, 'run')}`;
+    line(io.stderr, `Submitted ${formatCount(started, 'rerun')}${others}.`);
+  }
+  return several.exitCode;
+}
 
 /**
  * Says what a rerun is based on. It has been accepted, so a failure to read it must not fail the

@@ -41,30 +41,40 @@ import { formats } from '../output/output.ts';
 import { warnIfUndone } from '../client/writes/undone-write.ts';
 import { failureAdvice } from '../hints/failure-advice.ts';
 import { isFailedJob } from '../client/is-job.ts';
+import { SeveralRuns, type RunWrite } from './runs/several.ts';
 
 const cancel = defineCommand({
-  usage: 'cancel <run>',
+  usage: 'cancel <run...>',
   namedRun: 'unfinished',
-  summary: 'Cancel a run',
+  summary: 'Cancel runs',
   details: [
     'Running modules are stopped. Clean-up modules, whose condition is `always()` or `cancelled()`, still run. Cancel the run a second time to stop them too.',
+    'If one of several runs cannot be cancelled, the others still are, and the exit code is that of the first error.',
   ],
   examples: [
     ['Cancel a run and record why', 'skein runs cancel 7f01 --reason "wrong branch"'],
     [
       'Cancel all running runs',
-      'skein runs list --phase running -o name | xargs -n1 skein runs cancel',
+      'skein runs list --phase running -o name | xargs -r skein runs cancel',
     ],
   ],
   options: { ...writeOptions, '--reason <text>': 'Record a reason for the cancellation' },
-  async run({ write, flags, print }, run) {
-    const body = { reason: flags.reason };
-    const summary = await write('POST /api/v1/runs/{run}:cancel', { run, body });
-    print(summary, summary.runId, () =>
-      summary.finishedAt === null
-        ? `${label(summary)} is cancelled and is cleaning up; cancel it again${flags.requestKey === undefined ? '' : ' with a new request key'} to stop the clean-up`
-        : `${label(summary)} is ${summary.phase}`,
-    );
+  async run({ io, client, write, flags, print }, names) {
+    const cancelOne = async (target: RunWrite): Promise<void> => {
+      const body = { reason: flags.reason };
+      const summary = await write('POST /api/v1/runs/{run}:cancel', { ...target, body });
+      print(summary, summary.runId, () =>
+        summary.finishedAt === null
+          ? `${label(summary)} is cancelled and is cleaning up; cancel it again${flags.requestKey === undefined ? '' : ' with a new request key'} to stop the clean-up`
+          : `${label(summary)} is ${summary.phase}`,
+      );
+    };
+    const session = { io, client, flags };
+    if (names.length === 1)
+      return withNamedRun(session, names[0]!, 'unfinished', (run) => cancelOne({ run }));
+    const several = new SeveralRuns(session);
+    await several.each(await several.find(names, 'unfinished'), cancelOne);
+    return several.exitCode;
   },
 });
 
@@ -248,9 +258,9 @@ export const psCommand: CommandRow = {
 };
 
 export const cancelCommand: CommandRow = {
-  usage: 'cancel <run>',
+  usage: 'cancel <run...>',
   namedRun: 'unfinished',
-  summary: 'Cancel a run (shortcut for `runs cancel`)',
+  summary: 'Cancel runs (shortcut for `runs cancel`)',
   examples: [['Cancel the most recent run', 'skein cancel latest']],
   options: cancel.options,
   run: cancel.run,

@@ -117,7 +117,12 @@ export const runOperations = [
     answer: runView.acceptedSchema,
     status: 202,
     handle: async (services, { params: { run }, body, request, write, reply }) => {
-      const { params, ...options } = body ?? {};
+      const { params, skipRepaired = false, ...options } = body ?? {};
+      if (skipRepaired && params !== undefined)
+        throw new SkeinError(
+          'REQUEST_INVALID',
+          '`params` cannot be combined with `skipRepaired`, because a run with other parameters repairs nothing',
+        );
       const submission = { ...write, by: callerOf(request).actor };
       const outdated = params
         ? undefined
@@ -127,9 +132,17 @@ export const runOperations = [
             requestKey: write.requestKey,
           });
       if (params === undefined && outdated === undefined)
-        return accepted(reply, await services.api.rerun(run, { ...options, ...submission }));
+        return accepted(
+          reply,
+          await services.api.rerun(run, {
+            ...options,
+            ...(skipRepaired && { skipRepaired }),
+            ...submission,
+          }),
+        );
       const isPartial = options.failedOnly === true || (options.modules ?? []).length > 0;
-      if (outdated && (isPartial || outdated.spec.origin === undefined)) throw outdated.refusal;
+      if (outdated && (isPartial || skipRepaired || outdated.spec.origin === undefined))
+        throw outdated.refusal;
       if (isPartial)
         throw new SkeinError(
           'REQUEST_INVALID',

@@ -50,6 +50,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   RUN_LIVE: 409,
   RUN_KEPT: 409,
   RUN_SUCCEEDED: 409,
+  RUN_REPAIRED: 409,
   RUN_OUTDATED: 409,
   RUN_SPEC_GONE: 410,
   KEY_EXPIRED: 409,

@@ -312,6 +312,10 @@ export const rerunBodySchema = z
     }),
     keepFailed: keepFailedSchema,
     noCache: noCacheSchema,
+    skipRepaired: z.boolean().exactOptional().meta({
+      description:
+        'Answer `RUN_REPAIRED` if the run or one of its reruns has succeeded, or if a rerun is unfinished. Cannot be combined with `params`',
+    }),
   })
   .nullish()
   .meta({ examples: [{ failedOnly: true }] });

@@ -290,7 +290,10 @@ const taskCountsSchema = z
     executing: count,
     ready: count.meta({ description: 'Jobs that are due, but have not started' }),
     delayed: count.meta({ description: 'Jobs that wait for their `delay` or for a retry' }),
-    failed: count.meta({ description: 'Retained jobs that have failed' }),
+    failed: count.meta({
+      description:
+        'Retained jobs that have failed, and have no rerun that has succeeded or is unfinished',
+    }),
   })
   .meta({ id: 'TaskCounts' });
 export const taskListSchema = z

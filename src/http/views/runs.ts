@@ -72,6 +72,13 @@ export const runSummaryShape = {
   priority: count,
   paused: pauseSchema,
   rerunOf: z.string().meta({ description: 'ID of the original run if this is a rerun, or empty' }),
+  failureId: z.string().exactOptional().meta({
+    description: 'The same for a failed or cancelled run, and for its reruns that ended likewise',
+  }),
+  repair: z.strictObject({ runId: z.string(), hasSucceeded: z.boolean() }).exactOptional().meta({
+    description:
+      'The rerun or resume of a failed or cancelled run that has succeeded or is unfinished',
+  }),
   startedBy: z.string().exactOptional().meta({
     description:
       'Who started the run: the name of a token, `USER@NODE` or `trigger NAME`. Absent if unknown',

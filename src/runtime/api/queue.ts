@@ -239,7 +239,7 @@ export interface TaskCounts {
   readonly ready: number;
   /** The jobs that wait for the end of their `delay`, or for their next attempt. */
   readonly delayed: number;
-  /** The retained jobs that have failed. */
+  /** The retained jobs that have failed, and have no rerun that has succeeded or is unfinished. */
   readonly failed: number;
 }
 

@@ -58,6 +58,13 @@ export interface RunSummary {
   readonly paused: Pause | null;
   /** The run that this run is a rerun of; '' if it is not a rerun. */
   readonly rerunOf: RunId | '';
+  /**
+   * The same for a failed or cancelled run, and for its reruns and resumes that ended likewise. It is
+   * absent if the run has neither reruns nor an earlier run.
+   */
+  readonly failureId?: string;
+  /** The rerun or resume of a failed or cancelled run that has succeeded, or else is unfinished. */
+  readonly repair?: { readonly runId: string; readonly hasSucceeded: boolean };
   /** Who started the run: a token's name, `USER@NODE` or `trigger NAME`. Absent if it is unknown. */
   readonly startedBy?: string;
   /** The trigger that the run belongs to, and the nominal time in Unix milliseconds. */

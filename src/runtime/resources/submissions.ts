@@ -78,6 +78,7 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
               ...(by && { by }),
               ...(keepFailed === true && { keepFailed }),
               ...(noCache === true && { noCache }),
+              ...(options.skipRepaired === true && { skipRepaired: true }),
             },
             done,
             abandonment(options),

@@ -122,6 +122,7 @@ export function openFailures(
     if ((isFailure || run.phase === 'succeeded') && !newest.has(title)) newest.set(title, run);
   }
   return [...newest.values()].filter(
-    ({ phase, runId, watched }) => phase === 'failed' && !handled.has(runId) && watched !== true,
+    ({ phase, runId, watched, repair }) =>
+      phase === 'failed' && repair === undefined && !handled.has(runId) && watched !== true,
   );
 }

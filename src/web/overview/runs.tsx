@@ -27,6 +27,8 @@ import { useRunList } from './use-run-list.tsx';
 import type { WaitingGroupJson } from '../../http/views/queue.ts';
 import { finishedCount } from '../../core/lib/module-counts.ts';
 import { userParamSummary } from '../../core/text/generated-runs.ts';
+import { repairText } from '../../core/text/waits.ts';
+import { ListAction } from './list-action.tsx';
 
 const foldedFilters = ['find', 'name', 'trigger', 'since'];
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
@@ -69,6 +71,11 @@ export function Runs() {
         >
           Filters{foldedInUse > 0 && ` (${foldedInUse})`}
         </button>
+        <ListAction
+          filter={filter as Fields<'GET', 'runs'>}
+          periodMs={periodMs}
+          count={list?.count ?? 0}
+        />
         <Button class="primary" icon="plus" role="runner" to="/new">
           New run
         </Button>
@@ -182,6 +189,7 @@ function Row({ run, wait }: { run: RunSummaryJson; wait: WaitingGroupJson | unde
     >
       <RunLink run={run} />
       {run.kept && <span class="tag">Kept</span>}
+      {run.repair && <span class="tag">{repairText(run.repair)}</span>}
     </RunRow>
   );
 }

@@ -15,6 +15,10 @@ import { askWaits } from '../../client/waits/active-runs.ts';
 import { runTitle } from '../../../core/text/run-title.ts';
 import type { WaitingGroupJson } from '../../../http/views/queue.ts';
 import { userParamSummary } from '../../../core/text/generated-runs.ts';
+import type { Client, OperationInput } from '../../../client/client.ts';
+import { FINISHED_RUNS_MAX } from '../../../core/cell/spec/limits.ts';
+import { repairText } from '../../../core/text/waits.ts';
+import type { RunListJson } from '../../../http/views/run-lists.ts';
 
 /** The default of `--limit`. */
 const RUNS_LISTED = 20;
@@ -36,7 +40,7 @@ export const list = defineCommand({
     ...readOptions,
     '--limit <n>': {
       help: 'List at most this many runs',
-      parse: wholeNumber(1, PAGE_LIMIT_MAX),
+      parse: wholeNumber(1, FINISHED_RUNS_MAX),
       default: RUNS_LISTED,
     },
     '--name <name>': 'Filter by pipeline name; `*` matches any characters',
@@ -55,8 +59,8 @@ export const list = defineCommand({
     const { limit, phase, name, branch, tag, commit } = flags;
     const status = flags.status === 'succeeded' ? 'completed' : flags.status;
     const since = flags.since && new Date(flags.since(io.now())).toISOString();
-    const query = { limit, phase, status, name, since, branch, tag, commit };
-    const whole = await client.call('GET /api/v1/runs', { query });
+    const query = { phase, status, name, since, branch, tag, commit };
+    const whole = await listRuns(client, query, limit);
     const unfinished = whole.runs.filter((run) => run.finishedAt === null).map((run) => run.runId);
     const waits = await askWaits(client, isHumanReadable(flags.output) ? unfinished : []);
     printList({
@@ -74,6 +78,22 @@ export const list = defineCommand({
   },
 });
 
+/** Joins as many pages as `limit` needs. */
+async function listRuns(
+  client: Client,
+  filter: NonNullable<OperationInput<'GET /api/v1/runs'>['query']>,
+  limit: number,
+): Promise<RunListJson> {
+  const runs: RunSummaryJson[] = [];
+  for (let cursor: string | undefined; ;) {
+    const query = { ...filter, cursor, limit: Math.min(limit - runs.length, PAGE_LIMIT_MAX) };
+    const page = await client.call('GET /api/v1/runs', { query });
+    runs.push(...page.runs);
+    if (page.nextCursor === null || runs.length >= limit) return { ...page, runs };
+    cursor = page.nextCursor;
+  }
+}
+
 function runColumns(
   runs: readonly RunSummaryJson[],
   waits: ReadonlyMap<string, WaitingGroupJson>,
@@ -83,7 +103,10 @@ function runColumns(
   return [
     { head: 'RUN', cell: (run) => run.shortId },
     { head: 'NAME', cell: (run) => oneLine(runTitle(run)) },
-    { head: 'PHASE', cell: (run) => run.phase },
+    {
+      head: 'PHASE',
+      cell: ({ phase, repair }) => (repair ? `${phase} (${repairText(repair)})` : phase),
+    },
     {
       head: 'MODULES',
       cell: ({ modules }) => `${finishedCount(modules)}/${modules.total}`,

@@ -72,6 +72,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'debounce',
   'unique',
   'jobLimits',
+  'repairs',
   'deadlineMs',
   'resumes',
   'paths',

@@ -75,6 +75,7 @@ import { fateOf } from './fate.ts';
 import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { debounceAfterMerge } from './debounce.ts';
+import { migrateRepair, recordRepair } from '../state/requests/repairs.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 
@@ -272,6 +273,8 @@ function takeRun(
     events.push({ type: 'runAdopted', run: number, lostId: runIdOf(sent[0].cell, sent[0].number) });
   // A source below level 6 has recorded no results.
   noteResult(state, merged);
+  if (!supports(sender.level, 'repairs')) migrateRepair(state, merged);
+  recordRepair(state, merged);
   oweFinalStatus(state, merged);
   pauseOvertaken(state, merged, events);
   if (isRunFinal(merged.phase)) return;

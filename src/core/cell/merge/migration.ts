@@ -32,6 +32,7 @@ import { originOf } from '../state/lineage/lineage.ts';
 import { recordEarlierResults } from '../../../features/triggers/core/occasions/results.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { migrateRemovedRuns } from './released/removed-runs.ts';
+import { migrateRepair } from '../state/requests/repairs.ts';
 
 export function raiseLevel(state: CellState, level: number): CellEvent[] {
   const before = state.level;
@@ -42,6 +43,8 @@ export function raiseLevel(state: CellState, level: number): CellEvent[] {
   if (!supports(before, 'stoppedEffects') && supports(level, 'stoppedEffects'))
     rankDuplicatesAgain(state, events);
   if (!supports(before, 'triggerResults')) recordEarlierResults(state);
+  if (!supports(before, 'repairs') && supports(level, 'repairs'))
+    for (const run of state.runs.values()) migrateRepair(state, run);
   return events;
 }
 

@@ -8,7 +8,13 @@ import { reducedTo, unknownAt } from '../spec/versioned-fields.ts';
 
 export function encodeStoredRun(run: RunSpec): string {
   // The reducer sets these fields for each run that it starts.
-  const { trigger: _trigger, occasion: _occasion, alignsValues: _alignsValues, ...spec } = run;
+  const {
+    trigger: _trigger,
+    occasion: _occasion,
+    alignsValues: _alignsValues,
+    repairs: _repairs,
+    ...spec
+  } = run;
   return JSON.stringify(runToCompletion((slice) => encodeSpecInSlices(spec, false, slice)));
 }
 

@@ -82,6 +82,7 @@ import { isDelayed } from '../waits/status.ts';
 import { earlyNeeds, independentNeeds } from '../spec/lists/independent-rows.ts';
 import { dependentRows, earlyDependents } from '../state/lists/row-waits.ts';
 import { withMissingRows } from './endings/missing-rows.ts';
+import { recordRepair } from '../state/requests/repairs.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -782,6 +783,7 @@ function endRun(
   if (state.merging?.number !== run.number) {
     recordResult(state, run);
     oweFinalStatus(state, run);
+    recordRepair(state, run);
   }
   if (state.merging !== run) notifyRunEnded(state, run);
   if (run.flow !== null) forgetFlow(run);

@@ -67,6 +67,7 @@ import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 import { replaceDelayed } from './requests/debounce.ts';
 import { joinUnfinishedJob } from './requests/unique.ts';
+import { withRepairs } from '../state/requests/repairs.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -140,7 +141,7 @@ function* prepareSpec(
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
       spec: withAlignedValues(
-        withOccasion(state, withDueTime(spec, agreedWall), before),
+        withOccasion(state, withRepairs(state, withDueTime(spec, agreedWall), before), before),
         state.level,
       ),
       requestKey,

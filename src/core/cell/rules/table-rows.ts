@@ -224,6 +224,7 @@ const REDUCER_TABLES = [
   'retentionOverrides',
   'burstSummaries',
   'expiredResults',
+  'repairedRuns',
 ];
 
 /** No command writes a table that some member may not know, or that only the reducer writes. */

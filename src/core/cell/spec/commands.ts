@@ -493,6 +493,8 @@ export const commands = {
       keepFailed: added(5, flag),
       /** Sets `noCache` in the spec of the new run. */
       noCache: added(6, flag),
+      /** Refuses the rerun if another one has succeeded or is unfinished. */
+      skipRepaired: added(10, flag),
     },
     request: { position: 5 },
   },

@@ -173,6 +173,7 @@
  *    - A job's delay has `dueAt`, and `submit`, `submitPart`, `fire` and `waits` have `agreedWall`.
  *    - Runs have `unique`, and a request key may be joined to the job of another.
  *    - The command `taskPause`, and the table `taskPauses`.
+ *    - Runs have `repairs`, `rerun` has `skipRepaired`, and there is the table `repairedRuns`.
  */
 export const LEVEL = 10;
 
@@ -446,6 +447,8 @@ export const featureLevels = {
   wallDelays: 10,
   /** The queue of one task can be paused. */
   taskPauses: 10,
+  /** A cell records which failures have been repaired, so that a rerun can skip them. */
+  repairs: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -128,6 +128,8 @@ export type CellMutant =
   | 'run-pause-ignored'
   | 'queue-pause-ignored'
   | 'task-pause-ignored'
+  | 'repaired-run-rerun'
+  | 'repair-not-recorded'
   | 'parallel-ignored'
   | 'barrier-ignored'
   | 'group-ignored'

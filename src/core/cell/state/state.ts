@@ -848,5 +848,8 @@ export type Writes = Map<string, Reply>;
 
 export type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Names the runs of a trigger, those of them that wait for earlier ones, or those with a `debounce` or `unique` digest. */
-export type RunLabel = `${'trigger' | 'queued' | 'debounce' | 'unique'} ${string}`;
+/**
+ * Names the runs of a trigger, those of them that wait for earlier ones, those with a `debounce` or
+ * `unique` digest, or those that repair a failure.
+ */
+export type RunLabel = `${'repairs' | 'trigger' | 'queued' | 'debounce' | 'unique'} ${string}`;

@@ -16,6 +16,8 @@ import type { Leader } from '../../leader/leader.ts';
 import { inTurns } from '../../turns.ts';
 import { baseOfRerun, mayHaveCreated, resumeRefusal } from './continuations.ts';
 import { resumingSpec } from './resuming-spec.ts';
+import { refuse } from '../../../core/cell/spec/reply.ts';
+import { repairedProblem } from '../../../core/cell/state/requests/repairs.ts';
 
 type Request = Extract<ClientRequest, { type: 'rerun' | 'submit' }>;
 type Done = (reply: Reply | undefined) => void;
@@ -94,6 +96,9 @@ export function* decide(
   const named = state.runs.get(request.run);
   if (named === undefined) return request;
   if (stored === undefined) {
+    // The reducer checks this again. Here it keeps a repaired run from being refused for its effects.
+    const repaired = request.skipRepaired === true ? repairedProblem(state, named) : undefined;
+    if (repaired !== undefined) return refuse(repaired.code, repaired.message);
     const base = yield* baseOfRerun(state, named, slice);
     return 'type' in base ? base : { ...request, run: base.number };
   }

@@ -23,6 +23,7 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { PipelineCounts, QueueCounts, TaskCounts } from '../../api.ts';
 import { shownCount } from './views.ts';
 import { deployedTaskOf } from '../../../core/cell/occasions/deployed-task.ts';
+import { failureIdOf, repairOf } from '../../../core/cell/state/requests/repairs.ts';
 
 /**
  * Counts the jobs of the tasks that are deployed, are paused or have unfinished jobs, and the
@@ -61,9 +62,14 @@ export function queueCounts(state: CellState, now: number): QueueCounts {
     }
     pipelineNamed(run.spec.name)[isExecuting ? 'executing' : 'pending'] += 1;
   }
+  // A job whose reruns have failed too counts once.
+  const counted = new Set<string>();
   for (const run of failed) {
     const task = tasks.get(queueNameOf(run.spec));
-    if (task !== undefined && mayBeJob(run)) task.failed += 1;
+    if (task === undefined || !mayBeJob(run) || repairOf(state, run) !== undefined) continue;
+    const id = failureIdOf(state, run);
+    if (!counted.has(id)) task.failed += 1;
+    counted.add(id);
   }
   return {
     tasks: [...tasks.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),

@@ -75,6 +75,8 @@ import {
 } from '../../../core/cell/state/names/exec-names.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 import { awaitsFirstRow } from '../../../core/cell/state/lists/row-waits.ts';
+import { rerunsOf } from '../../../core/cell/state/requests/facts.ts';
+import { failureIdOf, repairOf } from '../../../core/cell/state/requests/repairs.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -162,6 +164,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     priority: runPolicy(run.spec).priority,
     paused: run.paused,
     rerunOf: run.rerunOfId,
+    ...repairFields(state, run),
     ...starterOf(run),
     ...paramFields(run),
     ...failureOf(run),
@@ -174,6 +177,14 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
       kept: { ...keepOf(state, run)!, ...(isDeletedElsewhere(state, run) && { isDeleted: true }) },
     }),
   };
+}
+
+function repairFields(state: CellState, run: RunRecord): Pick<RunSummary, 'failureId' | 'repair'> {
+  if (run.phase !== 'failed' && run.phase !== 'cancelled') return {};
+  const repair = repairOf(state, run);
+  const isInChain = run.spec.repairs !== undefined || rerunsOf(state, run).length > 0;
+  const hasId = isInChain && supports(state.level, 'repairs');
+  return { ...(hasId && { failureId: failureIdOf(state, run) }), ...(repair && { repair }) };
 }
 
 function paramFields({ spec }: RunRecord): Pick<RunSummary, 'paramSummary' | 'generatedParams'> {

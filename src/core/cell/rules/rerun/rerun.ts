@@ -53,6 +53,7 @@ import { sameRows } from '../../state/lists/matching-items.ts';
 import { lackingNeed } from '../../state/lists/same-row.ts';
 import { changed } from '../../../../records/level.ts';
 import { independentNeeds } from '../../spec/lists/independent-rows.ts';
+import { repairedProblem, withRepairs } from '../../state/requests/repairs.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -79,6 +80,8 @@ export function* prepareRerun(
       code: 'RUN_LIVE',
       message: `run ${before.shortId} has not finished yet; only finished runs can be rerun`,
     };
+  const repaired = command.skipRepaired === true ? repairedProblem(state, before) : undefined;
+  if (repaired !== undefined) return repaired;
   const unrepeatable = repeatProblem(before);
   if (unrepeatable !== undefined) return unrepeatable;
   if (
@@ -112,7 +115,11 @@ export function* prepareRerun(
       spec: withAlignedValues(
         withTrustOfRerun(
           state,
-          withOccasion(state, specOfRerun(spec, before, command), before),
+          withOccasion(
+            state,
+            withRepairs(state, specOfRerun(spec, before, command), before),
+            before,
+          ),
           before,
         ),
         state.level,

@@ -11,6 +11,7 @@ function labelsOf(run: RunRecord): RunLabel[] {
   if (trigger !== '' && isQueued(run)) labels.push(`queued ${trigger}`);
   if (run.spec.debounce !== undefined) labels.push(`debounce ${run.spec.debounce}`);
   if (run.spec.unique !== undefined) labels.push(`unique ${run.spec.unique}`);
+  if (run.spec.repairs !== undefined) labels.push(`repairs ${run.spec.repairs}`);
   return labels;
 }
 

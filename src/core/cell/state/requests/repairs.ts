@@ -1,0 +1,123 @@
+/**
+ * Tracks whether a failure has been repaired. A run that did not succeed, its reruns and resumes,
+ * and theirs, share one *failure ID*, which the later ones keep in `repairs`. The first of them to
+ * succeed adds that ID to the table `repairedRuns`, which outlives it.
+ */
+import { tables } from '../../../../records/tables.ts';
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
+import { Hasher } from '../../../lib/hash.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { supports } from '../../spec/level.ts';
+import { parseRunId } from '../../spec/run-id.ts';
+import type { SpecProblem } from '../../spec/run-spec.ts';
+import type { RunSpec } from '../../spec/types.ts';
+import { newRow } from '../../tables/table.ts';
+import { decodeValue, encodeValue } from '../../tables/values.ts';
+import { findRun, isLatest, liveRunsWith } from '../accessors.ts';
+import { editRun } from '../mutate.ts';
+import { indexLiveRun } from '../scheduling/live-runs.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../state.ts';
+import { rerunsOf } from './facts.ts';
+
+/** The rerun or resume that makes another one unnecessary. */
+export interface Repair {
+  readonly runId: string;
+  readonly hasSucceeded: boolean;
+}
+
+/** A run ID alone is not enough, because a restored cell can give it to another request. */
+function digestOf(runId: string, requestKey: string): string {
+  return new Hasher().text(runId).text(requestKey).hex();
+}
+
+const ownIds = new WeakMap<RunRecord, string>();
+
+/** Returns the ID that a run shares with the earlier and later attempts to do its work. */
+export function failureIdOf(state: CellState, run: RunRecord): string {
+  return failureIdsOf(state, run)[0]!;
+}
+
+/** A first run has several IDs if its duplicates were rerun on other sides of a partition. */
+function failureIdsOf(state: CellState, run: RunRecord): string[] {
+  const { spec, runId, requestKey } = run;
+  if (spec.repairs !== undefined) return [spec.repairs];
+  const others = rerunsOf(state, run).filter((fact) => fact.runId !== runId);
+  return [
+    ...others.map((fact) => digestOf(fact.runId, requestKey)),
+    getOrCreate(ownIds, run, () => digestOf(runId, requestKey)),
+  ];
+}
+
+/**
+ * Sets `repairs` in the spec of a new run, and ignores a submitted value.
+ * @param before The run that it reruns or resumes. A repetition of a success repairs nothing.
+ */
+export function withRepairs(
+  state: CellState,
+  given: RunSpec,
+  before: RunRecord | undefined,
+): RunSpec {
+  const isRepair =
+    before !== undefined && before.phase !== 'succeeded' && supports(state.level, 'repairs');
+  if (isRepair) return { ...given, repairs: failureIdOf(state, before) };
+  if (given.repairs === undefined) return given;
+  const { repairs: _repairs, ...spec } = given;
+  return spec;
+}
+
+/** Returns the rerun of a failed or cancelled run that has succeeded, or else is unfinished. */
+export function repairOf(state: CellState, run: RunRecord): Repair | undefined {
+  if (run.phase !== 'failed' && run.phase !== 'cancelled') return undefined;
+  const ids = failureIdsOf(state, run);
+  const [row] = ids.flatMap((id) => state.tables.repairedRuns.rows.get(id) ?? []);
+  if (row !== undefined)
+    return { ...decodeValue('repairedRuns', row.versions[0].value)!, hasSucceeded: true };
+  const [live] = ids.flatMap((id) => liveRunsWith(state, `repairs ${id}`));
+  return live && { runId: live.runId, hasSucceeded: false };
+}
+
+/** Says why `--skip-repaired` starts no rerun of this run, or returns undefined. */
+export function repairedProblem(state: CellState, run: RunRecord): SpecProblem | undefined {
+  if (!supports(state.level, 'repairs') || mutant(state.hooks, 'repaired-run-rerun'))
+    return undefined;
+  const code = 'RUN_REPAIRED';
+  if (run.phase === 'succeeded') return { code, message: `run ${run.shortId} has succeeded` };
+  const repair = repairOf(state, run);
+  if (repair === undefined) return undefined;
+  const outcome = repair.hasSucceeded ? 'has succeeded' : 'has not finished yet';
+  const rerun = parseRunId(repair.runId).short;
+  return { code, message: `run ${run.shortId} was rerun as ${rerun}, which ${outcome}` };
+}
+
+/** Records the success of a run that repairs a failure. It ignores any other run. */
+export function recordRepair(state: CellState, { spec, phase, runId }: RunRecord): void {
+  const { rows } = state.tables.repairedRuns;
+  if (spec.repairs === undefined || phase !== 'succeeded' || rows.has(spec.repairs)) return;
+  if (mutant(state.hooks, 'repair-not-recorded')) return;
+  const value = encodeValue('repairedRuns', { runId });
+  rows.set(spec.repairs, [newRow(`${spec.repairs} ${runId}`, value, state.now)]);
+  state.sharedRevision = state.appliedIndex;
+  if (rows.size > tables.repairedRuns.keysMax) forgetUnneededRepairs(state);
+}
+
+/** Deletes the rows of the failures that are no longer retained. */
+function forgetUnneededRepairs(state: CellState): void {
+  const needed = new Set<string>();
+  for (const run of state.runs.values())
+    if (run.phase !== 'succeeded' && (isRunFinal(run.phase) || run.spec.repairs !== undefined))
+      for (const id of failureIdsOf(state, run)) needed.add(id);
+  const { rows } = state.tables.repairedRuns;
+  for (const id of rows.keys()) if (!needed.has(id)) rows.delete(id);
+}
+
+/** Sets `repairs` in a rerun or resume from a lower level. Its earlier run must be migrated first. */
+export function migrateRepair(state: CellState, run: RunRecord): void {
+  const { spec } = run;
+  const earlier = run.rerunOfId || spec.occasion?.rerunOf || spec.resumes?.run;
+  if (spec.repairs !== undefined || !earlier || isLatest(earlier)) return;
+  const migrated = withRepairs(state, spec, findRun(state, earlier));
+  if (migrated === spec) return;
+  editRun(state, run).spec = migrated;
+  if (isRunFinal(run.phase)) recordRepair(state, run);
+  else indexLiveRun(state, run);
+}
