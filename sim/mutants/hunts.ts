@@ -378,6 +378,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'edit-fires-the-past', invariants: ['S62'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'stale-edit-accepted', invariants: ['S101'], drill: 'triggerEditsRace', seed: '1' },
   { mutant: 'trigger-pause-ignored', invariants: ['S62'], drill: 'schedulesApart', seed: '1' },
+  { mutant: 'waiting-job-not-updated', invariants: ['S240'], drill: 'jobsUpdatedApart', seed: '1' },
   { mutant: 'overlap-ignored', invariants: ['S62'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'withheld-delivery-fires', invariants: ['S82'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'trigger-queue-ignored', invariants: ['S62'], drill: 'schedulesApart', seed: '1' },

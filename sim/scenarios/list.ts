@@ -99,6 +99,8 @@ import { triggerInLastLog } from './automation/trigger-in-last-log.ts';
 import { cancelResent } from './merges/cancel-resent.ts';
 import { publishedApart } from './merged-runs/published-apart.ts';
 import { jobsUnique } from './scheduling/jobs-unique.ts';
+import { jobsUpdatedApart } from './scheduling/jobs-updated-apart.ts';
+import { jobsUpdatedRetry } from './scheduling/jobs-updated-retry.ts';
 import { jobsApart } from './scheduling/jobs-apart.ts';
 import { jobsCorrectedClock } from './scheduling/jobs-corrected-clock.ts';
 import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
@@ -345,6 +347,8 @@ export const scenarios: readonly Scenario[] = [
   groupApart,
   jobsApart,
   jobsUnique,
+  jobsUpdatedApart,
+  jobsUpdatedRetry,
   jobsStartedApart,
   jobsFailover,
   jobsCorrectedClock,

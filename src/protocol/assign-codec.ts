@@ -96,6 +96,8 @@ export interface AssignItem {
   readonly round?: Round;
   /** Set for the other modules of a run that streams, from level 9 on. */
   readonly streams?: true;
+  /** Set if the job's code has been updated. The worker needs the spec with this `codeEditOf`. */
+  readonly codeEdit?: number;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -153,6 +155,7 @@ function withTrailingFields(fields: unknown[], claim: AssignItem): unknown[] {
     .row(isFirstExecution, isFirstExecution)
     .row(claim.round !== undefined, claim.round ? roundFields(claim.round) : null)
     .row(streams, streams)
+    .row(claim.codeEdit !== undefined, claim.codeEdit ?? 0)
     .cut();
 }
 
@@ -223,6 +226,7 @@ export function readAssign(r: Reader): AssignItem {
   const isFirstExecution = r.remaining > 0 && r.boolean();
   const round = r.remaining === 0 ? null : r.maybe(readRound);
   const streams = r.remaining > 0 && r.boolean();
+  const codeEdit = r.remaining === 0 ? 0 : r.int();
   const hasLaterField = booleanColumns !== undefined && round === null;
   // A time of 0 only fills the place before a later field.
   const isPublisher = submittedAt !== undefined && (submittedAt !== 0 || !hasLaterField);
@@ -241,6 +245,7 @@ export function readAssign(r: Reader): AssignItem {
     ...(isFirstExecution && { isFirstExecution }),
     ...(round && { round }),
     ...(streams && { streams }),
+    ...(codeEdit > 0 && { codeEdit }),
   };
   const { item } = claim;
   if ((written ?? types) === null || item?.source.type !== 'value') return ended;

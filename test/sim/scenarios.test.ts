@@ -69,6 +69,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-unique',
   'task-paused-apart',
   'repaired-apart',
+  'jobs-updated-apart',
+  'jobs-updated-retry',
   'hub-chained',
   'hub-constrained',
   'hub-quorum-loss',

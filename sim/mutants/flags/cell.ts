@@ -787,6 +787,11 @@ export const triggerMutants = [
   },
   { name: 'trigger-pause-ignored', rule: 'triggers', breaks: 'A paused schedule fires.' },
   {
+    name: 'waiting-job-not-updated',
+    rule: 'triggers',
+    breaks: 'An accepted job keeps its code although its task was added with `--waiting`.',
+  },
+  {
     name: 'overlap-ignored',
     rule: 'triggers',
     breaks: 'A schedule with `overlap: skip` fires while its last run is unfinished.',

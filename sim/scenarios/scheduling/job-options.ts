@@ -3,7 +3,8 @@
  *
  * @invariant S240 A job runs when its delay has ended and within its limit, unless a newer job with
  *   its `debounce` key has replaced it during that delay. A request with `unique` gets the
- *   unfinished job of its value if there is one, and so does its resend.
+ *   unfinished job of its value if there is one, and so does its resend. An attempt runs the code
+ *   of the last later deployment with `--waiting`, or else that with which its job was accepted.
  */
 import type { JobFields } from '../../../src/pipeline/jobs/job-fields.ts';
 import type { SimNode } from '../../sim-node.ts';

@@ -493,6 +493,9 @@ export const moduleExecutionsSchema = z
             '`lost`: its node was lost. `returned`: it was requeued. `stopped`: it was cancelled, or a hedged execution finished first',
         }),
         code: z.string().meta({ description: 'Error code, or empty' }),
+        triggerVersion: z.string().exactOptional().meta({
+          description: 'For a job, the `version` of its trigger whose code was run',
+        }),
         readyAt: time.meta({ description: 'When the module became ready to run' }),
         claimedAt: time.meta({ description: 'When the execution was assigned to its node' }),
         filesAt: time.meta({ description: 'When the input files were available on the node' }),

@@ -8,6 +8,9 @@ export const SCHEDULES_PER_TRIGGER_MAX = 20;
 export const CRON_LENGTH_MAX = 200;
 /** Characters in the compiled run of a trigger, without its files. @limit triggers */
 export const TRIGGER_SPEC_LENGTH_MAX = 64 * 1024;
+
+/** A job records this many of the versions of its trigger whose code it has had. */
+export const JOB_VERSIONS_MAX = 16;
 /** Characters in a run that is compiled for one occasion, including the rows of its tables. @limit triggers */
 export const FIRED_SPEC_LENGTH_MAX = 1024 * 1024;
 /** Time for listing the shares and fetching the `source` of a scheduled run. @limit triggers */

@@ -23,6 +23,7 @@ import {
   CATCH_UP_MIN_MS,
   CRON_LENGTH_MAX,
   FETCHING_PER_TRIGGER_MAX,
+  JOB_VERSIONS_MAX,
   OCCASION_LENGTH_MAX,
   SCHEDULES_PER_TRIGGER_MAX,
   TRIGGER_HISTORY_MAX,
@@ -83,6 +84,17 @@ export const triggerSettings = struct({
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 
+/** Numbers the versions of a trigger. It is the count of its writes, which a merge never lowers. */
+const edit = whole(0, Number.MAX_SAFE_INTEGER);
+
+/** The last version of a trigger that was added with `--waiting`. */
+const waitingVersion = struct({
+  /** It serves the jobs that have the code of an earlier edit. A request has 0. */
+  edit,
+  /** Present once a version without the flag has replaced it. */
+  replaced: optional(struct({ id: name, spec: text(TRIGGER_SPEC_LENGTH_MAX, 1), byAdmin: flag })),
+});
+
 /** A row of the table `triggers`. */
 export const triggerValue = struct({
   on: triggerSettings,
@@ -100,6 +112,8 @@ export const triggerValue = struct({
   path: added(6, text(TRIGGER_PATH_LENGTH_MAX)),
   /** Set if an admin wrote this version. Only such a version can use limited secrets. */
   byAdmin: added(6, flag),
+  /** The reducer completes it, and passes it on to later versions (`core/cell/job-code`). */
+  waiting: added(10, waitingVersion),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 
@@ -242,6 +256,15 @@ export const runTrigger = struct({
   backfill: addedToSpec(6, flag, drop('older levels refuse the backfill itself')),
 });
 
+/** The versions of its trigger from which a job has its code. */
+const jobCode = struct({
+  /** The edit of the last one. */
+  edit,
+  /** Oldest first. Each applies to the executions from its fence on, which is 0 before any update. */
+  versions: list(struct({ id: name, fence: whole(0, Number.MAX_SAFE_INTEGER) }), JOB_VERSIONS_MAX),
+});
+export type JobCode = Infer<typeof jobCode>;
+
 /** The occasion that a run belongs to. Only the reducer sets it. */
 export const runOccasion = struct({
   /** The ID of the trigger. */
@@ -259,6 +282,8 @@ export const runOccasion = struct({
   trustedVersion: added(6, name),
   /** Present if the trigger follows a repository. */
   build: added(6, build),
+  /** Present if the run is a job with the code of its trigger. */
+  code: addedToSpec(10, jobCode, drop('the reducer sets it')),
 });
 export type RunOccasion = Infer<typeof runOccasion>;
 

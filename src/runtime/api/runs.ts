@@ -361,6 +361,8 @@ export interface ExecutionView {
   readonly state: ExecutionEndShown;
   /** The error code; '' if there was no error. */
   readonly code: string;
+  /** For a job, the version of its trigger whose code was run. */
+  readonly triggerVersion?: string;
   /** When the module became ready to be assigned. */
   readonly readyAt: number;
   /** When the module was assigned to its node. */

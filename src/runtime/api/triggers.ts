@@ -19,10 +19,13 @@ import type {
   TriggerValue,
   Withheld,
 } from '../../records/automation/trigger.ts';
+import type { OlderJobs } from '../../features/triggers/core/waiting.ts';
 import type { ReadOptions, SubmitOptions, WriteOptions } from './requests.ts';
 
 /** What a user defines about a trigger. `by` names that user. */
-export type TriggerDefinition = Omit<TriggerValue, 'spec' | 'byAdmin'> & { readonly spec: RunSpec };
+export type TriggerDefinition = Omit<TriggerValue, 'spec' | 'byAdmin' | 'waiting'> & {
+  readonly spec: RunSpec;
+};
 
 export interface TriggerOccasion extends Occasion {
   /** Says why the occasion was skipped, as one clause. It is '' if the occasion fired. */
@@ -67,7 +70,7 @@ export interface TriggerProblem {
   readonly since: number;
 }
 
-export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
+export interface TriggerSummary extends Omit<TriggerValue, 'spec' | 'waiting'> {
   readonly name: string;
   /** Distinguishes triggers that share a name because two cells each created one. */
   readonly id: string;
@@ -113,7 +116,7 @@ export interface TriggerView extends TriggerSummary {
 /** What is needed to start a trigger. Its size does not grow with the trigger's backlog. */
 export type TriggerToStart = Pick<
   TriggerView,
-  keyof TriggerValue | 'name' | 'id' | 'version' | 'sameName'
+  Exclude<keyof TriggerValue, 'waiting'> | 'name' | 'id' | 'version' | 'sameName'
 >;
 
 export interface PutTriggerOptions extends WriteOptions {
@@ -124,6 +127,8 @@ export interface PutTriggerOptions extends WriteOptions {
    * @default replace any version
    */
   readonly expectedVersion?: string;
+  /** Gives the new code of a task to its unfinished jobs too, and to the reruns of earlier ones. */
+  readonly waiting?: boolean;
 }
 
 export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
@@ -195,6 +200,8 @@ export type FireAnswer =
  * a name that several triggers have with status 409. Reads are strong by default.
  */
 export interface TriggerApi {
+  /** Counts the jobs of the trigger with this ID. It is undefined if the leader is too old to. */
+  olderJobs?(id: string): Promise<OlderJobs | undefined>;
   /**
    * Adds a trigger, or edits the one with this name. No scheduled time of the past fires.
    * @throws SkeinError TRIGGER_CHANGED

@@ -80,8 +80,11 @@ export function historyBlobs(state: CellState): BlobRoot[] {
 /** Returns the source files, file parameters and bundles of one version of a trigger. */
 export function rootsOfTrigger(version: Version): readonly BlobRoot[] {
   return getOrCreate(ofVersion, version, () => {
-    const spec = decodeStoredRun(triggerValueOf(version).spec);
-    return spec === undefined ? [] : submittedWith(spec);
+    const value = triggerValueOf(version);
+    return [value, value.waiting?.replaced].flatMap((stored) => {
+      const spec = stored && decodeStoredRun(stored.spec);
+      return spec === undefined ? [] : submittedWith(spec);
+    });
   });
 }
 

@@ -16,6 +16,7 @@ const subjects = {
   repositories: 'triggers that follow a repository',
   passFiltered: 'triggers with --pass-filtered',
   unplaceableInTriggers: 'triggers with --skip-unplaceable',
+  jobUpdates: 'triggers with --waiting',
   childJobs: 'jobs that a task starts',
   backfills: 'backfills',
   placement: 'placement policies',

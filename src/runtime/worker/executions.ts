@@ -2,6 +2,7 @@
  * Tracks this node's running executions and the claims that cannot start yet. `Worker` communicates
  * with the leader; this class decides what to accept, start, stop and requeue.
  */
+import { codeEditOf } from '../../core/cell/job-code/versions.ts';
 import { secretDenial } from '../../core/cell/secrets/builds.ts';
 import { copiesWanted, makesFinalArtifacts } from '../../core/cell/state/files/copies.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
@@ -34,7 +35,7 @@ import type { WorkerLease } from '../fencing/worker-lease.ts';
 import { CarriedExecutions } from './carried-executions.ts';
 import { Backoff, type BackoffReason } from './backoff.ts';
 import { ModuleLog } from './module-log.ts';
-import { SpecCache } from './spec-cache.ts';
+import { hasCodeOf, SpecCache, type KnownSpec } from './spec-cache.ts';
 import { ClaimSecretOpener } from '../secrets/claim-secrets.ts';
 import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
@@ -471,7 +472,11 @@ export class Executions {
     if (this.#hasStarted(fence) || this.#waitingForSpec.has(fence) || this.queue.has(fence)) return;
     this.claimsReceived += 1;
     if (this.stopping || this.#declined.has(fence)) return this.#decline([claimOf(item)], false);
-    const known = this.#init.hooks.specOf(item.run) ?? this.#specs.get(item.run);
+    const replicated = this.#init.hooks.specOf(item.run);
+    // The job was updated after this claim was sent, so its secrets are those of the older code.
+    if (replicated !== undefined && codeEditOf(replicated.spec) > (item.codeEdit ?? 0))
+      return this.#decline([claimOf(item)], false);
+    const known = hasCodeOf(item, replicated) ? replicated : this.#cachedSpecOf(item);
     if (known === undefined) {
       this.#waitingForSpec.set(fence, item);
       if (!this.#specs.expects(item.run)) this.#decline([claimOf(item)], true);
@@ -480,13 +485,21 @@ export class Executions {
     this.#startOrQueue(item, known.runId, known.spec);
   }
 
+  #cachedSpecOf(item: Assigned): KnownSpec | undefined {
+    const cached = this.#specs.get(item.run);
+    if (cached === undefined || hasCodeOf(item, cached)) return cached;
+    this.#specs.drop(item.run);
+    return undefined;
+  }
+
   #startWaiting(run: RunNumber): void {
     const known = this.#specs.get(run);
     if (known === undefined) return;
     for (const [fence, item] of this.#waitingForSpec) {
       if (item.run !== run) continue;
       this.#waitingForSpec.delete(fence);
-      this.#startOrQueue(item, known.runId, known.spec);
+      if (hasCodeOf(item, known)) this.#startOrQueue(item, known.runId, known.spec);
+      else this.#decline([claimOf(item)], false);
     }
     this.queue.advance();
   }

@@ -3,11 +3,13 @@
  * They are decoded only on first use, because decoding a large one is slow and a member's replica
  * usually has the run by the time it is needed.
  */
+import { codeEditOf } from '../../core/cell/job-code/versions.ts';
 import type { RunId, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../errors.ts';
 import { SPEC_BYTES_MAX } from '../../protocol/limits.ts';
+import type { AssignItem } from '../../protocol/messages.ts';
 import { decodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
@@ -32,6 +34,11 @@ interface Partial {
 export interface KnownSpec {
   readonly runId: RunId;
   readonly spec: RunSpec;
+}
+
+/** Whether a specification has the code that a claim is for. A job's code can be updated. */
+export function hasCodeOf({ codeEdit = 0 }: AssignItem, known: KnownSpec | undefined): boolean {
+  return known !== undefined && codeEditOf(known.spec) === codeEdit;
 }
 
 interface Whole {
@@ -132,6 +139,11 @@ export class SpecCache {
       );
       return undefined;
     }
+  }
+
+  /** Drops a specification that is outdated, so that another can take its place. */
+  drop(run: RunNumber): void {
+    this.#specs.delete(run);
   }
 
   clear(): void {

@@ -57,6 +57,24 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.equal(await version(), 'second');
   });
 
+  await step('--waiting gives accepted jobs the new code, which they otherwise keep', async () => {
+    cli('queue pause');
+    const jobs = await Promise.all([1, 2].map(() => skein.trigger('version', 0, { unique: 'a' })));
+    assert.equal(jobs[0]!.id, jobs[1]!.id);
+    assert.match(
+      deploy(JOBS.replace('first', 'third')),
+      /^version: 1 unfinished job keeps older code\. .* --waiting\.$/m,
+    );
+    assert.match(
+      cli('trigger add jobs.ts --all --waiting'),
+      /^version: 1 unfinished job gets the new code\.$/m,
+    );
+    cli('queue resume');
+    assert.equal(await jobs[0]!.result(), 'third');
+    writeFileSync(join(cwd, 'plain.yaml'), 'modules: { a: { run: "true" } }');
+    assert.match(cli('trigger add plain.yaml --waiting', 2), /applies only to tasks/);
+  });
+
   await step('explains a file that needs a secret to load, and an unused schedule', async () => {
     assert.match(deploy(`${JOBS} new URL(process.env.DATABASE_URL);`, 2), /without secrets/);
     writeFileSync(

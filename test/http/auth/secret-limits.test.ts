@@ -1,9 +1,11 @@
 /** Secrets that are limited to triggers, over HTTP and the library, on a simulated cluster. */
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import test from 'node:test';
 import { chain } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import { leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
+import { jobSpec } from '../../../sim/workload/job-spec.ts';
 import { limitOf, withLimit } from '../../../src/core/cell/secrets/limits.ts';
 import { ownTools, SECRETS_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
@@ -117,6 +119,58 @@ test('a rerun gets a limited secret only while the trigger has the version that 
   await assert.rejects(finished(api.rerun(again, { keepFailed: true })), LIMITED);
   await add(OWNER, 'deploy', { ...uses, name: 'fixed' });
   await assert.rejects(finished(api.rerun(again)), LIMITED);
+});
+
+function taskOf(code: string, module: Partial<ModuleSpec> = {}): RunSpec {
+  const run = jobSpec({}, 10);
+  const task = run.modules[0]!;
+  const bundle = hash('sha256', code);
+  const action = { ...task.action, bundle };
+  return {
+    ...run,
+    modules: [{ ...task, action, env: { code }, ...module }],
+    bundles: { [bundle]: code },
+  };
+}
+
+test("a job that --waiting updates has the new version's trust, and keeps its starter", async () => {
+  const { cluster, call, api, state, executions, runner, finished, add, start } = await stage();
+  const ran = (): unknown[] =>
+    executions.splice(0).map(({ spec, secrets = [] }) => [spec.env['code'], secrets.length]);
+  const added = await add(OWNER, 'deploy', taskOf('bug'));
+  assert.equal(added.statusCode, 200, added.body);
+  const done = await start('deploy');
+  await call(OWNER, 'POST /api/v1/queue:pause');
+  const waiting = await start('deploy');
+  const { trigger, occasion } = findRun(state, waiting)!.spec;
+  await finished(api.submit({ ...taskOf('own'), trigger: trigger!, occasion: occasion! }));
+  const fix = taskOf('fix', { secrets: ['KEY'] });
+  assert.equal((await add(runner, 'deploy', fix, { waiting: true })).statusCode, 403);
+  await add(OWNER, 'deploy', fix, { waiting: true });
+  await call(OWNER, 'POST /api/v1/queue:resume');
+  cluster.run(1000);
+  await finished(api.rerun(done));
+  assert.deepEqual(ran().sort(), [
+    ['bug', 0],
+    ['fix', 1],
+    ['fix', 1],
+    ['own', 0],
+  ]);
+  assert.equal(findRun(state, waiting)!.startedBy, 'ci');
+
+  // A runner replaces the code of a trusted job while the secret is not limited.
+  const limit = (triggers: string[] | null): Promise<unknown> =>
+    call(OWNER, 'PUT /api/v1/secrets/KEY/limit', { payload: { triggers } });
+  await call(OWNER, 'POST /api/v1/queue:pause');
+  const trusted = await start('deploy');
+  await limit(null);
+  await add(runner, 'deploy', taskOf('of a runner', { secrets: ['KEY'] }), { waiting: true });
+  await limit(['deploy']);
+  await call(OWNER, 'POST /api/v1/queue:resume');
+  cluster.run(1000);
+  assert.equal(findRun(state, trusted)!.modules[0]!.outcome?.error?.code, 'SECRET_UNAVAILABLE');
+  assert.deepEqual(ran(), []);
+  assert.equal(cluster.violation, undefined);
 });
 
 test('a secret keeps its limit until it is removed, and its trigger must come from an admin', async () => {

@@ -3,6 +3,7 @@
  * what its dependencies produced. A dependency without outputs can matter only through work done
  * elsewhere, such as on a share, so its own parts stand for its result.
  */
+import { mayHaveRunOtherCode } from '../job-code/versions.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
@@ -359,7 +360,10 @@ function isWorkUnknown(record: ModuleRecord): boolean {
   const { run, template, reusedFrom } = record;
   const { resumes } = run.spec;
   if (openNeeds(record) !== 0 || record.outcome?.inputsDiffered === true) return true;
+  if (mayHaveRunOtherCode(run, record.acceptedFence)) return true;
   if (reusedFrom === 0) return false;
+  // A rerun of a job may have newer code than the results that it has taken over.
+  if (run.rerunOfId !== '' && run.spec.occasion?.code && record.cacheKey === '') return true;
   // Resumes and reruns take results over without comparing secrets.
   const takesOver = resumes !== undefined || run.rerunOfId !== '';
   if (takesOver && specOf(record).secrets !== undefined && record.cacheKey === '') return true;

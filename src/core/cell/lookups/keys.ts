@@ -3,6 +3,7 @@
  * never read, and the hash of all other parts. The digest of uv's packages may follow. It ends
  * with its work and epoch (`state/cache/result-cache.ts`).
  */
+import { codeEditOf } from '../job-code/versions.ts';
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -68,7 +69,7 @@ const sharedByTemplate = new WeakMap<ModuleRecord, Shared>();
 
 function sharedOf(state: CellState, { run, template }: ModuleRecord): Shared {
   const record = run.modules[template]!;
-  const stamp = `${inputsHashOfModule(state, record)} ${run.remade}`;
+  const stamp = `${inputsHashOfModule(state, record)} ${run.remade} ${codeEditOf(run.spec)}`;
   const known = sharedByTemplate.get(record);
   if (known?.stamp === stamp) return known;
   const parts = sharedParts(state, record);

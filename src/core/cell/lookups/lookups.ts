@@ -3,6 +3,7 @@
  * this code, and it writes the answers into its commands. Replaying a log therefore does not depend
  * on how keys are computed.
  */
+import { mayHaveRunOtherCode } from '../job-code/versions.ts';
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Slice, STEPS_PER_SLICE } from '../../lib/slice.ts';
@@ -134,7 +135,10 @@ function lookUpResult(
   if (!outcome.ok || !isCached(specOf(module))) return undefined;
   const facts = { images, packages, secretsVersion };
   const isCacheable =
-    session !== undefined && !hadOtherInputs(outcome) && !mayLackInputs(state, module);
+    session !== undefined &&
+    !mayHaveRunOtherCode(module.run, fence) &&
+    !hadOtherInputs(outcome) &&
+    !mayLackInputs(state, module);
   const current = isCacheable ? keyOf(state, module, session, facts, unread) : '';
   const key = keyToStore(state, module, fence, current);
   if (key === '') return undefined;

@@ -30,6 +30,7 @@ import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
 import { workerTail } from '../state/files/execution-log.ts';
 import { inheritCheckpoint } from './executions/checkpoints.ts';
+import { updateJob } from '../job-code/update.ts';
 import { mayQueue } from '../state/scheduling/queued-ahead.ts';
 import { mustRunAlone } from '../state/scheduling/suspects.ts';
 import { withInterruptionWarning } from './executions/interruptions.ts';
@@ -88,6 +89,7 @@ export function claimBatch(
     const item = claims[position]!;
     const module = moduleAt(state, item.run, item.module);
     const session = state.sessions.get(item.session);
+    if (module?.phase === 'ready') updateJob(state, module.run);
     if (claimProblem(state, module, session, ahead) !== '') {
       fences.push(0);
       continue;

@@ -42,16 +42,26 @@ export function withTrust(state: CellState, given: RunSpec, row: Row): RunSpec {
   const spec = withForkLimits(given);
   const { trigger, occasion } = spec;
   const name = trigger && trustedName(state, trigger.name, row);
-  const isTrusted = name !== undefined && secretLimitedTo(state, name) !== undefined;
-  if (occasion === undefined || (!isTrusted && occasion.build?.role !== 'pipeline')) return spec;
-  // An older node would let the modules share processes and caches with other runs.
+  const own = occasion?.build?.role === 'pipeline' ? withOwnProcesses(spec) : spec;
+  return name === undefined ? own : withTrustOfVersion(state, own, row.versions[0].id);
+}
+
+/** Marks a run that has the code of a version that an admin wrote, if a limit names its trigger. */
+export function withTrustOfVersion(state: CellState, spec: RunSpec, version: string): RunSpec {
+  const { trigger, occasion } = spec;
+  if (trigger === undefined || occasion === undefined) return spec;
+  if (secretLimitedTo(state, trigger.name) === undefined) return spec;
+  return { ...withOwnProcesses(spec), occasion: { ...occasion, trustedVersion: version } };
+}
+
+/** An older node would let the modules share processes and caches with other runs. */
+function withOwnProcesses(spec: RunSpec): RunSpec {
   const modules = spec.modules.map((module) =>
     module.action.type === 'worker' || module.wait !== undefined
       ? module
       : withTools(module, (tools) => ({ ...tools, [LIMITED_SECRETS_TOOL]: '*' })),
   );
-  if (!isTrusted) return { ...spec, modules };
-  return { ...spec, modules, occasion: { ...occasion, trustedVersion: row.versions[0].id } };
+  return { ...spec, modules };
 }
 
 /**

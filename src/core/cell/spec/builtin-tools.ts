@@ -109,6 +109,9 @@ export const NPM_PACKAGES_TOOL = 'skein:npm-packages';
 /** The tool that a node advertises if it reports that a task's error is final. */
 export const FINAL_ERRORS_TOOL = 'skein:final-errors';
 
+/** The tool that a node advertises if it notices that a job's code has changed since it cached its spec. */
+export const JOB_UPDATES_TOOL = 'skein:job-updates';
+
 /** The tool whose version is that of a node's glibc. */
 export const GLIBC_TOOL = 'skein:glibc';
 
@@ -198,6 +201,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [NUMBER_TYPES_TOOL]: '',
   [NPM_PACKAGES_TOOL]: '',
   [FINAL_ERRORS_TOOL]: '',
+  [JOB_UPDATES_TOOL]: '',
 };
 
 /**

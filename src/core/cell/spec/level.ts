@@ -174,6 +174,7 @@
  *    - Runs have `unique`, and a request key may be joined to the job of another.
  *    - The command `taskPause`, and the table `taskPauses`.
  *    - Runs have `repairs`, `rerun` has `skipRepaired`, and there is the table `repairedRuns`.
+ *    - Triggers have `waiting`, an occasion has `code`, and a claim has `codeEdit`.
  */
 export const LEVEL = 10;
 
@@ -449,6 +450,8 @@ export const featureLevels = {
   taskPauses: 10,
   /** A cell records which failures have been repaired, so that a rerun can skip them. */
   repairs: 10,
+  /** A trigger can give its accepted jobs new code, and jobs record their versions. */
+  jobUpdates: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

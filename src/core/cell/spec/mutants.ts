@@ -156,6 +156,7 @@ export type CellMutant =
   | 'restored-run-cleans-up'
   | 'trigger-pause-ignored'
   | 'overlap-ignored'
+  | 'waiting-job-not-updated'
   | 'withheld-delivery-fires'
   | 'trigger-queue-ignored'
   | 'equal-triggers-both-fire'

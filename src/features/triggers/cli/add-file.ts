@@ -11,6 +11,7 @@ import { unplaceableWarnings } from '../../../cli/output/unplaceable-lines.ts';
 import { givenParams } from '../../../cli/params.ts';
 import { sendSpec } from '../../../client/submission/post-run.ts';
 import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
 import { isSkeinError, usageError } from '../../../errors.ts';
 import { runWarnings } from '../../../pipeline/check/warnings.ts';
 import { compileRegistration, type Registration } from '../../../pipeline/compile/registration.ts';
@@ -21,10 +22,18 @@ import type { Pipeline } from '../../../pipeline/model.ts';
 import type { TriggerJson } from '../http/trigger-views.ts';
 import { CopiedFiles, type AddFlags } from './copied-files.ts';
 import { reviewRegistration } from './review-registration.ts';
-import { changeNotes, nameTaken, outcomeText, triggerBefore } from './trigger-changes.ts';
+import {
+  changeNotes,
+  nameTaken,
+  olderJobNotes,
+  outcomeText,
+  triggerBefore,
+} from './trigger-changes.ts';
 import { nextSentence } from './trigger-text.ts';
 
-type AddSession = Session<typeof writeOptions> & { readonly flags: AddFlags };
+type AddSession = Session<typeof writeOptions> & {
+  readonly flags: AddFlags & { readonly waiting?: boolean | undefined };
+};
 
 /** A trigger that is compiled and whose files are uploaded. */
 interface Prepared {
@@ -44,7 +53,7 @@ export async function addFile(session: AddSession, file: string): Promise<Trigge
   const lines = [`${outcomeText(before, added)}. ${nextSentence(added)}`];
   if (file !== '-') lines.push(await copied.save(io, pipeline, added, flags, parseTaskPath(file)));
   print(added, name, lines.join('\n'));
-  for (const note of before ? changeNotes(before, added) : []) line(io.stderr, note);
+  for (const note of notesOf(session, before, added)) line(io.stderr, note);
   return [added];
 }
 
@@ -82,11 +91,19 @@ export async function addAllTasks(session: AddSession, file: string): Promise<Tr
     const next = pipeline.on === undefined ? '' : ` ${nextSentence(added)}`;
     lines.push(`${outcomeText(before, added)}.${next}`);
     await copied.save(io, pipeline, added, flags, { file, task: name });
-    for (const note of before ? changeNotes(before, added) : [])
-      line(io.stderr, `${name}: ${note}`);
+    for (const note of notesOf(session, before, added)) line(io.stderr, `${name}: ${note}`);
   }
   print({ triggers }, triggers.map(({ name }) => name).join('\n'), lines.join('\n'));
   return triggers;
+}
+
+function notesOf(
+  { flags }: AddSession,
+  before: TriggerJson | undefined,
+  added: TriggerJson,
+): string[] {
+  if (before === undefined) return [];
+  return [...changeNotes(before, added), ...olderJobNotes(added, flags.waiting === true)];
 }
 
 async function prepare({ io, client, flags }: AddSession, pipeline: Pipeline): Promise<Prepared> {
@@ -117,7 +134,7 @@ async function prepare({ io, client, flags }: AddSession, pipeline: Pipeline): P
 }
 
 function register(
-  { io, write, flags: { id } }: AddSession,
+  { io, write, flags: { id, waiting } }: AddSession,
   { name, pipeline, registration }: Prepared,
   file: string,
 ): Promise<TriggerJson> {
@@ -126,8 +143,10 @@ function register(
       ? undefined
       : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
   return sendSpec(registration.spec, (spec) => {
-    const body = { name, id, ...registration, spec };
+    const body = { name, id, ...registration, spec, ...(waiting === true && { waiting }) };
     return write('POST /api/v1/triggers', { body: { ...body, path } }).catch((error: unknown) => {
+      if (isSkeinError(error) && /Unrecognized key.*"waiting"/.test(error.message))
+        throw needsNewer('--waiting');
       // An older node does not record the path.
       if (!isSkeinError(error) || !/Unrecognized key.*"path"/.test(error.message)) throw error;
       return write('POST /api/v1/triggers', { body });

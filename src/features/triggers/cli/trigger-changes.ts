@@ -54,6 +54,24 @@ export function changeNotes(before: TriggerJson, after: TriggerJson): string[] {
   ].map(oneLine);
 }
 
+/** Says which unfinished jobs get the new code, and which keep older code. */
+export function olderJobNotes({ olderJobs }: TriggerJson, isWaiting: boolean): string[] {
+  const { updated = 0, executing = 0, kept = 0 } = olderJobs ?? {};
+  const jobs = (count: number, verb: string): string =>
+    `${count} unfinished ${pluralize(count, `job ${verb}s`, `jobs ${verb}`)}`;
+  const notes: string[] = [];
+  if (updated > 0) notes.push(`${jobs(updated, 'get')} the new code.`);
+  if (executing > 0)
+    notes.push(`Attempts that have begun continue with the older code, in ${executing} of them.`);
+  if (kept === 0) return notes;
+  return [
+    ...notes,
+    isWaiting
+      ? `${jobs(kept, 'keep')} older code. A job cannot be updated if its tasks, their dependencies, input files or platform have changed, if it reads a share or a remote \`source\`, or if it was resumed.`
+      : `${jobs(kept, 'keep')} older code. To update ${pluralize(kept, 'it', 'them')} too, repeat this command with --waiting.`,
+  ];
+}
+
 function repositoryNotes(before: TriggerJson, after: TriggerJson): string[] {
   const [old, current] = [before.on.repository, after.on.repository];
   if (current === undefined) return old ? [`It no longer follows ${old.url}.`] : [];

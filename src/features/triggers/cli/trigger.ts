@@ -43,12 +43,14 @@ const add = defineCommand({
     ['Register a pipeline', 'skein trigger add backup.yaml'],
     ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
     ['Deploy all tasks of a file', 'skein trigger add jobs.ts --all'],
+    ['Fix the jobs that are already waiting', 'skein trigger add jobs.ts --all --waiting'],
     ['Follow a repository', 'skein trigger add --repo https://github.com/team/app.git'],
   ],
   options: {
     '--name <name>':
       "Set the trigger's name; the default is that of the pipeline or the repository",
     '--all': 'Add each task that a TypeScript file exports, under its own name',
+    '--waiting': "Give a task's new code to its unfinished jobs too, and to reruns",
     '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
     '--skip-unplaceable':
       'Skip the modules and matrix items that no node of the cluster can run now, instead of waiting',
@@ -61,6 +63,11 @@ const add = defineCommand({
       throw usageError(
         '--all needs a file of tasks',
         'For example: skein trigger add jobs.ts --all',
+      );
+    if (file === undefined && session.flags.waiting === true)
+      throw usageError(
+        '--waiting applies only to a file of tasks',
+        'For example: skein trigger add jobs.ts --all --waiting',
       );
     if (file === undefined) return addRepository(session);
     refuseRepositoryOptions(session.flags);

@@ -23,6 +23,7 @@ import { dropsApprovers } from '../../../core/cell/answers/approvers.ts';
 import { notifySkipped } from '../../notifications/core/unstarted.ts';
 import { cancelRun } from '../../../core/cell/rules/finish.ts';
 import { runPause } from '../../../core/cell/rules/pause.ts';
+import { acceptedCode } from '../../../core/cell/job-code/update.ts';
 import { joinUnfinishedJob } from '../../../core/cell/rules/requests/unique.ts';
 import { submit } from '../../../core/cell/rules/submit.ts';
 import { withTrust } from '../../../core/cell/secrets/trust.ts';
@@ -382,6 +383,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
         queued,
         rerunOf: '',
         ...(build && { build }),
+        ...(!build && acceptedCode(state, given, row.versions[0])),
       },
     }),
     ...(hasNames && { given: names }),

@@ -14,7 +14,7 @@ import { ok, refuse, type Applied, type Reply } from '../../../core/cell/spec/re
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
-import { deleteRows, type Row } from '../../../core/cell/tables/table.ts';
+import { deleteRows, type Row, type RowWrite } from '../../../core/cell/tables/table.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
 import { closeAlerts } from './alerts.ts';
 import { cancelApprovals } from './approvals.ts';
@@ -26,6 +26,9 @@ import { dismiss } from './marks.ts';
 import { advance, settleProgress } from './progress.ts';
 import { isTriggerPaused, triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import { updateJob } from '../../../core/cell/job-code/update.ts';
+import { liveRunsWith } from '../../../core/cell/state/accessors.ts';
+import { nextWaiting, servesMoreJobs, waitingProblem } from './waiting.ts';
 import { fileTriggers } from './watchers.ts';
 import { endPauses, withdrawFrom } from './withdrawals.ts';
 
@@ -82,6 +85,8 @@ function perform(state: CellState, command: Write): Reply {
       endPauses(state, id, wall);
       return ok;
     case 'remove':
+      // The jobs outlive their trigger, and could not get its code later.
+      for (const run of liveRunsWith(state, `trigger ${id}`)) updateJob(state, run);
       deleteRows(triggers, name, id);
       withdrawFrom(state, id, wall, 'removal', String(wall));
       if (mutant(state.hooks, 'removed-trigger-returns')) triggers.tombstones.clear();
@@ -109,7 +114,11 @@ function put(state: CellState, command: Write): Reply {
   const named = () => (table.rows.get(name) ?? []).filter((row) => id === '' || row.id === id);
   const [before, another] = named();
   const old = before && triggerValueOf(before.versions[0]);
-  const isUnchanged = old !== undefined && another === undefined && isSameTrigger(old, value);
+  const isUnchanged =
+    old !== undefined &&
+    another === undefined &&
+    isSameTrigger(old, value) &&
+    !servesMoreJobs(value, spec, old);
   // A stale write is accepted if its value is already stored, because the client may have sent it
   // again with a new write ID.
   if (!isExpected(named(), expectedVersion) && !mutant(state.hooks, 'stale-edit-accepted'))
@@ -134,7 +143,10 @@ function put(state: CellState, command: Write): Reply {
     return refuse('LIMIT_EXCEEDED', `a cluster can have ${FILE_TRIGGERS_MAX} file triggers`);
   const misfit = repositoryProblem(state, value, spec, before);
   if (misfit !== undefined) return refuse('REQUEST_INVALID', `trigger ${name} ${misfit}`);
-  const row = { key: name, row: id, value: text, write: writeOf(state, command) };
+  const unfit = value.waiting && waitingProblem(state, spec, before);
+  if (unfit !== undefined) return refuse('REQUEST_INVALID', unfit);
+  const given = { key: name, row: id, value: text, write: writeOf(state, command) };
+  const row = withWaiting(given, value, nextWaiting(value, spec, before));
   const reply = putRow(table, tables.triggers, row, state.now);
   const [after] = named();
   if (reply !== ok || after === undefined) return reply;
@@ -148,6 +160,21 @@ function put(state: CellState, command: Write): Reply {
   if (value.on.expectMs !== undefined && old?.on.expectMs === undefined)
     dismiss(state, after.id, wall);
   return ok;
+}
+
+/** A resent write may inherit another version on each side of a partition, and a merge must see both. */
+function withWaiting(
+  row: RowWrite,
+  value: TriggerValue,
+  waiting: TriggerValue['waiting'],
+): RowWrite {
+  const { waiting: asked, ...rest } = value;
+  if ((asked ?? waiting) === undefined) return row;
+  return {
+    ...row,
+    value: encodeValue('triggers', { ...rest, ...(waiting && { waiting }) }),
+    write: `${row.write} ${waiting?.edit ?? ''} ${waiting?.replaced?.id ?? ''}`,
+  };
 }
 
 function repositoryProblem(
@@ -192,9 +219,9 @@ function staleMessage({ name, expectedVersion }: Write, current: TriggerValue | 
   return `trigger ${name} was changed${current.by && ` by ${current.by}`} in the meantime`;
 }
 
-/** Whether two values differ at most in who wrote them, and from which file. */
+/** Whether two values differ at most in who wrote them, from which file, and in `waiting`. */
 function isSameTrigger(a: TriggerValue, b: TriggerValue): boolean {
-  const [one, other] = [a, b].map((value) =>
+  const [one, other] = [a, b].map(({ waiting: _waiting, ...value }) =>
     encodeValue('triggers', { ...value, by: '', path: '', byAdmin: false }),
   );
   return one === other;

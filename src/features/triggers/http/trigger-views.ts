@@ -159,6 +159,17 @@ export const triggerSchema = z
     history: z
       .array(occasionSchema)
       .meta({ description: 'The latest fired and skipped occasions, newest first' }),
+    olderJobs: z
+      .strictObject({
+        updated: count.meta({ description: 'The jobs that get the new code' }),
+        executing: count.meta({
+          description:
+            'Those of them that are executing, and get it only for a retry or a later task',
+        }),
+        kept: count.meta({ description: 'The jobs that keep older code' }),
+      })
+      .exactOptional()
+      .meta({ description: 'After a task is added, counts its unfinished jobs with other code' }),
     ...warningShape,
   })
   .meta({ id: 'Trigger' });

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { isSourceParam } from '../../../core/cell/spec/files/source.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { summaryModule } from '../../../core/cell/spec/summary-spec.ts';
 import { PARAMS_MAX } from '../../../pipeline/limits.ts';
 import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../../pipeline/compile/trigger-name.ts';
@@ -56,6 +57,9 @@ const addBodySchema = z
     path: z.string().min(1).max(TRIGGER_PATH_LENGTH_MAX).exactOptional().meta({
       description: "The path of the pipeline file on the author's host, which is only shown",
     }),
+    waiting: z.boolean().exactOptional().meta({
+      description: 'Gives the new code of a task to its unfinished jobs too, and to reruns',
+    }),
     spec: runSpecSchema,
     on: (schemaOf(triggerSettings, json) as z.ZodType<TriggerSettings>)
       .exactOptional()
@@ -107,6 +111,7 @@ const {
   name: _name,
   id: _id,
   path: _path,
+  waiting: _waiting,
   expectedVersion: _expectedVersion,
   ...compiledShape
 } = addBodySchema.shape;
@@ -272,9 +277,13 @@ export const triggerOperations = [
       const options = {
         ...write,
         ...(id !== undefined && { id }),
+        ...(body.waiting === true && { waiting: true }),
         ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
       };
-      return presentTrigger(await triggersOf(api).put(name, definition, options), Date.now());
+      const triggers = triggersOf(api);
+      const added = await triggers.put(name, definition, options);
+      const olderJobs = submittedTaskOf(spec) && (await triggers.olderJobs?.(added.id));
+      return { ...presentTrigger(added, Date.now()), ...(olderJobs && { olderJobs }) };
     },
   }),
   operation('DELETE /api/v1/triggers/{trigger}', {

@@ -9,7 +9,7 @@ import {
 } from '../../../runtime/client/queries/query.ts';
 import { seenIn } from '../core/seen-files.ts';
 import { listBackfills, statusesOfTimes } from './backfill-views.ts';
-import { findTriggers, findTriggersToStart, listTriggers } from './views.ts';
+import { findOlderJobs, findTriggers, findTriggersToStart, listTriggers } from './views.ts';
 import { fileAdmission, watchedTriggers } from './watch-queries.ts';
 import { runStarter } from './run-starter.ts';
 
@@ -19,6 +19,7 @@ export const triggerQueries = {
   triggers: query(nothing, listTriggers, { since: 'triggers' }),
   trigger: query(text, findTriggers, { since: 'triggers' }),
   triggerToStart: query(text, findTriggersToStart),
+  olderJobs: query(text, findOlderJobs),
   backfills: query(text, listBackfills, { since: 'backfills' }),
   timeStatuses: query(fields({ trigger: text, times: listOf(integer) }), statusesOfTimes, {
     since: 'backfills',

@@ -6,6 +6,7 @@ import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
 import { needsCompiledTriggers, skipsUnplaceable } from '../core/outline.ts';
+import type { OlderJobs } from '../core/waiting.ts';
 import { hasOneWatcher } from '../core/watchers.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { scheduleProblem, withShortNames } from '../../../core/schedule/cron.ts';
@@ -61,7 +62,7 @@ export class RuntimeTriggerApi implements TriggerApi {
   async put(
     name: string,
     definition: TriggerDefinition,
-    { id: row = '', expectedVersion, ...options }: PutTriggerOptions = {},
+    { id: row = '', expectedVersion, waiting = false, ...options }: PutTriggerOptions = {},
   ): Promise<TriggerView> {
     const { path: _path, ...released } = definition;
     const known = supports(this.#runtime.cellLevel, 'triggerPaths') ? definition : released;
@@ -69,6 +70,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       name,
       withWatcher(known, this.#runtime.context.self),
       options.isAdmin ?? true,
+      waiting,
     );
     if (usesShares(definition.spec) && definition.spec.origin === undefined)
       throw new SkeinError(
@@ -82,9 +84,11 @@ export class RuntimeTriggerApi implements TriggerApi {
       !supports(this.#runtime.cellLevel, 'unplaceableInTriggers')
     )
       throw unavailable('unplaceableInTriggers');
+    if (waiting && !supports(this.#runtime.cellLevel, 'jobUpdates'))
+      throw unavailable('jobUpdates');
     await this.#gather(definition.spec);
     // The write ID leaves out the default watcher, because a client may resend to another node.
-    const sent = encodeDefinition(name, released);
+    const sent = encodeDefinition(name, released, false, waiting);
     const write = this.#writeId(options, ['put', name, row, sent, expectedVersion ?? 'any']);
     const condition = expectedVersion !== undefined && { expectedVersion };
     await this.#request(
@@ -92,6 +96,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       options,
       definition.spec,
     ).catch((error: unknown) => {
+      if (waiting && isSkeinError(error, 'VERSION_MISMATCH')) throw unavailable('jobUpdates');
       if (definition.on.repository?.passFiltered && isSkeinError(error, 'VERSION_MISMATCH'))
         throw unavailable('passFiltered');
       if (definition.on.repository && isSkeinError(error, 'VERSION_MISMATCH'))
@@ -117,6 +122,15 @@ export class RuntimeTriggerApi implements TriggerApi {
   async getToStart(trigger: string): Promise<TriggerToStart> {
     if (!supports(this.#runtime.cellLevel, 'jobBacklog')) return this.get(trigger);
     return onlyOne(trigger, await this.#client.read('triggerToStart', trigger, STRONG));
+  }
+
+  async olderJobs(id: string): Promise<OlderJobs | undefined> {
+    try {
+      return (await this.#client.read('olderJobs', id, STRONG))[0];
+    } catch (error) {
+      if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
+      return undefined;
+    }
   }
 
   pause(
@@ -326,6 +340,7 @@ export function encodeDefinition(
   name: string,
   definition: TriggerDefinition,
   byAdmin = false,
+  waiting = false,
 ): string {
   if (name === '' || name.length > NAME_LENGTH_MAX || !name.isWellFormed())
     throw new SkeinError(
@@ -343,6 +358,7 @@ export function encodeDefinition(
   const value = encodeValue('triggers', {
     ...given,
     ...(byAdmin && { byAdmin }),
+    ...(waiting && { waiting: { edit: 0 } }),
     on,
     by,
     spec: encodeRun(definition.spec),

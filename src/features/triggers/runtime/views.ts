@@ -1,4 +1,4 @@
-/** Answers the queries `triggers`, `trigger` and `triggerToStart`. */
+/** Answers the queries `triggers`, `trigger`, `triggerToStart` and `olderJobs`. */
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { findRun, liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
@@ -18,6 +18,7 @@ import type {
 import { repositoryView } from '../../repositories/runtime/views.ts';
 import { problemView } from './problem-views.ts';
 import { watchView } from './watch-queries.ts';
+import { countOlderJobs, type OlderJobs } from '../core/waiting.ts';
 import { hasOtherFiles } from './other-files.ts';
 import { JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
 
@@ -84,7 +85,7 @@ export function findTriggers(state: CellState, wanted: string): TriggerView[] {
 export function findTriggersToStart(state: CellState, wanted: string): TriggerToStart[] {
   return findRows(state, wanted).map(({ name, row }) => {
     const [version] = row.versions;
-    const value = triggerValueOf(version);
+    const { waiting: _waiting, ...value } = triggerValueOf(version);
     return {
       ...value,
       name,
@@ -96,13 +97,17 @@ export function findTriggersToStart(state: CellState, wanted: string): TriggerTo
   });
 }
 
+export function findOlderJobs(state: CellState, id: string): OlderJobs[] {
+  return findRows(state, id).map(({ row }) => countOlderJobs(state, row));
+}
+
 function othersNamed({ tables }: CellState, name: string, row: Row): string[] {
   return tables.triggers.rows.get(name)!.flatMap(({ id }) => (id === row.id ? [] : id));
 }
 
 function summaryOf(state: CellState, name: string, row: Row): TriggerSummary {
   const [version, ...conflicts] = row.versions;
-  const { spec: _spec, ...value } = triggerValueOf(version);
+  const { spec: _spec, waiting: _waiting, ...value } = triggerValueOf(version);
   const { firedUpTo, history, succeededAt } = progressOf(state, row.id);
   const pause = state.tables.triggerPauses.rows.get(row.id)?.[0];
   const view = (entry: Occasion | undefined): TriggerOccasion | null =>

@@ -1,4 +1,5 @@
 /** Builds the timeline of a module's executions. */
+import { versionOfExecution } from '../../../core/cell/job-code/versions.ts';
 import { moduleName } from '../../../core/cell/state/accessors.ts';
 import {
   executionsOf,
@@ -52,9 +53,11 @@ export function moduleExecutions(
   return {
     runId: module.run.runId,
     module: moduleName(module),
-    executions: executionsOf(module).map((execution) =>
-      executionView(state, execution, (fence) => begun(module, fence)),
-    ),
+    executions: executionsOf(module).map((execution) => {
+      const view = executionView(state, execution, (fence) => begun(module, fence));
+      const triggerVersion = versionOfExecution(module.run.spec, execution.fence);
+      return triggerVersion === undefined ? view : { ...view, triggerVersion };
+    }),
   };
 }
 

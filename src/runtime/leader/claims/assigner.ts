@@ -2,6 +2,7 @@
  * Sends committed claims to their nodes. A node first gets the run's specification if it lacks it.
  * The claims from one event loop turn are then batched into one message.
  */
+import { codeEditOf } from '../../../core/cell/job-code/versions.ts';
 import { outputsOfPublisher, worksInRounds } from '../../../core/cell/streams/receivers.ts';
 import { planRound } from '../../../core/cell/streams/round-plan.ts';
 import type { RoundPart } from '../../../core/cell/streams/round-report.ts';
@@ -318,6 +319,7 @@ export function assignItemOf(
   const idempotencyKey = idempotencyKeyOf(state, module);
   const packages = reusablePackages(state, module, fence);
   const booleanColumns = booleanColumnsOf(state.level, run, spec);
+  const codeEdit = codeEditOf(run.spec);
   const secrets = spec.secrets && {
     version: secretsVersion(state, spec.secrets),
     list: secretsOfClaim(state, run.spec, spec.secrets),
@@ -343,6 +345,7 @@ export function assignItemOf(
     ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(secrets && { secrets }),
+    ...(codeEdit > 0 && { codeEdit }),
     ...(spec.publishes && { submittedAt: Math.floor(run.submittedAt) }),
     ...(spec.publishes &&
       supports(state.level, 'leftovers') && { inputItems: inputItemsOf(module, lost) }),

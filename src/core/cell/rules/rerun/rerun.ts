@@ -45,6 +45,7 @@ import { hasNoteCode } from '../../state/notes/note-codes.ts';
 import { initPhase } from '../../state/mutate.ts';
 import { unfinishedLists, uploadOf } from '../../state/requests/uploads.ts';
 import { withOccasion } from '../../../../features/triggers/core/occasions/results.ts';
+import { withCodeOfRerun } from '../../job-code/update.ts';
 import { withTrustOfRerun } from '../../secrets/trust.ts';
 import { isSkippedOffline } from '../../state/lists/node-lists.ts';
 import { ancestorsOfAll } from '../../waits/status.ts';
@@ -108,20 +109,17 @@ export function* prepareRerun(
     };
   const checked = yield* checkInSlices(spec, slice);
   if ('code' in checked) return checked;
+  const repeated = withOccasion(
+    state,
+    withRepairs(state, specOfRerun(spec, before, command), before),
+    before,
+  );
   const run: Writable<RunRecord> = yield* newRunInSlices(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
       spec: withAlignedValues(
-        withTrustOfRerun(
-          state,
-          withOccasion(
-            state,
-            withRepairs(state, specOfRerun(spec, before, command), before),
-            before,
-          ),
-          before,
-        ),
+        withCodeOfRerun(state, withTrustOfRerun(state, repeated, before), before),
         state.level,
       ),
       requestKey: command.requestKey,

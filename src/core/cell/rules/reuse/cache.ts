@@ -8,6 +8,7 @@
  * those of earlier levels, and must not change. A key of level 5 begins with a digit for the files
  * that the execution seemed not to have read, and leaves them out.
  */
+import { codeEditOf } from '../../job-code/versions.ts';
 import type { ImagePin } from '../../../../records/image-pin.ts';
 import { Hasher } from '../../../lib/hash.ts';
 import { mutant } from '../../../lib/mutants.ts';
@@ -15,6 +16,7 @@ import { ALL_UNREAD, level5Scope, hasNewerFields } from '../../cache/released/sc
 import { usesPins } from '../../images/pins.ts';
 import {
   ITEM_INDEXES_TOOL,
+  JOB_UPDATES_TOOL,
   providesFixedPath,
   systemText,
   NUMBER_TYPES_TOOL,
@@ -54,6 +56,8 @@ export function platformText(
   const versions = Object.keys(requires.tools)
     // A selected item does the same work as in a whole run.
     .filter((tool) => tool !== ITEM_INDEXES_TOOL)
+    // An updated job does the same work as a new one.
+    .filter((tool) => tool !== JOB_UPDATES_TOOL)
     // An item does the same work whatever the types of the other items are.
     .filter((tool) => tool !== NUMBER_TYPES_TOOL || !supports(level, 'lookups'))
     .sort()
@@ -236,8 +240,9 @@ export function basisOf(state: CellState, module: ModuleRecord): string {
   const { resumes } = module.run.spec;
   // Its revision would not do, because that changes whenever one of its cache keys moves.
   const before = resumes && findRun(state, resumes.run);
+  const edit = codeEditOf(module.run.spec);
   return new Hasher()
-    .text(inputsHash)
+    .text(edit === 0 ? inputsHash : `${inputsHash} ${edit}`)
     .word(module.generation)
     .text(secrets === undefined ? '' : secretsVersion(state, secrets))
     .text(before ? `${before.number} ${before.finishedAt} ${before.modules.length}` : '')
@@ -249,7 +254,10 @@ export function basisOf(state: CellState, module: ModuleRecord): string {
 export function isCurrent(state: CellState, module: ModuleRecord, { basis }: Lookup): boolean {
   if (basis === '') return false;
   const current = basisOf(state, module);
-  return basis === current || (current !== '' && hasSettledBasis(state, module));
+  return (
+    basis === current ||
+    (current !== '' && codeEditOf(module.run.spec) === 0 && hasSettledBasis(state, module))
+  );
 }
 
 /** Indexes the lookups of a command by the position of their claim or result. */

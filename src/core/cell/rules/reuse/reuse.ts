@@ -1,4 +1,5 @@
 /** Completes modules without running them, from the result cache or from a resumed run. */
+import { updateJob } from '../../job-code/update.ts';
 import type { ImagePin } from '../../../../records/image-pin.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { supports } from '../../spec/level.ts';
@@ -258,6 +259,7 @@ export function reuse(state: CellState, { claims, lookups }: CommandOf<'reuse'>)
   for (const [at, item] of claims.entries()) {
     const module = moduleAt(state, item.run, item.module);
     const session = state.sessions.get(item.session);
+    if (module?.phase === 'ready') updateJob(state, module.run);
     if (module !== undefined && session !== undefined)
       tryReuse(state, module, session, found.get(at), events);
   }

@@ -1,0 +1,93 @@
+/** The option `--waiting` of a trigger, and the jobs that have older code than their trigger. */
+import {
+  codeTextOf,
+  needsOtherPlatform,
+  servingRun,
+} from '../../../core/cell/job-code/new-code.ts';
+import { hasTriggerCode } from '../../../core/cell/job-code/update.ts';
+import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { liveRunsWith } from '../../../core/cell/state/accessors.ts';
+import { isWanted } from '../../../core/cell/state/requests/duplicates.ts';
+import { countOf, type CellState } from '../../../core/cell/state/state.ts';
+import type { Row } from '../../../core/cell/tables/table.ts';
+import type { TriggerValue } from '../../../records/automation/trigger.ts';
+
+/** Counts the unfinished jobs of a trigger that have other code than its current version. */
+export interface OlderJobs {
+  /** The jobs that get the current code when they are next assigned. */
+  readonly updated: number;
+  /** Those of them that are executing, and so get it only for a retry or a later task. */
+  readonly executing: number;
+  /** The jobs that keep older code. */
+  readonly kept: number;
+}
+
+/** Returns why a version cannot be added with `--waiting`, if there is a reason. */
+export function waitingProblem(
+  state: CellState,
+  spec: RunSpec,
+  before: Row | undefined,
+): string | undefined {
+  if (submittedTaskOf(spec) === undefined)
+    return `--waiting applies only to tasks, but ${spec.name} is a pipeline; add it without that flag`;
+  if (before === undefined || !state.liveByLabel.has(`trigger ${before.id}`)) return undefined;
+  if (!needsOtherPlatform(storedRunOf(before), spec)) return undefined;
+  return `the new code of ${spec.name} has native packages for another platform than its unfinished jobs require; add it without --waiting, or when they have finished`;
+}
+
+/**
+ * Returns the `waiting` of a new version. A version without the flag inherits it, so the jobs from
+ * before the last version with the flag still get that one.
+ */
+export function nextWaiting(
+  value: TriggerValue,
+  spec: RunSpec,
+  before: Row | undefined,
+): TriggerValue['waiting'] {
+  const version = before?.versions[0];
+  if (asksToServe(value, spec)) return { edit: (version?.count ?? 0) + 1 };
+  const old = version && triggerValueOf(version);
+  if (old?.waiting === undefined || old.waiting.replaced !== undefined) return old?.waiting;
+  if (old.spec === value.spec && old.byAdmin === value.byAdmin) return old.waiting;
+  const replaced = { id: version!.id, spec: old.spec, byAdmin: old.byAdmin === true };
+  return { ...old.waiting, replaced };
+}
+
+/** Whether a request with the same run as the stored version still changes which jobs that serves. */
+export function servesMoreJobs(value: TriggerValue, spec: RunSpec, old: TriggerValue): boolean {
+  return (
+    asksToServe(value, spec) && (old.waiting === undefined || old.waiting.replaced !== undefined)
+  );
+}
+
+/** A run that is compiled for each job has only stand-ins for its files, so it serves no other. */
+function asksToServe({ waiting, placeholders = [] }: TriggerValue, spec: RunSpec): boolean {
+  return waiting !== undefined && placeholders.length === 0 && !usesShares(spec);
+}
+
+export function countOlderJobs(state: CellState, row: Row): OlderJobs {
+  const counts = { updated: 0, executing: 0, kept: 0 };
+  const value = triggerValueOf(row.versions[0]);
+  const stored = storedRunOf(row);
+  if (submittedTaskOf(stored) === undefined) return counts;
+  const current = codeTextOf(stored);
+  for (const run of liveRunsWith(state, `trigger ${row.id}`)) {
+    if (!isWanted(run) || state.held.has(run.number)) continue;
+    const own = codeTextOf(run.spec);
+    const serving = hasTriggerCode(run) ? servingRun(run.spec, value) : undefined;
+    if ((serving === undefined ? own : codeTextOf(serving)) !== current) counts.kept++;
+    else if (own !== current) {
+      counts.updated++;
+      if (countOf(run, 'claimed') > 0) counts.executing++;
+    }
+  }
+  return counts;
+}
+
+function storedRunOf(row: Row): RunSpec {
+  return decodeStoredRun(triggerValueOf(row.versions[0]).spec)!;
+}
