@@ -25,6 +25,7 @@ const layers = {
     'history',
     'images',
     'secrets',
+    'job-code',
     'tokens',
     'cache',
     'notifications',
