@@ -102,6 +102,7 @@ import { jobsUnique } from './scheduling/jobs-unique.ts';
 import { jobsUpdatedApart } from './scheduling/jobs-updated-apart.ts';
 import { jobsUpdatedRetry } from './scheduling/jobs-updated-retry.ts';
 import { jobsApart } from './scheduling/jobs-apart.ts';
+import { jobsBehindABacklog } from './scheduling/jobs-behind-a-backlog.ts';
 import { jobsCorrectedClock } from './scheduling/jobs-corrected-clock.ts';
 import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
 import { jobsWrongClockApart } from './scheduling/jobs-wrong-clock-apart.ts';
@@ -351,6 +352,7 @@ export const scenarios: readonly Scenario[] = [
   jobsUpdatedRetry,
   jobsStartedApart,
   jobsFailover,
+  jobsBehindABacklog,
   jobsCorrectedClock,
   jobsWrongClock,
   jobsWrongClockApart,

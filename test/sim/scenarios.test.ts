@@ -63,6 +63,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-apart',
   'jobs-started-apart',
   'jobs-failover',
+  'jobs-behind-a-backlog',
   'jobs-corrected-clock',
   'jobs-wrong-clock',
   'jobs-wrong-clock-apart',

@@ -44,11 +44,12 @@ function list(length: number, durationMs: number): ModuleSpec[] {
   return modulesOf(1, { kind: 'ok', durationMs }, { foreach, timeoutMs: 60_000 });
 }
 
-/** Submits runs, and resends each submit through another node. */
+/** Submits runs of different pipelines, and resends each submit through another node. */
 function submit(scene: Scene, by: Actor, runs: number, modules: ModuleSpec[]): string[] {
-  return Array.from({ length: runs }, () => {
-    const key = scene.submit(modules, { by });
-    return scene.submit(modules, { by, key, node: scene.others(scene.leader)[0]! });
+  return Array.from({ length: runs }, (_, at) => {
+    const spec = { name: `drill-${at}`, params: {}, env: {}, bundles: {}, modules };
+    const key = scene.submitRun(spec, { by });
+    return scene.submitRun(spec, { by, key, node: scene.others(scene.leader)[0]! });
   });
 }
 

@@ -1,7 +1,7 @@
 /**
  * Queues of ready modules. Each combination of requirement and limits has its own bucket, so
  * modules that fit no node or wait for a limit do not block others. A bucket holds one queue per
- * run and priority, grouped by user, best first.
+ * run and priority, grouped by user and then by pipeline, best first.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
 import type { ModuleRecord, RunRecord } from '../cell/state/state.ts';
@@ -36,6 +36,8 @@ export interface Queue extends Positioned {
   readonly modules: Heap<ModuleRecord>;
   /** The queue's place in its bucket, or undefined while its run cannot claim modules. */
   group: UserQueues | undefined;
+  /** The queue's place in its `group`. */
+  line: PipelineQueues | undefined;
   /** The limits that were found full while the queue was in a bucket without them. */
   awaitedLimits: readonly Limit[];
   /** The limits that its bucket lacks, which are checked when the queue comes first. */
@@ -43,17 +45,54 @@ export interface Queue extends Positioned {
   /** Wall-clock ms at which the queue last got a claim or became non-empty. */
   since: number;
   /**
-   * Sort keys, recorded when the queue was last positioned in its bucket. `level` is the priority
-   * after aging, and `share` is the CPU that the queue's run holds.
+   * Sort keys, recorded when the queue was last positioned in its bucket. `ownLevel` is the priority
+   * after aging since `since`, and `share` is the CPU that the queue's run holds.
+   */
+  ownLevel: number;
+  share: number;
+  /**
+   * Sort keys against other pipelines and priorities, recorded while the queue is first in its
+   * `line`. `level` is the priority after aging since `waitsSince`, which any claim of the line
+   * resets. The other two are those of the run's `PlannedPipeline`.
    */
   level: number;
-  share: number;
+  waitsSince: number;
+  pipelineShare: number;
+  turn: number;
   /**
    * Sort keys taken from the queue's first module: `pathMs` is its remaining path, and `best` is
    * its position in the run.
    */
   pathMs: number;
   best: number;
+}
+
+/** The queues of one user, pipeline and priority in one bucket. Against others, they age as one. */
+export interface PipelineQueues extends Positioned {
+  readonly key: string;
+  readonly group: UserQueues;
+  readonly siblings: Siblings;
+  readonly queues: IndexedHeap<Queue>;
+  /** Wall-clock ms at which the queues were last served, or 0. */
+  servedAt: number;
+}
+
+/** The queues of one user and pipeline that have one priority and requirement, but any limits. */
+export interface Siblings {
+  readonly lines: Set<PipelineQueues>;
+  /** Wall-clock ms at which any of them was last served, or 0. */
+  servedAt: number;
+}
+
+/** The planned runs of one user that have the same name, such as the jobs of a task. */
+export interface PlannedPipeline {
+  readonly siblings: Map<string, Siblings>;
+  /** The sum of `countedShare` of its runs. */
+  share: number;
+  /** Orders the pipelines by their latest claim, or else by their arrival. */
+  turn: number;
+  /** The number of its planned runs. */
+  runs: number;
 }
 
 /** The sort keys of a user's queues against those of other users. */
@@ -80,7 +119,8 @@ export interface UserRank {
 export interface UserQueues extends Positioned {
   readonly user: PlannedUser;
   readonly bucket: Bucket;
-  readonly queues: IndexedHeap<Queue>;
+  readonly lines: IndexedHeap<PipelineQueues>;
+  readonly linesByKey: Map<string, PipelineQueues>;
   /** The number of queues of each priority. */
   readonly counts: number[];
   rank: UserRank;
@@ -96,6 +136,8 @@ export interface PlannedUser {
   readonly share: () => number;
   /** The user's queues, by the key of their bucket. */
   readonly groups: Map<string, UserQueues>;
+  /** The user's pipelines and tasks, by name. */
+  readonly pipelines: Map<string, PlannedPipeline>;
   /** It is undefined only for a mutant. */
   readonly held: HeldTimes | undefined;
   /** Orders the users by their latest claim, or else by their arrival. */
@@ -108,9 +150,20 @@ export interface PlannedUser {
   runs: number;
 }
 
+/** When a run last got a claim, from which queues, and with which limits. */
+export interface LastClaim {
+  readonly at: number;
+  readonly siblings: Siblings;
+  readonly limits: readonly Limit[];
+}
+
 export interface PlannedRun {
   readonly record: RunRecord;
   readonly user: PlannedUser;
+  readonly pipeline: PlannedPipeline;
+  /** The CPU that the run's pipeline has counted for it. */
+  countedShare: number;
+  lastClaim: LastClaim | undefined;
   /**
    * How proposed entries that are not yet applied will change the run's claim count and CPU use.
    */
@@ -151,6 +204,7 @@ export interface PlannedRun {
 export function plannedRun(
   record: RunRecord,
   user: PlannedUser,
+  pipeline: PlannedPipeline,
   change: RunChange,
   remainingMs: Float64Array,
   averageMs: number,
@@ -165,6 +219,9 @@ export function plannedRun(
   return {
     record,
     user,
+    pipeline,
+    countedShare: 0,
+    lastClaim: undefined,
     change,
     remainingMs,
     averageMs,
@@ -184,13 +241,32 @@ export function shareOf({ record, change }: PlannedRun): number {
   return record.milliCpuUsed + change.milliCpu;
 }
 
+/** Returns the best of a user's queues in a bucket. */
+export function bestOf({ lines }: Pick<UserQueues, 'lines'>): Queue {
+  return lines.peek()!.queues.peek()!;
+}
+
 /**
- * Orders queues by level, then least CPU held by the run, longest remaining path, oldest run and
- * file order. Among overdue queues, the one that has waited longest comes first.
+ * Orders the first queues of two lines by level, then least CPU held by the run, least CPU held by
+ * the pipeline and least recent claim of the pipeline. Among overdue lines, the one that has waited
+ * longest comes first.
  */
 export function queueBefore(a: Queue, b: Queue): boolean {
   if (a.level !== b.level) return a.level > b.level;
-  if (a.level === OVERDUE && a.since !== b.since) return a.since < b.since;
+  if (a.level === OVERDUE && a.waitsSince !== b.waitsSince) return a.waitsSince < b.waitsSince;
+  if (a.share !== b.share) return a.share < b.share;
+  if (a.pipelineShare !== b.pipelineShare) return a.pipelineShare < b.pipelineShare;
+  return a.turn === b.turn ? beforeInLine(a, b) : a.turn < b.turn;
+}
+
+/**
+ * Orders the queues of one line by their own level, then least CPU held by the run, longest
+ * remaining path, oldest run and file order. Among overdue queues, the one that has waited longest
+ * comes first.
+ */
+export function beforeInLine(a: Queue, b: Queue): boolean {
+  if (a.ownLevel !== b.ownLevel) return a.ownLevel > b.ownLevel;
+  if (a.ownLevel === OVERDUE && a.since !== b.since) return a.since < b.since;
   if (a.share !== b.share) return a.share < b.share;
   return pathBefore(a, b);
 }

@@ -22,9 +22,11 @@ import { specOf } from '../cell/state/accessors.ts';
 import { assumedDurationMs, knownDurationMs } from './durations.ts';
 import type { PendingResults } from './pending-results.ts';
 import { INPUTS_RECHECK_MS } from './limits.ts';
-import { plannedRun, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
+import { bestOf, plannedRun, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
 import type { Unapplied } from './unapplied.ts';
 import { Buckets } from './users/buckets.ts';
+import { isLineStale } from './users/lines.ts';
+import { PlannedPipelines } from './users/planned-pipelines.ts';
 import { PlannedUsers } from './users/planned-users.ts';
 import { isStale } from './users/ranks.ts';
 import { isSuspect } from '../cell/state/scheduling/suspects.ts';
@@ -74,6 +76,7 @@ export class ReadyModules {
   private readonly runs = new Map<RunNumber, PlannedRun>();
   private readonly queues = new Buckets();
   private readonly users: PlannedUsers;
+  private readonly pipelines = new PlannedPipelines();
   private retries = newRetries();
   private readonly uploads = new AwaitedUploads();
   /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
@@ -97,6 +100,7 @@ export class ReadyModules {
     this.runs.clear();
     this.queues.clear();
     this.users.clear();
+    this.pipelines.clear();
     this.touched.clear();
     this.awaitingDelivery.clear();
     this.uploads.clear();
@@ -120,7 +124,11 @@ export class ReadyModules {
     assert(!this.runs.has(record.number), 'the run was already added to the planner');
     const user = this.users.join(state, record);
     const change = this.unapplied.changeOf(record.number);
-    this.runs.set(record.number, plannedRun(record, user, change, remainingMs, averageMs));
+    const pipeline = this.pipelines.join(user, record.spec.name);
+    this.runs.set(
+      record.number,
+      plannedRun(record, user, pipeline, change, remainingMs, averageMs),
+    );
   }
 
   /**
@@ -139,6 +147,7 @@ export class ReadyModules {
     this.touch(state, number);
     const run = this.runs.get(number);
     if (run === undefined) return;
+    this.pipelines.leave(run, now);
     this.users.leave(run.user);
     this.runs.delete(number);
     this.touched.delete(run);
@@ -266,6 +275,9 @@ export class ReadyModules {
     this.awaitingDelivery.clear();
     for (const run of this.touched) this.review(state, run, now);
     this.touched.clear();
+    for (const { siblings } of this.pipelines.takeChanged())
+      for (const { lines } of siblings.values())
+        for (const line of lines) if (isLineStale(line)) this.queues.rankLine(line, now);
     for (const { groups } of this.users.takeTouched())
       for (const group of groups.values()) if (isStale(group)) this.queues.rank(group, now);
     const observes = this.users.areSeveral && now - this.observedAt >= AGE_EVERY_MS;
@@ -292,7 +304,11 @@ export class ReadyModules {
         continue;
       }
       if (group.rank.isCapped) return undefined;
-      const queue = group.queues.peek()!;
+      const queue = bestOf(group);
+      if (isLineStale(queue.line!)) {
+        this.queues.rankLine(queue.line!, now);
+        continue;
+      }
       if (shareOf(queue.run) !== queue.share) {
         this.queues.place(queue, now);
         continue;
@@ -348,6 +364,8 @@ export class ReadyModules {
     module: ModuleRecord = queue.modules.peek()!,
   ): void {
     this.users.served(queue, session, now);
+    const isFull = ({ limits }: Bucket): boolean => limits.some((one) => this.isFull(state, one));
+    this.pipelines.served(queue, now, isFull);
     const { run } = queue;
     run.marks[module.index] = PROPOSED;
     run.queued--;
@@ -396,7 +414,7 @@ export class ReadyModules {
     let count = run?.queued ?? 0;
     for (const { requirement, users } of this.queues.all()) {
       if (requirement.key !== module.requirement.key) continue;
-      for (const { queues } of users.all())
+      for (const { queues } of users.all().flatMap(({ lines }) => lines.all()))
         for (const queue of queues.all()) if (queue.run !== run) count += queue.modules.size;
     }
     return count;
@@ -455,6 +473,7 @@ export class ReadyModules {
    */
   private review(state: CellState, run: PlannedRun, now: number): void {
     if (!run.complete) return;
+    this.pipelines.count(run, now);
     if (this.mayNotClaim(state, run)) {
       run.parked = true;
       for (const queue of run.queues.values()) this.queues.takeOut(queue, now);

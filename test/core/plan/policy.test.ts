@@ -165,8 +165,9 @@ test('priority aging starts a low-priority run in bounded time despite constant 
     const stream = new Stream(cell);
     stream.add(2);
     const run = submit(cell, many(2, 'patient', { durationMs: 1 }), { priority });
-    const boundMs = (10 - priority + 1) * AGING_STEP_MS;
-    const seconds = secondsUntilServed(cell, run, stream, 2 * boundMs);
+    // At the stream's level, the two pipelines take turns.
+    const boundMs = (10 - priority) * AGING_STEP_MS;
+    const seconds = secondsUntilServed(cell, run, stream, boundMs + AGING_STEP_MS);
     assert.ok(seconds >= boundMs / 1_000, `priority ${priority}: strict until then, ${seconds} s`);
     // Levels are looked at once a second, and nobody has waited longer.
     assert.ok(
@@ -176,7 +177,7 @@ test('priority aging starts a low-priority run in bounded time despite constant 
   }
 });
 
-test('starved runs are served first, starting with the one that has waited longest', () => {
+test('starved pipelines are served first, starting with the one that has waited longest', () => {
   const arrivals = fc.array(
     fc.record({
       priority: fc.integer({ min: 1, max: 10 }),
@@ -222,7 +223,12 @@ test('starved runs are served first, starting with the one that has waited longe
         finish(cell, items);
       };
       for (const { priority, modules, gapMs, durationMs } of list) {
-        const run = submit(cell, many(modules, 'm', { durationMs }), { priority });
+        const run = cell.submit(
+          many(modules, 'm', { durationMs }),
+          undefined,
+          `pipeline-${waiting.size}`,
+          { priority },
+        );
         waiting.set(run, { priority, since: cell.now, left: modules });
         cell.now += gapMs;
         // One of ten seconds has a slot to give.

@@ -21,7 +21,8 @@ import {
 import { hasCapacity, type NodeCapacity } from '../placement.ts';
 import type { Placer } from '../placer.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { queueBefore, type Bucket, type Queue } from '../queues.ts';
+import { bestOf, queueBefore, type Bucket, type Queue } from '../queues.ts';
+import { leadingQueues, levelInBucket } from '../users/lines.ts';
 import type { ReadyModules } from '../ready.ts';
 import { advanceFront, frontOf, userOrder, type Front } from '../users/fronts.ts';
 import { NodeQueues, type Waiter } from './node-queues.ts';
@@ -127,22 +128,24 @@ export class ClaimsAhead {
 
   private isQueueable(state: CellState, queue: Queue): boolean {
     // A queue that has aged must compete for a free slot, which its priority alone cannot win.
-    return queue.level === queue.priority && this.short.isQueueable(state, queue.modules.peek()!);
+    return (
+      levelInBucket(queue) === queue.priority &&
+      this.short.isQueueable(state, queue.modules.peek()!)
+    );
   }
 
   /** @param heads The best queue of each bucket. */
   private waiters(state: CellState, heads: readonly Queue[]): Waiter[] {
     return heads.flatMap(({ group, level, run: { record } }): Waiter[] => {
-      const { bucket, queues } = group!;
-      const { requirement } = bucket;
+      const { requirement } = group!.bucket;
       const { user } = record;
       // A long run further down the heap stops the queueing when its turn comes.
-      const top = queues.all().slice(0, AHEAD_QUEUES_MAX);
+      const top = leadingQueues(group!, AHEAD_QUEUES_MAX);
       // The best queue stands for those that can be claimed ahead, and one waiter for the rest.
       const [first, ...others] = top.filter((queue) => !this.isQueueable(state, queue));
       const best = { requirement, level, needsSlot: false, run: undefined, user };
       if (first === undefined) return [best];
-      const highest = Math.max(first.level, ...others.map((queue) => queue.level));
+      const highest = Math.max(levelInBucket(first), ...others.map(levelInBucket));
       const run = others.length === 0 ? first.run.record : undefined;
       return [best, { requirement, level: highest, needsSlot: true, run, user }];
     });
@@ -315,8 +318,8 @@ function leadingUsers({ requirement, users }: Bucket): Waiter[] {
   return users
     .all()
     .slice(0, 3)
-    .map(({ rank: { level }, queues }) => {
-      const { user } = queues.peek()!.run.record;
+    .map(({ rank: { level }, lines }) => {
+      const { user } = bestOf({ lines }).run.record;
       return { requirement, level, needsSlot: false, run: undefined, user };
     });
 }

@@ -38,8 +38,8 @@ export function isStarving({ group, level, priority }: Queue): boolean {
  */
 export function frontBefore(a: Queue, b: Queue): boolean {
   if (a.level !== b.level || a.level === OVERDUE) return queueBefore(a, b);
-  const first = isStarving(a) ? a.since : Infinity;
-  const second = isStarving(b) ? b.since : Infinity;
+  const first = isStarving(a) ? a.waitsSince : Infinity;
+  const second = isStarving(b) ? b.waitsSince : Infinity;
   return first === second ? queueBefore(a, b) : first < second;
 }
 

@@ -1,4 +1,4 @@
-/** Keeps the queues in their buckets: a heap of users, each with a heap of its queues. */
+/** Keeps the queues in their buckets: a heap of users, each with the lines of its queues. */
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { modulePolicy, runPolicy } from '../../cell/spec/policy.ts';
 import type { Limit } from '../../cell/spec/types.ts';
@@ -6,19 +6,21 @@ import { specOf } from '../../cell/state/accessors.ts';
 import { limitsOf } from '../../cell/state/scheduling/permits.ts';
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import { worksInRounds } from '../../cell/streams/receivers.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Heap } from '../../lib/collections/heap.ts';
 import { IndexedHeap } from '../../lib/collections/indexed-heap.ts';
-import { levelOf, OVERDUE, risesAt } from '../aging.ts';
+import { levelOf, OVERDUE } from '../aging.ts';
 import {
-  queueBefore,
   shareOf,
   type Bucket,
+  type PipelineQueues,
   type PlannedRun,
   type Queue,
   type UserQueues,
 } from '../queues.ts';
 import { kindOf } from './held-times.ts';
-import { groupBefore, newCounts, rankOf } from './ranks.ts';
+import { joinLine, leaveLine, newLines, nextRise, raiseLevels, rankLine } from './lines.ts';
+import { groupBefore, newCounts, rankOf, UNRANKED } from './ranks.ts';
 import { isSuspect } from '../../cell/state/scheduling/suspects.ts';
 import { EAGER_BUCKETS_MAX } from '../limits.ts';
 
@@ -64,10 +66,15 @@ export class Buckets {
       hasSuspects,
       modules: new Heap(run.before),
       group: undefined,
+      line: undefined,
       awaitedLimits: [],
       uncheckedLimits: [],
       since: now,
+      ownLevel: priority,
       level: priority,
+      waitsSince: now,
+      pipelineShare: 0,
+      turn: 0,
       share: 0,
       pathMs: 0,
       best: -1,
@@ -86,19 +93,25 @@ export class Buckets {
     // A round frees the space that further items need, so it goes before them.
     const pathMs = worksInRounds(best) ? Number.MAX_SAFE_INTEGER : run.remainingMs[best.template]!;
     const same =
-      queue.level === level &&
+      queue.ownLevel === level &&
       queue.share === share &&
       queue.best === best.index &&
       level !== OVERDUE;
-    queue.level = level;
+    queue.ownLevel = level;
     queue.share = share;
     queue.pathMs = pathMs;
     queue.best = best.index;
     if (group === undefined) return this.insert(queue, this.bucketOf(queue), now);
     group.risesAt = Math.min(group.risesAt, nextRise(queue));
     if (same) return;
-    group.queues.changed(queue);
-    this.rank(group, now);
+    queue.line!.queues.changed(queue);
+    this.rankLine(queue.line!, now);
+  }
+
+  /** Updates the position of a line, and with it that of its user. */
+  rankLine(line: PipelineQueues, now: number): void {
+    rankLine(line, now);
+    this.rank(line.group, now);
   }
 
   /** Moves a queue to a bucket that has this limit, so that it does not block its present one. */
@@ -117,11 +130,11 @@ export class Buckets {
   takeOut(queue: Queue, now: number): void {
     const { group } = queue;
     if (group === undefined) return;
-    const { bucket, user, queues, counts } = group;
-    queues.remove(queue);
+    const { bucket, user, lines, counts } = group;
+    leaveLine(queue, now);
     counts[queue.priority]!--;
     queue.group = undefined;
-    if (queues.size > 0) return this.rank(group, now);
+    if (lines.size > 0) return this.rank(group, now);
     user.groups.delete(bucket.key);
     bucket.users.remove(group);
     if (bucket.users.size === 0) this.buckets.delete(bucket.key);
@@ -141,7 +154,8 @@ export class Buckets {
       const due: UserQueues[] = [];
       for (const group of users.all()) {
         const { rank, user } = group;
-        const hasRisen = now >= group.risesAt && raiseLevels(group, now);
+        const hasRisen = now >= group.risesAt;
+        if (hasRisen) raiseLevels(group, now);
         if (hasRisen || now >= rank.agesAt || (rank.isAged && user.seenAt === now)) due.push(group);
       }
       for (const group of due) this.rank(group, now);
@@ -150,20 +164,23 @@ export class Buckets {
 
   private insert(queue: Queue, bucket: Bucket, now: number): void {
     const { user } = queue.run;
-    const known = user.groups.get(bucket.key);
-    const queues = known?.queues ?? new IndexedHeap(queueBefore);
-    const counts = known?.counts ?? newCounts();
-    queues.push(queue);
-    counts[queue.priority]!++;
-    if (known !== undefined) {
-      queue.group = known;
-      known.risesAt = Math.min(known.risesAt, nextRise(queue));
-      return this.rank(known, now);
-    }
-    const rank = rankOf({ user, bucket, queues, counts }, now);
-    queue.group = { user, bucket, queues, counts, rank, risesAt: nextRise(queue), position: -1 };
-    user.groups.set(bucket.key, queue.group);
-    bucket.users.push(queue.group);
+    const group = getOrCreate(user.groups, bucket.key, (): UserQueues => ({
+      user,
+      bucket,
+      lines: newLines(),
+      linesByKey: new Map(),
+      counts: newCounts(),
+      rank: UNRANKED,
+      risesAt: Infinity,
+      position: -1,
+    }));
+    queue.group = group;
+    group.counts[queue.priority]!++;
+    group.risesAt = Math.min(group.risesAt, nextRise(queue));
+    joinLine(group, queue, now);
+    if (group.position !== -1) return this.rank(group, now);
+    group.rank = rankOf(group, now);
+    bucket.users.push(group);
   }
 
   private bucketOf(queue: Queue): Bucket {
@@ -187,22 +204,4 @@ export class Buckets {
     }
     return bucket;
   }
-}
-
-function nextRise({ priority, since, level }: Queue): number {
-  return risesAt(priority, since, level);
-}
-
-/** Updates the levels of a user's queues, and returns whether any has changed. */
-function raiseLevels(group: UserQueues, now: number): boolean {
-  let changed = false;
-  group.risesAt = Infinity;
-  for (const queue of group.queues.all()) {
-    const level = levelOf(queue.priority, queue.since, now);
-    changed ||= level !== queue.level;
-    queue.level = level;
-    group.risesAt = Math.min(group.risesAt, nextRise(queue));
-  }
-  if (changed) group.queues.allChanged();
-  return changed;
 }

@@ -48,7 +48,8 @@ export function slotOrder(fronts: readonly Front[]): Before<Front> {
 function agingMatters(fronts: readonly Front[]): boolean {
   return fronts.some(({ bucket, queue }) => {
     const { run, priority } = fronts[0]!.queue;
-    if (bucket.users.size > 1 || queue.group!.queues.size > 1) return true;
+    if (bucket.users.size > 1 || queue.group!.lines.size > 1 || queue.line!.queues.size > 1)
+      return true;
     return bucket.requirement.usesGpus || queue.run !== run || queue.priority !== priority;
   });
 }

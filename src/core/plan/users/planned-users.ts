@@ -36,6 +36,7 @@ export class PlannedUsers {
         hasSlotLimit: run.slotsMax > 0 && !mutant(hooks, 'slot-limit-per-run'),
         share: () => (milliCpuByUser.get(key) ?? 0) + this.unapplied.pendingMilliCpu(key),
         groups: new Map(),
+        pipelines: new Map(),
         held: mutant(hooks, 'aging-ignores-users') ? undefined : new HeldTimes(),
         turn: ++this.turns,
         priority: 0,

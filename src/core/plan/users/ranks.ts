@@ -5,22 +5,30 @@
 import { PRIORITY_MAX } from '../../cell/spec/policy.ts';
 import { exceedsSlots } from '../../cell/state/users/slots.ts';
 import { levelOf, OVERDUE, risesAt } from '../aging.ts';
-import type { UserQueues, UserRank } from '../queues.ts';
+import { bestOf, type UserQueues, type UserRank } from '../queues.ts';
 
 const NO_QUEUES: readonly number[] = Array.from({ length: PRIORITY_MAX + 1 }, () => 0);
+
+/** The rank of a user's queues until the first one has been added. */
+export const UNRANKED: UserRank = {
+  isCapped: false,
+  level: 0,
+  since: Infinity,
+  share: 0,
+  turn: 0,
+  agesAt: Infinity,
+  isAged: false,
+};
 
 export function newCounts(): number[] {
   return NO_QUEUES.slice();
 }
 
 /** Ranks a user's queues, of which there must be at least one. */
-export function rankOf(
-  group: Omit<UserQueues, 'rank' | 'position' | 'risesAt'>,
-  now: number,
-): UserRank {
-  const { user, bucket, queues, counts } = group;
+export function rankOf(group: UserQueues, now: number): UserRank {
+  const { user, bucket, counts } = group;
   const { requirement, kind } = bucket;
-  const best = queues.peek()!;
+  const best = bestOf(group);
   const share = user.share();
   let priority = PRIORITY_MAX;
   while (counts[priority] === 0) priority--;
@@ -29,7 +37,7 @@ export function rankOf(
   let agesAt = Infinity;
   let isAged = false;
   if (best.level > priority) {
-    const waitsSince = Math.max(best.since, user.held?.lastAt(kind, requirement) ?? 0);
+    const waitsSince = Math.max(best.waitsSince, user.held?.lastAt(kind, requirement) ?? 0);
     const aged = levelOf(best.priority, waitsSince, now);
     agesAt = risesAt(best.priority, waitsSince, aged);
     isAged = aged > priority;
