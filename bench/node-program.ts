@@ -103,6 +103,8 @@ export interface Usage {
    * It can be up to 1 ms too high.
    */
   readonly loopMs: number;
+  /** The longest time for which a snapshot or a comparison of states held up the log, in wall ms. */
+  readonly heldMs: number;
   readonly rssBytes: number;
   /** The highest resident memory since the process started. */
   readonly peakRssBytes: number;
@@ -116,6 +118,7 @@ export interface LogLine {
 
 const LOG_LINES_MAX = 2000;
 const log: LogLine[] = [];
+let longestHoldMs = 0;
 
 // Use the same garbage collector settings as `skein up`.
 tuneGcForBuffers();
@@ -141,7 +144,9 @@ const node = await createNode({
   p2pPort: { port: 0, fixed: false },
   httpPort: { port: 0, fixed: false },
   observer: {
-    notify: ({ event, message }) => {
+    notify: ({ event, message, data }) => {
+      if (event === 'state-captured')
+        longestHoldMs = Math.max(longestHoldMs, Number(data?.['heldMs']));
       if (event.startsWith('module')) return;
       log.push({ at: Date.now(), text: `${init.name} ${event}: ${message}` });
       if (log.length > LOG_LINES_MAX) log.shift();
@@ -174,7 +179,10 @@ let cpuBefore = process.cpuUsage();
 function usage(): Usage {
   const { user, system } = process.cpuUsage(cpuBefore);
   cpuBefore = process.cpuUsage();
+  const heldMs = longestHoldMs;
+  longestHoldMs = 0;
   return {
+    heldMs,
     cpuMs: (user + system) / 1000,
     loopMs: watch.longestMs(),
     rssBytes: process.memoryUsage.rss(),

@@ -3,6 +3,8 @@
  * main thread. A turn delays the node's heartbeats, so it should stay below 100 ms on a 2 GHz core,
  * and must stay below 250 ms. The nodes run the build in `dist/`. Nodes that share a core through
  * hyper-threading slow each other down, so the cases with one node show what a whole core takes.
+ * It also reports for how long a snapshot or a comparison of states holds up the log, and with it
+ * every job. That should stay below 100 ms with small runs.
  *
  *     node bench/turns.bench.ts [SCALE [CASE…]]
  */
@@ -35,6 +37,13 @@ const cases: readonly TurnCase[] = [
     perform: manyItems,
   },
   { name: 'runs', unit: 'small runs', size: 11_000, slots: [100, 100, 0], perform: manyRuns },
+  {
+    name: 'runs-alone',
+    unit: 'small runs, on one node',
+    size: 25_000,
+    slots: [100],
+    perform: manyRuns,
+  },
   { name: 'values', unit: 'rows in a value', size: 25_000, slots: [2, 2, 0], perform: largeValues },
   {
     name: 'values-alone',
@@ -80,9 +89,11 @@ export function describeTurns(figures: readonly TurnFigures[]): string {
     `  ${name.padEnd(36)}${cells.map((cell) => String(cell).padStart(12)).join('')}`;
   return figures
     .flatMap(({ size, unit, turns }) => [
-      `turns, ${size} ${unit}: the longest turn in CPU ms, and the last node's peak memory so far`,
-      row('operation', 'leader', 'follower', 'MB'),
-      ...turns.map((turn) => row(turn.operation, turn.leaderMs, turn.followerMs, turn.peakRssMb)),
+      `turns, ${size} ${unit}: the longest turn in CPU ms, the longest hold of the log by a snapshot or a comparison in ms, and the last node's peak memory so far`,
+      row('operation', 'leader', 'follower', 'hold', 'MB'),
+      ...turns.map((turn) =>
+        row(turn.operation, turn.leaderMs, turn.followerMs, turn.heldMs, turn.peakRssMb),
+      ),
     ])
     .join('\n');
 }

@@ -80,7 +80,7 @@ test('the event loop benchmark measures how long each operation blocks [full]', 
 test('the turns benchmark measures the longest turn of each operation [full]', async () => {
   const figures = await measureTurns(0.002, ['items', 'runs', 'values-alone']);
   for (const { turns } of figures) assert.ok(turns.some(({ leaderMs }) => leaderMs > 0));
-  assert.match(describeTurns(figures), /^ {2}submit and expand +\d+ +\d+ +\d+$/m);
+  assert.match(describeTurns(figures), /^ {2}submit and expand +\d+ +\d+ +\d+ +\d+$/m);
 });
 
 test('the items benchmark gathers the values of a foreach [full]', async () => {

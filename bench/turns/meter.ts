@@ -14,6 +14,8 @@ export interface Turn {
   readonly leaderMs: number;
   /** The same for the other nodes, or 0 if there are none. */
   readonly followerMs: number;
+  /** The longest time for which any node applied no entry because it captured its state, in wall ms. */
+  readonly heldMs: number;
   /** The highest resident memory of the entry node since it started. */
   readonly peakRssMb: number;
 }
@@ -52,6 +54,7 @@ export class TurnMeter {
       operation,
       leaderMs: longestMs(true),
       followerMs: longestMs(false),
+      heldMs: Math.max(...usage.map(({ heldMs }) => heldMs)),
       peakRssMb: Math.round(usage.at(-1)!.peakRssBytes / 1e6),
     });
     return result;

@@ -44,6 +44,7 @@ import { Proposals, type ProposalDone } from './proposals.ts';
 import { SnapshotImage, restoreImage } from './snapshot-image.ts';
 import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { Snapshot } from '../storage/snapshot-file.ts';
+import { SectionPreparer } from './section-preparer.ts';
 import { SnapshotPace } from './snapshot-pace.ts';
 import { establishesCell } from '../storage/inspect.ts';
 import type { LogStore } from '../storage/log-store.ts';
@@ -101,6 +102,7 @@ export class Replica {
   readonly #hooks: ReplicaHooks;
   readonly #gate: AckGate;
   readonly #image: SnapshotImage;
+  readonly #preparer: SectionPreparer;
   readonly #logClock: LogClock;
   readonly #parked = new ParkedCheck();
   readonly #applier: Applier;
@@ -186,6 +188,9 @@ export class Replica {
     );
     this.missedEffects.load(this.state, context.ports.disk);
     this.#image = new SnapshotImage();
+    this.#preparer = new SectionPreparer(context, this.#image, () =>
+      this.#stopped ? undefined : this.state,
+    );
     this.#pace = new SnapshotPace(storage);
     this.#pace.taken(recovered.snapshot?.sections ?? []);
     this.#logClock = new LogClock(context.ports.clock);
@@ -541,9 +546,13 @@ export class Replica {
    * `done` is not called if the replica stops.
    */
   capture(done: (snapshot: Snapshot<Bytes>) => void): void {
-    const [image, raft] = [this.#image, this.raft];
+    const [context, image, raft] = [this.#context, this.#image, this.raft];
     this.#applier.between(function* (state, index, slice) {
+      const startedAt = context.now();
       const sections = yield* image.encodeCompact(state, slice);
+      const heldMs = Math.round(context.now() - startedAt);
+      const message = `capturing the state at log entry ${index} held up later entries for ${heldMs} ms`;
+      context.note('debug', 'state-captured', message, { index, heldMs });
       const term = raft.termAt(index);
       assert(term !== undefined, 'the last applied entry must have a term');
       done({ meta: { index, term, config: raft.configAt(index) }, sections });
@@ -660,6 +669,8 @@ export class Replica {
       'the snapshot to install must be the one that just arrived',
     );
     this.#applier.replace(arrived.state, meta.index);
+    this.#image.clear();
+    this.#preparer.changed();
     this.#noopTerm = undefined;
     this.#pace.begun();
     this.#pace.taken(arrived.sections);
@@ -696,6 +707,7 @@ export class Replica {
     recordTerm(this.state, entry, this.raft.configAt(index));
     if (entry.kind === 'noop' || this.#noopTerm === undefined) this.#noopTerm = entry.term;
     this.#pace.applied(entry);
+    this.#preparer.changed();
     const pending = this.#proposals.applied(index);
     if (!this.leads && index > this.#lastAtStartup.index) this.#logClock.observe(this.state.now);
     const probe = this.#context.init.probe;

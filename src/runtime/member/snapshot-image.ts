@@ -16,8 +16,14 @@ import {
   headerInSlices,
   headerOf,
 } from '../../core/cell/snapshot/restore.ts';
-import { toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
-import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
+import { sectionOf, toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
+import {
+  createCell,
+  isRunFinal,
+  type CellHooks,
+  type CellState,
+  type RunRecord,
+} from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
 import { errorMessage, isSkeinError, SkeinError } from '../../errors.ts';
 import {
@@ -64,6 +70,11 @@ interface Encoded {
  * it.
  */
 const SECTION_STEPS = 5;
+/** `prepare` charges this for each run that it encodes, so that requests get their turns between. */
+const PREPARED_STEPS = 1000;
+/** A live run above either size is left to the capture, because it may change again many times. */
+const SMALL_RUN_MODULES_MAX = 50;
+const SMALL_RUN_BYTES_MAX = 64 * 1024;
 
 export class SnapshotImage {
   #runs = new Map<RunNumber, Encoded>();
@@ -93,6 +104,53 @@ export class SnapshotImage {
     }
     this.#runs = kept;
     return sections;
+  }
+
+  /**
+   * Encodes runs ahead of the next capture. Entries may be applied between its slices. It drops a
+   * section whose run changes meanwhile, and ends if the state is replaced.
+   * @param upTo Runs that a later entry has changed are skipped.
+   */
+  *prepare(
+    current: () => CellState | undefined,
+    upTo: LogIndex,
+    slice: Slice,
+  ): Generator<undefined, void> {
+    const state = current();
+    if (state === undefined) return;
+    for (const run of state.runs.values()) {
+      if (run.revision <= upTo && this.#isWorthPreparing(run)) {
+        const { number, revision } = run;
+        const work = this.#encodeRun(state, sectionOf(run), slice);
+        let next = work.next();
+        while (next.done !== true) {
+          yield undefined;
+          if (current() !== state) return;
+          if (state.runs.get(number) !== run || run.revision !== revision) break;
+          next = work.next();
+        }
+        if (next.done === true) this.#runs.set(number, next.value);
+        slice.spent(PREPARED_STEPS);
+      }
+      if (!slice.spent(1)) continue;
+      yield undefined;
+      if (current() !== state) return;
+    }
+    if (this.#runs.size <= state.runs.size) return;
+    for (const number of this.#runs.keys()) if (!state.runs.has(number)) this.#runs.delete(number);
+  }
+
+  #isWorthPreparing({ number, revision, phase, modules }: RunRecord): boolean {
+    const before = this.#runs.get(number);
+    if (before?.revision === revision) return false;
+    if (isRunFinal(phase)) return true;
+    const length = before?.bytes.length ?? 0;
+    return modules.length <= SMALL_RUN_MODULES_MAX && length <= SMALL_RUN_BYTES_MAX;
+  }
+
+  /** Drops all sections. Call this when the state is replaced. */
+  clear(): void {
+    this.#runs = new Map();
   }
 
   /**

@@ -36,7 +36,8 @@ test('such a command from an older leader is applied as that leader applied it',
 });
 
 const corruptions: Record<string, (state: CellState) => void> = {
-  run: ({ runs }) => void Object.assign([...runs.values()][0]!, { submittedAt: NaN }),
+  run: ({ runs, appliedIndex }) =>
+    void Object.assign([...runs.values()][0]!, { submittedAt: NaN, revision: appliedIndex + 1 }),
   'request key': ({ requests }) => void Object.assign(requests.get('key-1')!, { run: -1 }),
   'ending claim': ({ ending }) =>
     void ending.set(1, { run: 1, module: 0, fence: 1, session: 1, keys: [] }),
