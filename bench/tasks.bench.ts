@@ -1,6 +1,7 @@
 /**
  * Compares the built client of `skein/tasks` on three nodes with BullMQ on three workers. Both sync
- * every write, and call a function that returns its input in child processes.
+ * every write, and call a function that returns its input in child processes. Calls that
+ * arrive one at a time are also measured with one node and one worker.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -30,6 +31,8 @@ export interface TasksFigures {
   /** The times of `calls` concurrent runs. */
   readonly manyRuns: Times;
   readonly steady: Readonly<Record<'run' | 'trigger' | 'bullmq', SteadyFigures>>;
+  /** The same on a single node with two slots. */
+  readonly steadyAlone: Readonly<Record<'run' | 'trigger' | 'bullmq', SteadyFigures>>;
   readonly connectionsMax: number;
   readonly importCpuMs: Spread;
 }
@@ -37,13 +40,29 @@ export interface TasksFigures {
 /** @throws PeerMissing */
 export async function measureTasks(calls: number, rounds: number): Promise<TasksFigures> {
   const importCpuMs = spread(Array.from({ length: rounds }, measureImport));
+  const steadyAlone = await withSides([2], (sides) => measureAllSteadily(sides, calls, rounds));
+  const figures = await withSides(SLOTS, (sides) => measureCluster(sides, calls, rounds));
+  return { calls, ...figures, steadyAlone, importCpuMs };
+}
+
+interface Sides {
+  readonly ours: Calls;
+  readonly triggered: Calls;
+  readonly theirs: Calls;
+}
+
+/** Starts a Skein node and a BullMQ worker for each number of slots, and stops them after `measure`. */
+async function withSides<T>(
+  slots: readonly number[],
+  measure: (sides: Sides) => Promise<T>,
+): Promise<T> {
   // These need dist/, which the other benchmarks do not.
   const { connect } = await import('skein/tasks');
   const { echo } = await import('./tasks/echo-task.ts');
-  const theirs = await startBullMqCalls(SLOTS);
+  const theirs = await startBullMqCalls(slots);
   const cluster = new BenchCluster(new URL('../dist/index.js', import.meta.url));
   try {
-    await cluster.start(SLOTS);
+    await cluster.start(slots);
     const api = (await (await cluster.leader()).started).httpUrl;
     registerEcho(api);
     const skein = connect({ api });
@@ -56,40 +75,53 @@ export async function measureTasks(calls: number, rounds: number): Promise<Tasks
       ...ours,
       run: async (n) => (await skein.trigger('echo', n)).result(),
     };
-    const compare = async (
-      side: Calls,
-      count: number,
-      work = atOnce,
-      warmUps = WARM_UP_ROUNDS,
-    ): Promise<Times> => {
-      const pairs = await inTurn(
-        warmUps,
-        rounds,
-        () => timed(side, count, work),
-        () => timed(theirs, count, work),
-      );
-      return spreads(pairs, (pair) => pair.ours / pair.theirs);
-    };
-    const stopCounting = countConnections();
-    const map = await compare(ours, calls, (side, inputs) => side.map(inputs));
-    const runs = await compare(ours, calls / 10);
-    const triggers = await compare(triggered, calls / 10);
-    for (let burst = 2 * (WARM_UP_ROUNDS + rounds); burst < 20; burst++)
-      await timed(ours, calls / 10, atOnce);
-    const laterRuns = await compare(ours, calls / 10);
-    const laterTriggers = await compare(triggered, calls / 10);
-    const manyRuns = await compare(ours, calls, atOnce, 0);
-    const [run, trigger, bullmq] = await measureSteady(
-      [ours, triggered, theirs],
-      calls / 50,
-      rounds,
-    );
-    const steady = { run: run!, trigger: trigger!, bullmq: bullmq! };
-    const bursts = { runs, triggers, laterRuns, laterTriggers, manyRuns };
-    return { calls, map, ...bursts, steady, connectionsMax: stopCounting(), importCpuMs };
+    return await measure({ ours, triggered, theirs });
   } finally {
     await Promise.all([cluster.stop(), theirs.stop()]);
   }
+}
+
+async function measureAllSteadily(
+  { ours, triggered, theirs }: Sides,
+  calls: number,
+  rounds: number,
+): Promise<TasksFigures['steady']> {
+  const [run, trigger, bullmq] = await measureSteady([ours, triggered, theirs], calls / 50, rounds);
+  return { run: run!, trigger: trigger!, bullmq: bullmq! };
+}
+
+async function measureCluster(
+  sides: Sides,
+  calls: number,
+  rounds: number,
+): Promise<Omit<TasksFigures, 'calls' | 'steadyAlone' | 'importCpuMs'>> {
+  const { ours, triggered, theirs } = sides;
+  const compare = async (
+    side: Calls,
+    count: number,
+    work = atOnce,
+    warmUps = WARM_UP_ROUNDS,
+  ): Promise<Times> => {
+    const pairs = await inTurn(
+      warmUps,
+      rounds,
+      () => timed(side, count, work),
+      () => timed(theirs, count, work),
+    );
+    return spreads(pairs, (pair) => pair.ours / pair.theirs);
+  };
+  const stopCounting = countConnections();
+  const map = await compare(ours, calls, (side, inputs) => side.map(inputs));
+  const runs = await compare(ours, calls / 10);
+  const triggers = await compare(triggered, calls / 10);
+  for (let burst = 2 * (WARM_UP_ROUNDS + rounds); burst < 20; burst++)
+    await timed(ours, calls / 10, atOnce);
+  const laterRuns = await compare(ours, calls / 10);
+  const laterTriggers = await compare(triggered, calls / 10);
+  const manyRuns = await compare(ours, calls, atOnce, 0);
+  const steady = await measureAllSteadily(sides, calls, rounds);
+  const bursts = { runs, triggers, laterRuns, laterTriggers, manyRuns };
+  return { map, ...bursts, steady, connectionsMax: stopCounting() };
 }
 
 function registerEcho(api: string): void {
@@ -143,11 +175,17 @@ export function describeTasks({
   laterTriggers,
   manyRuns,
   steady,
+  steadyAlone,
   connectionsMax,
   importCpuMs,
 }: TasksFigures): string {
   const times = ({ ours, theirs, ratio }: Times): string =>
     `skein ${rangeText(ours)} ms, bullmq ${rangeText(theirs)} ms, relative time ${rangeText(ratio)}`;
+  const steadyLines = (figures: TasksFigures['steady'], where: string): string[] =>
+    Object.entries(figures).map(
+      ([name, { cpuMs, latencyMs }]) =>
+        `  ${CALLS_PER_SECOND} a second${where}, ${name}: ${rangeText(cpuMs)} ms of CPU each; latency p50 ${latencyMs.p50}, p99 ${latencyMs.p99} ms`,
+    );
   return [
     'tasks on 3 nodes with 2 slots each, beside sandboxed bullmq; minimum / median / maximum',
     `  map of ${calls} calls: ${times(map)}`,
@@ -156,10 +194,8 @@ export function describeTasks({
     `  ${calls / 10} concurrent triggers: ${times(triggers)}`,
     `    after ${2 * calls} runs: ${times(laterTriggers)}`,
     `  ${calls} concurrent runs: ${times(manyRuns)}`,
-    ...Object.entries(steady).map(
-      ([name, { cpuMs, latencyMs }]) =>
-        `  ${CALLS_PER_SECOND} a second, ${name}: ${rangeText(cpuMs)} ms of CPU each; latency p50 ${latencyMs.p50}, p99 ${latencyMs.p99} ms`,
-    ),
+    ...steadyLines(steady, ''),
+    ...steadyLines(steadyAlone, ' on one node'),
     `  connections at once: ${connectionsMax}`,
     `  starting Node.js and importing the client: ${rangeText(importCpuMs)} ms of CPU`,
   ].join('\n');
