@@ -5,13 +5,13 @@
 import { withExpiredResults } from '../../core/cell/retention/cached-results.ts';
 import { retirable, type DueRun } from '../../core/cell/retention/due.ts';
 import { isDeletedElsewhere } from '../../core/cell/retention/kept.ts';
-import { LOAD_MAX } from '../../core/cell/retention/load.ts';
+import { finishedLoad, LOAD_MAX, type Load } from '../../core/cell/retention/load.ts';
 import type { RetentionOverride } from '../../core/cell/retention/overrides.ts';
 import { rankingOf } from '../../core/cell/retention/series.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import { RETENTION_OVERRIDES_MAX } from '../../records/limits.ts';
-import type { StateLimit } from '../../records/retention.ts';
+import { stateLimits, type StateLimit } from '../../records/retention.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Replica } from '../member/replica.ts';
@@ -20,11 +20,11 @@ import type { Duty, Holds } from './duties/duty.ts';
 const RETIRE_EVERY_MS = 1000;
 /**
  * Each pass ranks all finished runs. With this many, the next pass waits until `REST_MS` have passed
- * or `REST_RUNS` more have finished.
+ * or the finished runs have grown by `REST_SHARE` of one of their bounds.
  */
 const MANY_RUNS = 5000;
-const REST_MS = 5000;
-const REST_RUNS = 250;
+const REST_MS = 30_000;
+const REST_SHARE = 0.025;
 const RETIRED_PER_ENTRY = 1000;
 const WARN_EVERY_MS = 3_600_000;
 const CHECK_KEPT_EVERY_MS = 60_000;
@@ -38,7 +38,7 @@ export class Retirement implements Duty {
   readonly #mayRetire: (run: RunRecord) => boolean;
   #warnAt = -Infinity;
   #checkKeptAt = 0;
-  #rest = { until: -Infinity, runsMax: 0 };
+  #rest: { readonly until: number; readonly load: Load } | undefined;
   /** The kept runs whose deletion has been reported. */
   readonly #reported = new WeakSet<RunRecord>();
 
@@ -62,7 +62,7 @@ export class Retirement implements Duty {
   *tick(now: number): Flow<number> {
     this.#warnOfDeleted(now);
     const { state, ages } = this.#replica;
-    if (now < this.#rest.until && state.finished.size < this.#rest.runsMax) return RETIRE_EVERY_MS;
+    if (this.#isResting(now)) return RETIRE_EVERY_MS;
     const ageOf = (finishedAt: number): number => ages.of(finishedAt);
     const due = retirable(state, ageOf, this.#pendingBytes()).filter(({ run }) =>
       this.#mayRetire(run),
@@ -89,9 +89,16 @@ export class Retirement implements Duty {
 
   /** Returns the time until the next tick. */
   #beginRest(now: number): number {
-    const { size } = this.#replica.state.finished;
-    if (size >= MANY_RUNS) this.#rest = { until: now + REST_MS, runsMax: size + REST_RUNS };
+    const load = finishedLoad(this.#replica.state, this.#pendingBytes());
+    this.#rest = load.runs >= MANY_RUNS ? { until: now + REST_MS, load } : undefined;
     return RETIRE_EVERY_MS;
+  }
+
+  #isResting(now: number): boolean {
+    const rest = this.#rest;
+    if (rest === undefined || now >= rest.until) return false;
+    const load = finishedLoad(this.#replica.state, this.#pendingBytes());
+    return stateLimits.every((one) => load[one] - rest.load[one] < REST_SHARE * LOAD_MAX[one]);
   }
 
   /** Reports the runs that a user believes to be deleted, although a keep has saved them. */
