@@ -578,7 +578,7 @@ export class NodeRuntime {
         this.blobs.clockSet(byMs);
         this.housekeeper.clockSet();
       },
-      blocked: () => this.host.resign(),
+      blocked: () => this.host.blocked(),
       lagging: () => this.host.autopilot?.handOver(),
     });
   }

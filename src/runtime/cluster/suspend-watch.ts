@@ -102,7 +102,7 @@ export class SuspendWatch {
       this.#context.note(
         'warn',
         'blocked',
-        `this node's process was blocked for ${Math.round(lateMs)} ms; it steps down if it was the leader`,
+        `this node's process was blocked for ${Math.round(lateMs)} ms; it steps down if it was leading other nodes`,
         { lateMs: Math.round(lateMs) },
       );
       this.#hooks.blocked();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { playScenario } from '../../../sim/scenarios/play.ts';
-import type { Scene } from '../../../sim/scenarios/scene.ts';
+import { Scene } from '../../../sim/scenarios/scene.ts';
 import { suspendFor } from '../../../sim/scenarios/stalls/script.ts';
 import { modulesOf } from '../../../sim/runner/stage.ts';
 
@@ -31,4 +31,19 @@ test('a leader that wakes in a minority does not renew the lease of a worker', (
     play,
   };
   assert.equal(playScenario(scenario, { seed: '1', mutants: new Set() }).violation, undefined);
+});
+
+test('a leader that was blocked steps down, unless it has always been alone', () => {
+  for (const nodes of [1, 2]) {
+    const scene = new Scene({ seed: '1', mutants: new Set() }, { nodes });
+    scene.form();
+    const { leader, cluster } = scene;
+    const before = leader.runtime!.host.leader;
+    cluster.pauseNode(leader);
+    scene.run(3000);
+    cluster.resumeNode(leader);
+    scene.run(3000);
+    assert.equal(leader.runtime!.host.leader === before, nodes === 1);
+    scene.demandSuccess(scene.submit(modulesOf(1, { kind: 'ok', durationMs: 10 })), 5000);
+  }
 });
