@@ -232,6 +232,8 @@ export class WorkTimeline {
       case 'runAdopted':
       case 'rivals':
       case 'taskPauses':
+      case 'jobStored':
+      case 'jobDropped':
       case 'runRetired':
         return;
     }

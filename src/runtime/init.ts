@@ -47,6 +47,7 @@ import type { NodeConditions } from './node-conditions.ts';
 import type { nextTime } from '../core/schedule/cron.ts';
 import type { ElasticInit, SendWakePacket } from '../ports/elastic.ts';
 import type { Shares } from '../ports/shares.ts';
+import type { WindowSizes } from '../core/cell/backlog/window.ts';
 
 export interface NodePorts {
   readonly clock: Clock;
@@ -254,6 +255,8 @@ export interface StorageTuning {
   readonly tailEntriesMax?: number;
   /** The work budget, in `Slice` steps, for applying a large submission in one event loop turn. */
   readonly stepsPerSlice?: number;
+  /** The numbers of runs from which jobs are stored as records. */
+  readonly jobWindows?: WindowSizes;
   /** The size at which a new log segment is started. */
   readonly segmentBytes?: number;
   /** The interval between checks of whether the members' states are due to be compared. */

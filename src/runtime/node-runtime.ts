@@ -105,6 +105,7 @@ const LEADERS_KEPT = 100;
  */
 const establishes: ReadonlySet<CellEvent['type']> = new Set([
   'runSubmitted',
+  'jobStored',
   'nodeDrain',
   'queuePaused',
 ]);

@@ -521,6 +521,7 @@ export const commands: Command[] = [
   { type: 'delivered', now: 3, run: 5, items: [{ module: 2, hasSucceeded: true }] },
   { type: 'outOfSpace', now: 3, run: 5, module: 1, reason: 'the results must fit' },
   { type: 'taskPause', now: 3, task: 'mail', on: true, reason: 'down', write: 'w', audit: change },
+  { type: 'promote', now: 3, jobs: [5, 9] },
   { type: 'nodesUnavailable', now: 3, run: 5, modules: [2] },
   { type: 'commandPart', now: 3, key: 'k', part: 0, parts: 2, bytes: Uint8Array.of(1, 2) },
   { type: 'workerReturn', now: 3, claim: { run: 5, module: 2, fence: 8192 } },

@@ -48,6 +48,7 @@ import { notificationRules } from '../../features/notifications/core/rules.ts';
 import { repositoryRules } from '../../features/repositories/core/rules.ts';
 import { triggerRules } from '../../features/triggers/core/rules.ts';
 import { streamRules } from './rules/streams/commands.ts';
+import { applyPromoted, backlogRules } from './backlog/promote.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -108,7 +109,9 @@ function applyPrepared(
   // A takeover edits runs between entries, which a replica that starts from a snapshot does not see.
   if (state.editedKeys.size > 0) state.editedKeys.clear();
   const applied = applyOnce(state, command, () =>
-    applyAudited(state, command, () => applyFounded(state, index, command, prepared)),
+    applyAudited(state, command, () =>
+      applyPromoted(state, command, () => applyFounded(state, index, command, prepared)),
+    ),
   );
   if (state.editedKeys.size + state.lineage.divergedCells.size === 0) return applied;
   const events = [...applied.events];
@@ -144,6 +147,7 @@ type Rule<Type extends Founded> = (
 const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...runRules,
   ...pauseRules,
+  ...backlogRules,
   ...rowRules,
   ...uploadRules,
   ...streamRules,
@@ -242,6 +246,7 @@ function close(
   const isTaken =
     state.lineage.mergingInto === senior &&
     state.sharedRevision <= upTo &&
+    state.backlog.revision <= upTo &&
     [...state.runs.values()].every(({ revision }) => revision <= upTo);
   if (state.established && !isTaken)
     return rejected(

@@ -10,6 +10,8 @@ import { isFinal, isRunFinal, type CellState, type RunRecord } from './state/sta
 import { hasEffects, holdTrigger } from '../../features/triggers/core/holds.ts';
 import { triggerValueOf } from './occasions/rows.ts';
 import { decodeStoredRun } from './occasions/stored-run.ts';
+import { taskRunOf } from './backlog/job-run.ts';
+import { originsOf } from './state/lineage/lineage.ts';
 
 const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
   restore: 'restored from a backup: its effectful modules may have run since',
@@ -25,6 +27,8 @@ export interface HeldEffects {
   readonly triggers: readonly string[];
   /** The names of the effectful webhooks. They cannot be held, because a redelivery looks new. */
   readonly webhooks: readonly string[];
+  /** The names of the tasks whose queues were paused, if any. */
+  readonly tasks?: readonly string[];
 }
 
 /**
@@ -57,6 +61,9 @@ export function holdEffects(
       holdTrigger(state, id, { until: now, cause });
       if (hasEffects(decodeStoredRun(spec))) triggers.add(name);
     }
+  // The jobs that the log has lost must not count as gone.
+  if (cause === 'recovery') state.backlog.seen.clear();
+  const tasks = pauseStoredEffects(state, reasons[cause], now);
   // Even a module that was still waiting may have run since.
   const runs = [...state.runs.values()].filter(({ modules }) =>
     modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
@@ -65,7 +72,29 @@ export function holdEffects(
     runs: pauseRuns(state, runs, reasons[cause], now),
     triggers: [...triggers].sort(),
     webhooks: [...webhooks].sort(),
+    ...(tasks.length > 0 && { tasks }),
   };
+}
+
+/** Pauses the queues of the effectful tasks with stored jobs, which are too many to pause each. */
+function pauseStoredEffects(state: CellState, reason: string, now: number): string[] {
+  const templates = Array.from(state.backlog.lanes.values(), ({ template }) => template);
+  const effectful = templates.filter((template) => hasEffects(taskRunOf(template)));
+  const tasks = [...new Set(effectful.map(({ name }) => name))].sort();
+  for (const task of tasks)
+    apply(state, state.appliedIndex + 1, { type: 'taskPause', now, task, on: true, reason });
+  return tasks;
+}
+
+/**
+ * Lets the stored jobs keep their IDs when a recovered log becomes a new cell. The cluster that it
+ * has left then knows which of them it has run since.
+ */
+export function keepJobOrigins(state: CellState): void {
+  const { backlog } = state;
+  backlog.share();
+  for (const job of Array.from(backlog.jobs.from()))
+    if (job.extras?.homes === undefined) backlog.setHomes(job, originsOf(state, job.number));
 }
 
 /**

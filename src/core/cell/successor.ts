@@ -4,7 +4,7 @@
  * cells continue, and merge later. See src/runtime/takeover/DESIGN.md.
  */
 import { assert } from '../lib/assert.ts';
-import type { CellId, LogIndex, NodeId } from '../lib/ids.ts';
+import { runOfEntry, type CellId, type LogIndex, type NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
@@ -22,6 +22,7 @@ import { raiseLevel } from './merge/migration.ts';
 import { addAbsent } from './rules/partitions/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 import { rankDuplicatesAgain } from './rules/requests/duplicates.ts';
+import { doubtedCells, noteSeen } from './backlog/seen.ts';
 
 export interface Succession {
   readonly cellId: CellId;
@@ -71,6 +72,7 @@ export function succeed(state: CellState, succession: Succession): void {
   });
   forgetAfter(lineage.terms, before, succession.agreed);
   if (succession.fork !== undefined) disownEntries(state, succession.cellId, succession.fork);
+  shareBacklog(state, before, succession.agreed);
   skip(state, state.appliedIndex + 1);
   state.cellId = succession.cellId;
   state.closedFor = '';
@@ -117,4 +119,12 @@ export function succeed(state: CellState, succession: Succession): void {
     }
   // Run ids break ties between duplicates, and may have changed.
   rankDuplicatesAgain(state, []);
+}
+
+function shareBacklog(state: CellState, predecessor: CellId, agreed: LogIndex): void {
+  const { backlog } = state;
+  if (!backlog.isUsed) return;
+  backlog.share();
+  noteSeen(state, { cell: predecessor, number: runOfEntry(agreed) });
+  for (const cell of doubtedCells(state)) backlog.seen.delete(cell);
 }

@@ -79,6 +79,10 @@ export class EncodedReader {
     return value as readonly EncodedValue[];
   }
 
+  textOrNull(): string | null {
+    return this.items[this.at] === null ? this.skipNull() : this.text();
+  }
+
   numberOrNull(): number | null {
     return this.items[this.at] === null ? this.skipNull() : this.number();
   }

@@ -10,8 +10,13 @@ import { randomBytes } from 'node:crypto';
 import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { skip } from '../../core/cell/cell.ts';
-import { holdEffects, pauseRuns, type HeldEffects } from '../../core/cell/lost-history.ts';
-import { toSections } from '../../core/cell/snapshot/snapshot.ts';
+import {
+  holdEffects,
+  keepJobOrigins,
+  pauseRuns,
+  type HeldEffects,
+} from '../../core/cell/lost-history.ts';
+import { encodeBody, toSections } from '../../core/cell/snapshot/snapshot.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { isMemberOf, memberId, type CellId, type NodeId } from '../../core/lib/ids.ts';
 import { membersOf } from '../../core/raft/config.ts';
@@ -64,6 +69,7 @@ export async function rebuildLog(
       INDEX_GAP +
       Math.ceil(lostBytes / ENTRY_BYTES_MIN),
   );
+  if (!isAlone) keepJobOrigins(state);
   if (!isAlone) state.cellId = randomBytes(16).toString('hex') as CellId;
   const storageId = randomBytes(8).toString('hex');
   const removed = config === undefined ? [] : [...config.removed, ...membersOf(config)];
@@ -95,8 +101,8 @@ export async function writeLog(
   state: CellState,
   identity: Parameters<typeof writeIdentity>[2],
 ): Promise<void> {
-  const { header, runs } = toSections(state);
-  const sections = [header, ...runs.map((run) => run.encode())].map(encodeSnapshotValue);
+  const plain = toSections(state);
+  const sections = [plain.header, ...encodeBody(plain)].map(encodeSnapshotValue);
   const disk = new DirectoryDisk(folder);
   const clock = realClock();
   await new Promise<void>((resolve, reject) => {

@@ -1,18 +1,15 @@
 /** Applies the options of a job to its compiled run: in the client for `submit`, in a node for `trigger`. */
-import { anyRequires } from '../../core/cell/spec/matching.ts';
+import { withJobSettings, withLimits } from '../../core/cell/spec/job-settings.ts';
 import { modulePolicy } from '../../core/cell/spec/policy.ts';
 import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import type { Limit, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { optionError } from '../../errors.ts';
-import type { Wait } from '../../records/automation/wait.ts';
+import type { JobSettings } from '../../records/automation/job-settings.ts';
 import { JOB_DELAY_MS_MAX } from '../limits.ts';
 import { parseDuration } from '../text/units.ts';
 import type { JobFields } from './job-fields.ts';
-
-/** No task has a space in its name. */
-const DELAY_MODULE = 'job delay';
 
 interface Start {
   /** The name of the trigger or the task. `debounce` and `unique` apply within it. */
@@ -24,21 +21,27 @@ interface Start {
  * @returns The same object if there are no options.
  * @throws SkeinError OPTION_INVALID
  */
-export function withJobOptions(spec: RunSpec, options: JobFields, { name, now }: Start): RunSpec {
+export function withJobOptions(spec: RunSpec, options: JobFields, start: Start): RunSpec {
   if (Object.keys(options).length === 0) return spec;
+  return withJobSettings(spec, jobSettingsOf(spec, options, start));
+}
+
+/** @throws SkeinError OPTION_INVALID */
+export function jobSettingsOf(
+  spec: RunSpec,
+  options: JobFields,
+  { name, now }: Start,
+): JobSettings {
   checkTakesOptions(spec, options);
-  const task = submittedTaskOf(spec)!;
   const { delay, debounce, unique, mutex, limit } = options;
   const digestOf = (value: string): string =>
-    new Hasher().text(task.action.sourceName).text(name).text(value).hex();
+    new Hasher().text(submittedTaskOf(spec)!.action.sourceName).text(name).text(value).hex();
   const limits = [mutex === undefined ? [] : { key: mutex, max: 1 }, limit ?? []].flat();
-  const limited = withJobLimits(spec, limits);
-  const { modules } = limited;
   return {
-    ...limited,
-    modules: delay === undefined ? modules : delayed(modules, waitFor(spec, delay, now)),
+    ...(delay !== undefined && delaySettings(spec, delay, now)),
     ...(debounce !== undefined && { debounce: digestOf(debounce) }),
     ...(unique !== undefined && { unique: digestOf(unique) }),
+    ...(limits.length > 0 && { limits }),
   };
 }
 
@@ -64,8 +67,7 @@ export function withJobLimits(spec: RunSpec, jobLimits: readonly Limit[] = []): 
       'mutex',
       `The job has a \`mutex\` or \`limit\`, but no task is named ${spec.name}; give the pipeline the name of its task, or start a new run`,
     );
-  const modules = spec.modules.map((one) => (one === task ? withLimits(task, jobLimits) : one));
-  return { ...spec, modules, jobLimits };
+  return withJobSettings(spec, { limits: jobLimits });
 }
 
 /** Copies all limits of an unedited task. This also works below level 9, which drops `jobLimits`. */
@@ -77,23 +79,11 @@ export function withLimitsOf(earlier: ModuleSpec, spec: RunSpec): RunSpec {
   return { ...spec, modules };
 }
 
-/** A job can tighten a limit of its task, but not loosen it. */
-function withLimits(task: ModuleSpec, added: readonly Limit[]): ModuleSpec {
-  if (added.length === 0) return task;
-  const policy = modulePolicy(task);
-  const maxByKey = new Map<string, number>();
-  for (const { key, max } of [...policy.limits, ...added])
-    maxByKey.set(key, Math.min(max, maxByKey.get(key) ?? max));
-  const limits = Array.from(maxByKey, ([key, max]) => ({ key, max }));
-  return { ...task, policy: { ...policy, limits } };
-}
-
 /** A time is stored as it is, so that this machine's clock does not decide when the job is due. */
-function waitFor(spec: RunSpec, delay: string, now: number): Wait {
-  const durationMs = delayMsOf(spec, delay, now);
-  const wait = { kind: 'duration', event: '', durationMs, message: '', isDelay: true } as const;
-  if (parseDuration(delay) !== undefined) return wait;
-  return { ...wait, dueAt: Math.max(1, Date.parse(delay)) };
+function delaySettings(spec: RunSpec, delay: string, now: number): JobSettings {
+  const delayMs = delayMsOf(spec, delay, now);
+  if (parseDuration(delay) !== undefined) return { delayMs };
+  return { delayMs, dueAt: Math.max(1, Date.parse(delay)) };
 }
 
 function delayMsOf({ deadlineMs = Infinity }: RunSpec, delay: string, now: number): number {
@@ -109,25 +99,4 @@ function delayMsOf({ deadlineMs = Infinity }: RunSpec, delay: string, now: numbe
       `\`delay\` is ${formatDuration(ms)}, so the job would miss its \`deadline\` of ${formatDuration(deadlineMs)}, which includes the delay`,
     );
   return ms;
-}
-
-/** Appends a wait, and makes the first modules come after it. */
-function delayed(modules: readonly ModuleSpec[], wait: Wait): ModuleSpec[] {
-  const after = [modules.length];
-  const delay: ModuleSpec = {
-    name: DELAY_MODULE,
-    needs: [],
-    action: { type: 'run', command: 'false' },
-    env: {},
-    requires: { ...anyRequires, cpu: 0 },
-    timeoutMs: 0,
-    retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
-    effectful: false,
-    durationMs: wait.durationMs,
-    wait,
-  };
-  return [
-    ...modules.map((one) => (one.needs.length === 0 ? { ...one, needs: after, after } : one)),
-    delay,
-  ];
 }

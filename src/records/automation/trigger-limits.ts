@@ -21,6 +21,12 @@ export const COMPILE_RETRY_MS_MAX = 5 * 60_000;
 export const LIVE_RUNS_PER_TRIGGER_MAX = 100;
 /** Unfinished runs in the cluster at which those manual runs are refused, so that schedules can still start. @limit triggers */
 export const JOB_BACKLOG_MAX = 9000;
+/** Waiting jobs of deployed tasks that are stored besides those runs. @limit triggers */
+export const BACKLOG_JOBS_MAX = 1_000_000;
+/** Total size of the inputs and keys of those jobs. @limit triggers */
+export const BACKLOG_BYTES_MAX = 320 * 1024 * 1024;
+/** Waiting jobs that a task may still have when those limits are reached, until they are exceeded by a tenth. @limit triggers */
+export const BACKLOG_RESERVE_JOBS = 10_000;
 /** Runs of one trigger that are held after a restore. Beyond it, files wait. @limit triggers */
 export const HELD_RUNS_PER_TRIGGER_MAX = 1000;
 /** Runs, and separately skipped occasions, in the history of a trigger. @limit triggers */

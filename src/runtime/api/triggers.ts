@@ -21,6 +21,7 @@ import type {
 } from '../../records/automation/trigger.ts';
 import type { OlderJobs } from '../../features/triggers/core/waiting.ts';
 import type { ReadOptions, SubmitOptions, WriteOptions } from './requests.ts';
+import type { JobSettings } from '../../records/automation/job-settings.ts';
 
 /** What a user defines about a trigger. `by` names that user. */
 export type TriggerDefinition = Omit<TriggerValue, 'spec' | 'byAdmin' | 'waiting'> & {
@@ -139,6 +140,8 @@ export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly occasion: { readonly kind: Exclude<TriggerKind, 'schedule'>; readonly id: string };
   /** @default the stored run */
   readonly spec?: RunSpec;
+  /** Set if `spec` is just the stored run of a task with these settings. The job may then be stored. */
+  readonly job?: JobSettings;
   /** A file that the trigger has seen is a duplicate. Its `runId` is '' if the run is forgotten. */
   readonly file?: SeenFile;
   /** In Unix milliseconds. After a restore, they decide whether the file's run is held. */

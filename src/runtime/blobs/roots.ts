@@ -19,18 +19,22 @@ import {
 } from '../../core/cell/state/files/blob-refs.ts';
 import { segmentsOf } from '../../features/history/core/segments.ts';
 import { lastsWithRun } from './retained.ts';
+import { taskRunOf } from '../../core/cell/backlog/job-run.ts';
+import type { Lane, Template } from '../../core/cell/backlog/lane.ts';
 
 /** The pseudo run number that owns the blobs of all triggers. */
 export const TRIGGERS: RunNumber = -1;
 
 interface Index {
   readonly revision: number;
+  readonly laneChanges: number;
   readonly versions: readonly Version[];
   readonly blobs: ReadonlyMap<Cid, BlobRoot>;
 }
 
 const NO_BLOBS: Index['blobs'] = new Map();
 const indexes = new WeakMap<CellState, Index>();
+const ofTemplate = new WeakMap<Template, readonly BlobRoot[]>();
 const ofVersion = new WeakMap<Version, readonly BlobRoot[]>();
 
 /** Returns every root. The value is true for a file list. */
@@ -88,26 +92,41 @@ export function rootsOfTrigger(version: Version): readonly BlobRoot[] {
   });
 }
 
-/** Returns the blobs of all triggers. The result is the same object until a trigger changes. */
+/**
+ * Returns the blobs of all triggers, and of the versions that stored jobs were accepted with. The
+ * result is the same object until one of them changes.
+ */
 export function triggerBlobs(state: CellState): ReadonlyMap<Cid, BlobRoot> {
   const { rows } = state.tables.triggers;
-  if (rows.size === 0) return NO_BLOBS;
+  const { lanes, laneChanges } = state.backlog;
+  if (rows.size + lanes.size === 0) return NO_BLOBS;
   const known = indexes.get(state);
   const revision = state.sharedRevision;
-  if (known?.revision === revision) return known.blobs;
+  if (known?.revision === revision && known.laneChanges === laneChanges) return known.blobs;
   const versions = [...rows.values()].flat().map((row) => row.versions[0]);
   const isSame =
-    known?.versions.length === versions.length &&
+    known?.laneChanges === laneChanges &&
+    known.versions.length === versions.length &&
     versions.every((version, at) => version === known.versions[at]);
-  const blobs = isSame ? known.blobs : blobsOfAll(versions);
-  indexes.set(state, { revision, versions, blobs });
+  const blobs = isSame ? known.blobs : blobsOfAll(versions, lanes.values(), known?.blobs);
+  indexes.set(state, { revision, laneChanges, versions, blobs });
   return blobs;
 }
 
-function blobsOfAll(versions: readonly Version[]): Index['blobs'] {
+/** @param before Is returned if it has the same blobs, as it has after most changes to the lanes. */
+function blobsOfAll(
+  versions: readonly Version[],
+  lanes: Iterable<Lane>,
+  before: Index['blobs'] = NO_BLOBS,
+): Index['blobs'] {
+  const ofLanes = Array.from(lanes, ({ template }) =>
+    getOrCreate(ofTemplate, template, () => submittedWith(taskRunOf(template))),
+  );
   const blobs = new Map<Cid, BlobRoot>();
   // A blob that is also a file list stays one, so that its files are kept too.
-  for (const blob of versions.flatMap(rootsOfTrigger))
+  for (const blob of [...versions.map(rootsOfTrigger), ...ofLanes].flat())
     if (blobs.get(blob.cid)?.tree !== true) blobs.set(blob.cid, blob);
-  return blobs.size === 0 ? NO_BLOBS : blobs;
+  const isSame =
+    blobs.size === before.size && [...blobs.values()].every((one) => before.get(one.cid) === one);
+  return isSame ? before : blobs;
 }

@@ -34,9 +34,14 @@ export function commandsOf(
     case 'fire': {
       const { fileTimes: _, push: _push, ...released } = request;
       const fields = supports(leader.level, 'fileTimes') ? request : released;
-      const mayBeDelayed = request.kind === 'manual' && request.spec !== '';
+      const mayBeDelayed =
+        request.kind === 'manual' && (request.spec !== '' || request.job?.delayMs !== undefined);
       const clock = mayBeDelayed && agreedWallField(leader);
-      return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader), ...clock }];
+      const { row, name, job, by } = request;
+      const limit = job && {
+        storeFrom: leader.duties.named.promoter.storeFrom(row, name, job, by),
+      };
+      return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader), ...clock, ...limit }];
     }
     case 'closed':
       return [{ ...request, type: 'rival', now, to: 'over' }];

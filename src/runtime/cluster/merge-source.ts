@@ -22,7 +22,7 @@ import { isExclusive, modulePolicy } from '../../core/cell/spec/policy.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { CellId, LogIndex, NodeId, RunNumber, Term } from '../../core/lib/ids.ts';
-import { nodeOfMember } from '../../core/lib/ids.ts';
+import { nodeOfMember, runOfEntry } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
@@ -38,6 +38,7 @@ import type { PackAccess } from '../packs/pack-store.ts';
 import { withReadableValues } from '../packs/filled.ts';
 import { tombstoneHorizon } from '../../core/cell/state/lineage/tombstones.ts';
 import { keptRuns } from '../../core/cell/retention/kept.ts';
+import { JobSender, type SendChunk } from './merge-jobs.ts';
 
 /**
  * The limits on the number and total size of runs in transit. A single run may exceed the size
@@ -80,6 +81,7 @@ export class MergeSource {
         readonly to: CellId;
         readonly term: Term;
         readonly runs: Map<RunNumber, LogIndex>;
+        readonly jobs: JobSender;
       }
     | undefined;
   /**
@@ -172,9 +174,12 @@ export class MergeSource {
     const isSameTerm = this.#sent?.term === term || mutant(this.#context.init, 'import-unchecked');
     const isRetry = this.#sent?.from === from && this.#sent.to === to && isSameTerm;
     const sent = isRetry ? this.#sent!.runs : new Map<RunNumber, LogIndex>();
-    this.#sent = { from, to, term, runs: sent };
-    if (!(yield* this.#sendHeader(replica, target, sent))) return false;
+    const jobs = isRetry ? this.#sent!.jobs : new JobSender();
+    this.#sent = { from, to, term, runs: sent, jobs };
+    const lacksAny = (): boolean => isBehind(replica.state, sent) || jobs.isBehind(replica.state);
+    if (!(yield* this.#sendHeader(replica, target, sent, jobs))) return false;
     if (!(yield* this.#sendTables(replica, to, sent))) return false;
+    if (!(yield* this.#sendJobs(replica, to, jobs))) return false;
     if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
     yield* this.#command(leader, this.#moveCommand(leader, to));
     // The target may have removed a kept run, or discarded it before it learned of the keep. From
@@ -186,9 +191,10 @@ export class MergeSource {
         for (const { number, revision } of replica.state.runs.values()) sent.set(number, revision);
       const isSent =
         (yield* this.#sendTables(replica, to, sent)) &&
+        (yield* this.#sendJobs(replica, to, jobs)) &&
         (yield* this.#sendRuns(replica, to, sent, 'all'));
       // More results arrived in the meantime, so send the changed runs again.
-      if (isSent && isBehind(replica.state, sent)) continue;
+      if (isSent && lacksAny()) continue;
       const upTo = replica.appliedIndex;
       const mayClose = isSent && (yield* this.#sendTerms(replica, target));
       const reply = mayClose
@@ -201,7 +207,7 @@ export class MergeSource {
           })
         : undefined;
       if (reply?.type === 'ok') break;
-      if (mayClose && isBehind(replica.state, sent)) continue;
+      if (mayClose && lacksAny()) continue;
       yield* wait((done) => this.#cancelMerge(leader, () => done(undefined)));
       this.#context.note(
         'warn',
@@ -230,6 +236,7 @@ export class MergeSource {
     replica: Replica,
     target: CellSighting,
     sent: Map<RunNumber, LogIndex>,
+    jobs: JobSender,
   ): Flow<boolean> {
     const { cell, state } = replica;
     const bytes = encodeSnapshotValue(encodeMergeHeader(sender(replica), mergeHeaderOf(replica)));
@@ -238,9 +245,10 @@ export class MergeSource {
         done('needs all'),
       ),
     );
+    const common = commonIndex(state, target);
+    if (isAccepted === true) jobs.skipUpTo(runOfEntry(common));
     if (isAccepted === 'needs all')
       return yield* this.#send(cell, target.id, HEADER_KEYS.allRuns, bytes);
-    const common = commonIndex(state, target);
     for (const { number, revision } of state.runs.values())
       if (isAccepted && revision <= common) sent.set(number, revision);
     return isAccepted;
@@ -259,6 +267,16 @@ export class MergeSource {
       (yield* this.#send(replica.cell, to, 'tables', bytes));
     if (isAccepted) sent.set(TABLES, sharedRevision);
     return isAccepted;
+  }
+
+  /** Sends the stored jobs, and returns whether the merge target has all of them. */
+  *#sendJobs(replica: Replica, to: CellId, jobs: JobSender): Flow<boolean> {
+    const leader = this.#leader;
+    const send: SendChunk = (key, bytes, done, more) => {
+      if (this.#hooks.leader() !== leader) done(false);
+      else this.#sendChunk(replica.cell, to, key, 'the waiting jobs', bytes, done, more);
+    };
+    return yield* jobs.send(replica, send, (left) => this.#attempts.counted(left));
   }
 
   /** Sends the terms up to the applied index, and returns whether the merge target has them. */

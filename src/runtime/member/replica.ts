@@ -58,6 +58,7 @@ import { commandIfReadable, commandOfEntry } from '../../protocol/logged-command
 import { writeEvidence, type Evidence } from './missed-effects-file.ts';
 import { MissedEffects } from './missed-effects.ts';
 import { inTurns } from '../turns.ts';
+import type { Encoding } from './backlog-image.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -543,19 +544,27 @@ export class Replica {
 
   /**
    * Captures a snapshot of the state now or shortly after, for example for a lagging follower.
-   * `done` is not called if the replica stops.
+   * `done` is not called if the replica stops. Later entries may have been applied by then.
+   * @param atIndex Is called while the state is still that of the snapshot.
    */
-  capture(done: (snapshot: Snapshot<Bytes>) => void): void {
+  capture(done: (snapshot: Snapshot<Bytes>) => void, atIndex?: () => void): void {
     const [context, image, raft] = [this.#context, this.#image, this.raft];
+    const finish = (backlog: Encoding<Bytes>, { meta, sections }: Snapshot<Bytes>): void =>
+      inTurns(context, backlog, (pages) => {
+        if (!this.#stopped) done({ meta, sections: [...sections, ...pages] });
+      });
     this.#applier.between(function* (state, index, slice) {
       const startedAt = context.now();
-      const sections = yield* image.encodeCompact(state, slice);
+      const sections = yield* image.encodeRuns(state, slice);
+      const backlog = image.backlog.freeze(state.backlog);
       const heldMs = Math.round(context.now() - startedAt);
       const message = `capturing the state at log entry ${index} held up later entries for ${heldMs} ms`;
       context.note('debug', 'state-captured', message, { index, heldMs });
       const term = raft.termAt(index);
       assert(term !== undefined, 'the last applied entry must have a term');
-      done({ meta: { index, term, config: raft.configAt(index) }, sections });
+      atIndex?.();
+      const meta = { index, term, config: raft.configAt(index) };
+      finish(backlog, { meta, sections });
     });
   }
 
@@ -778,15 +787,18 @@ export class Replica {
     if (!this.#pace.isDue(entries)) return;
     this.#isSnapshotting = true;
     this.#pace.begun();
-    this.capture(({ meta, sections }) => {
-      this.#pace.taken(sections);
-      const evidence = this.missedEffects.evidence(this.state);
-      inTurns(
-        this.#context,
-        (slice) => this.#image.readBack(sections, slice),
-        (problem) => this.#snapshotChecked({ meta, sections }, evidence, problem),
-      );
-    });
+    let evidence: Evidence;
+    this.capture(
+      ({ meta, sections }) => {
+        this.#pace.taken(sections);
+        inTurns(
+          this.#context,
+          (slice) => this.#image.readBack(sections, slice),
+          (problem) => this.#snapshotChecked({ meta, sections }, evidence, problem),
+        );
+      },
+      () => (evidence = this.missedEffects.evidence(this.state)),
+    );
   }
 
   /** @param problem Why the snapshot cannot be read back, or ''. The log is then kept instead. */

@@ -33,6 +33,8 @@ import {
 } from '../../protocol/snapshot-value-codec.ts';
 import { decodeSpecInSlices, encodeStoredSpec } from '../../protocol/spec-codec.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
+import { checkBacklogSection, isBacklogSection } from '../../core/cell/backlog/sections.ts';
+import { BacklogImage } from './backlog-image.ts';
 
 export const cellHooks: CellHooks = {
   *decodeSubmit(bytes, slice) {
@@ -78,6 +80,7 @@ const SMALL_RUN_BYTES_MAX = 64 * 1024;
 
 export class SnapshotImage {
   #runs = new Map<RunNumber, Encoded>();
+  readonly backlog = new BacklogImage();
   readonly #patcher = new BytePatcher();
   /** The sections of runs that `readBack` has accepted. */
   readonly #readable = new WeakSet<Bytes>();
@@ -89,6 +92,12 @@ export class SnapshotImage {
 
   /** Like `encode`, but without a whole copy of each section. */
   *encodeCompact(state: CellState, slice: Slice): Generator<undefined, Bytes[]> {
+    const sections = yield* this.encodeRuns(state, slice);
+    return [...sections, ...(yield* this.backlog.freeze(state.backlog)(slice))];
+  }
+
+  /** Like `encodeCompact`, but without the sections of the backlog, which come last. */
+  *encodeRuns(state: CellState, slice: Slice): Generator<undefined, Bytes[]> {
     const { header, runs } = toSections(state);
     const sections: Bytes[] = [yield* encodeSnapshotValueInSlices(header, slice)];
     const kept = new Map<RunNumber, Encoded>();
@@ -164,7 +173,8 @@ export class SnapshotImage {
       for (const section of runs) {
         if (this.#readable.has(section)) continue;
         const run = yield* decodeSnapshotValueInSlices(wholeBytes(section), slice);
-        yield* readRun(state, new EncodedReader(run, 'run'), slice);
+        if (isBacklogSection(run)) yield* checkBacklogSection(run, slice);
+        else yield* readRun(state, new EncodedReader(run, 'run'), slice);
         this.#readable.add(section);
       }
       return '';

@@ -1,6 +1,5 @@
 /** Gives a job the code of its trigger's last version with `--waiting`, when it is about to run. */
 import { JOB_VERSIONS_MAX } from '../../../records/automation/trigger-limits.ts';
-import type { JobCode } from '../../../records/automation/trigger.ts';
 import type { Fence } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
@@ -17,18 +16,7 @@ import { editModule, editRun } from '../state/mutate.ts';
 import { raiseMemory } from '../state/scheduling/raised-memory.ts';
 import { countOf, type CellState, type RunRecord } from '../state/state.ts';
 import { isFired } from '../state/trigger-runs.ts';
-import type { Version } from '../tables/table.ts';
 import { hasSameSourceFiles, servingRun, withCode } from './new-code.ts';
-
-/** Returns the fields of the occasion of a run that this version of a trigger starts. */
-export function acceptedCode(
-  { level }: CellState,
-  spec: RunSpec,
-  { id, count }: Pick<Version, 'id' | 'count'>,
-): { readonly code?: JobCode } {
-  if (!supports(level, 'jobUpdates') || submittedTaskOf(spec) === undefined) return {};
-  return { code: { edit: count, versions: [{ id, fence: 0 }] } };
-}
 
 /**
  * Whether a run has its code from its trigger. Any submitted spec may name a trigger, and a resumed

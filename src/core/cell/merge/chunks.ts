@@ -11,6 +11,9 @@ import type { ForeignRequest } from '../state/requests/requests.ts';
 import type { CellState, Pause } from '../state/state.ts';
 import { encodeWrites } from '../state/requests/writes.ts';
 import { encodeTables } from '../tables/snapshot.ts';
+import { encodeSeen } from '../backlog/sections.ts';
+import { allSeen, doubtedCells } from '../backlog/seen.ts';
+import { textsOf } from '../spec/encoding/record-encoding.ts';
 
 /** The cluster-wide state of the source cell, which a merge sends before the runs. */
 export interface MergeHeader {
@@ -43,18 +46,22 @@ export interface Sender {
    * The level of the source cell. Versions below level 5 neither send nor read this field.
    */
   readonly level: number;
+  /** The `doubtedCells` of a source that has stored jobs. */
+  readonly doubted: readonly CellId[];
 }
 
 export function senderOf(state: CellState, now: number): Sender {
-  return { position: eventPosition(state), now, partedAt: partedAt(state), level: state.level };
+  const { level, backlog } = state;
+  const doubted = backlog.isUsed ? doubtedCells(state) : [];
+  return { position: eventPosition(state), now, partedAt: partedAt(state), level, doubted };
 }
 
 export function partedAt({ lineage }: CellState): number {
   return lineage.divergedCells.get(lineage.former.at(-1)?.id as CellId)?.since ?? 0;
 }
 
-function senderPlain({ position, now, partedAt, level }: Sender): EncodedValue {
-  return [position, now, partedAt, level];
+export function senderPlain({ position, now, partedAt, level, doubted }: Sender): EncodedValue {
+  return [position, now, partedAt, level, ...(doubted.length === 0 ? [] : [doubted])];
 }
 
 export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedValue {
@@ -111,11 +118,19 @@ export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState
 
 /**
  * Encodes the terms of the source and of the cells before it. From level 9 on, this is the last
- * chunk, so a target that has these terms has imported everything.
+ * chunk, so a target that has these terms has imported everything, and has seen the stored jobs
+ * that the source has seen.
  * @param targetTerm The target's term when the first chunk was sent.
  */
-export function termsChunk(sender: Sender, { lineage }: CellState, targetTerm: Term): EncodedValue {
-  return ['terms', senderPlain(sender), encodeTermHistory(lineage.terms), targetTerm];
+export function termsChunk(sender: Sender, state: CellState, targetTerm: Term): EncodedValue {
+  const seen = state.backlog.isUsed ? [encodeSeen(allSeen(state))] : [];
+  return [
+    'terms',
+    senderPlain(sender),
+    encodeTermHistory(state.lineage.terms),
+    targetTerm,
+    ...seen,
+  ];
 }
 
 /**
@@ -143,6 +158,7 @@ export function readSender(reader: EncodedReader): Sender {
     now: reader.count(),
     partedAt: reader.count(),
     level: reader.remaining > 0 ? reader.count() : 0,
+    doubted: reader.remaining > 0 ? (textsOf(reader.list()) as CellId[]) : [],
   };
   if (sender.position > POSITION_MAX)
     throw damaged(`the sender's event position ${sender.position} is out of range`);

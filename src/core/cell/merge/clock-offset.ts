@@ -11,8 +11,7 @@ import { CLOCKS_DIFFER_MS } from '../spec/limits.ts';
 export function shiftTimes(run: RunRecord, byMs: number): void {
   for (const module of run.modules as readonly Writable<ModuleRecord>[]) module.notBefore = 0;
   if (Math.abs(byMs) < CLOCKS_DIFFER_MS) return;
-  // A timestamp of 0 means that the event has not happened yet.
-  const here = (at: number): number => (at === 0 ? 0 : Math.max(1, at + byMs));
+  const here = (at: number): number => shiftedTime(at, byMs);
   Object.assign(run, {
     submittedAt: here(run.submittedAt),
     startedAt: here(run.startedAt),
@@ -30,4 +29,9 @@ export function shiftTimes(run: RunRecord, byMs: number): void {
       endedAt: here(one.endedAt),
     }));
   }
+}
+
+/** Shifts one timestamp. A timestamp of 0 means that the event has not happened yet. */
+export function shiftedTime(at: number, byMs: number): number {
+  return at === 0 || Math.abs(byMs) < CLOCKS_DIFFER_MS ? at : Math.max(1, at + byMs);
 }

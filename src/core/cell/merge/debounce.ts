@@ -10,8 +10,14 @@ import { findTombstone } from '../state/lineage/tombstones.ts';
 import { duplicatesOf, isWanted } from '../state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { reopenCancelled } from './runs.ts';
+import { requestKeyOf } from '../backlog/backlog.ts';
+import { promoteRequest } from '../backlog/promote.ts';
 
 export function debounceAfterMerge(state: CellState, events: CellEvent[]): void {
+  // A stored job that may replace a run needs a run to be compared with it.
+  for (const { spec } of [...state.runs.values()].filter(isWanted))
+    for (const job of state.backlog.withDigest('debounce', spec.debounce ?? ''))
+      promoteRequest(state, requestKeyOf(job), events);
   for (const [key, runs] of Map.groupBy(state.runs.values(), ({ spec }) => spec.debounce)) {
     if (key === undefined) continue;
     // If a duplicate has been removed, the job may be older than it seems.

@@ -46,6 +46,7 @@ import { shiftTimes } from './clock-offset.ts';
 import { mergeTermHistory, readTermHistory } from '../state/lineage/term-history.ts';
 import {
   freeOrigins,
+  isGoneForGood,
   isIdTaken,
   knownAs,
   requestWithFreeId,
@@ -76,6 +77,10 @@ import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { debounceAfterMerge } from './debounce.ts';
 import { migrateRepair, recordRepair } from '../state/requests/repairs.ts';
+import { takeJob, takeRemaining } from '../backlog/merge.ts';
+import { promoteRequest } from '../backlog/promote.ts';
+import { readOrigin } from '../backlog/sections.ts';
+import { doubtedCells, noteSeen } from '../backlog/seen.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 
@@ -128,6 +133,10 @@ function unpack(
   if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
   if (what === 'terms' && supports(state.level, 'termHistory'))
     return takeTerms(state, reader, events);
+  if (what === 'job' && supports(state.level, 'storedJobs'))
+    return takeJob(state, command.cell, sender, reader, events);
+  if (what === 'remaining' && supports(state.level, 'storedJobs'))
+    return takeRemaining(state, reader, events);
   if (what === 'tables' && supports(state.level, 'tables'))
     takeTables(state, command.cell, reader, events);
   else if (what === 'run') {
@@ -145,10 +154,14 @@ function unpack(
  */
 function takeTerms(state: CellState, reader: EncodedReader, events: CellEvent[]): Reply {
   const [terms, firstTerm] = [readTermHistory(reader.list()), reader.count()];
+  const seen = reader.remaining > 0 ? reader.list().map(readOrigin) : [];
   const own = state.lineage.terms.find(({ cell }) => cell === state.cellId);
   if (own?.starts.at(-1)?.term !== firstTerm && !mutant(state.hooks, 'import-unchecked'))
     return refuse('RUN_NOT_FOUND', 'the cluster has held an election since the merge began');
   mergeTermHistory(state.lineage.terms, terms, state.cellId);
+  state.backlog.isUsed ||= seen.length > 0;
+  const ignored = new Set([state.cellId, ...doubtedCells(state)]);
+  for (const upTo of seen) if (!ignored.has(upTo.cell)) noteSeen(state, upTo);
   debounceAfterMerge(state, events);
   return ok;
 }
@@ -240,7 +253,9 @@ function takeRun(
   const number = runOfEntry(state.appliedIndex);
   const encoded = reader.list();
   let run = readForeignRun(state, encoded, { home: sent[0], number });
-  const homes = withFreeId(state, sent, run);
+  promoteRequest(state, run.requestKey, events);
+  const isGone = run.wasStored && isGoneForGood(state, sender, sent);
+  const homes = isGone ? sent : withFreeId(state, sent, run);
   if (homes !== sent) run = readForeignRun(state, encoded, { home: homes[0], number });
   // A run from before the partition has its time from this cell's clock, so that needs no shift.
   const { submittedAt } = run;
@@ -255,7 +270,8 @@ function takeRun(
     Object.assign(run, { earlierRuns: own?.earlierRuns ?? earlierInLog(state, run, homes[0]) });
   }
   pauseReruns(state, run, events);
-  if (own === undefined && discardIfRemoved(state, homes, run, known !== undefined, events)) return;
+  const wasHere = known !== undefined || isGone;
+  if (own === undefined && discardIfRemoved(state, homes, run, wasHere, events)) return;
   const free = freeOrigins(state, homes, known);
   if (own === undefined) importRun(state, free, run, events);
   else {
@@ -281,5 +297,6 @@ function takeRun(
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
   guardEffects(state, merged, events);
   stopIfWithdrawn(state, merged, events);
-  if (own === undefined && submittedAt < tombstoneHorizon(state)) pauseStale(state, merged, events);
+  if (own === undefined && !run.wasStored && submittedAt < tombstoneHorizon(state))
+    pauseStale(state, merged, events);
 }

@@ -8,6 +8,9 @@ import { isSameOrigin, numberOf, originOf, originsOf } from '../state/lineage/li
 import { findTombstone, tombstoneHorizon } from '../state/lineage/tombstones.ts';
 import { timeOfKey, type ForeignRequest } from '../state/requests/requests.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
+import { requestKeyOf } from '../backlog/backlog.ts';
+import { hasSeen } from '../backlog/seen.ts';
+import type { Sender } from './chunks.ts';
 
 type Origins = readonly [Origin, ...Origin[]];
 
@@ -25,8 +28,8 @@ export function isIdTaken(
     return false;
   const number = numberOf(state, home);
   if (number === undefined || !isSameOrigin(originOf(state, number), home)) return false;
-  const own = state.runs.get(number);
-  if (own !== undefined) return own.requestKey !== requestKey;
+  const ownKey = requestKeyAt(state, number);
+  if (ownKey !== undefined) return ownKey !== requestKey;
   if (state.requests.get(requestKey)?.run === number) return false;
   if (findTombstone(state, requestKey, [home]) !== undefined) return false;
   // An old run may have been here, and have been removed so long ago that nothing is left of it.
@@ -36,8 +39,27 @@ export function isIdTaken(
   );
 }
 
+/** Returns the request key of the run or stored job with this number, if there is one. */
+function requestKeyAt({ runs, backlog }: CellState, number: RunNumber): string | undefined {
+  const job = backlog.get(number);
+  return job === undefined ? runs.get(number)?.requestKey : requestKeyOf(job);
+}
+
+/**
+ * Whether this cell has seen a job that was stored, and has nothing left of it. Such a job may have
+ * left no tombstone, because there are too many of them, or because it never became a run.
+ */
+export function isGoneForGood(state: CellState, sender: Sender, [home]: Origins): boolean {
+  if (mutant(state.hooks, 'gone-job-imported') || sender.doubted.includes(home.cell)) return false;
+  return hasSeen(state, home) && requestKeyAt(state, numberOf(state, home) ?? 0) === undefined;
+}
+
 /** Returns the origins of a foreign run, with a new first one if its id is taken. */
-export function withFreeId(state: CellState, homes: Origins, run: RunRecord): Origins {
+export function withFreeId(
+  state: CellState,
+  homes: Origins,
+  run: Pick<RunRecord, 'requestKey' | 'submittedAt'>,
+): Origins {
   const [home] = homes;
   if (!isIdTaken(state, home, run.requestKey, run.submittedAt)) return homes;
   return [displaced(home, run.requestKey), ...homes];
@@ -70,12 +92,12 @@ export function knownAs(
   for (const [at, home] of homes.entries()) {
     const number = numberOf(state, home);
     if (number === undefined) continue;
-    const own = state.runs.get(number);
+    const ownKey = requestKeyAt(state, number);
     const isKnown =
-      own === undefined
+      ownKey === undefined
         ? state.requests.get(requestKey)?.run === number ||
           (at === 0 && isSameOrigin(originOf(state, number), home))
-        : own.requestKey === requestKey;
+        : ownKey === requestKey;
     if (isKnown) return number;
   }
   return undefined;
@@ -95,7 +117,10 @@ export function freeOrigins(
     if (at === 0 || other === undefined || other === known) return true;
     // This cell may have had a different command at that log index. The number is free if no run or
     // request key uses it.
-    return !state.runs.has(other) && [...state.requests.values()].every(({ run }) => run !== other);
+    return (
+      requestKeyAt(state, other) === undefined &&
+      [...state.requests.values()].every(({ run }) => run !== other)
+    );
   });
 }
 

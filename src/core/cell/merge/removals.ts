@@ -133,7 +133,10 @@ export function endIfDuplicateRemoved(state: CellState, run: RunRecord, events: 
     cancelRun(state, run, sentence('duplicateRemoved'), events, false, 'duplicate');
 }
 
-/** Pauses the local runs that the source cell lacks and may have dropped the tombstones of. */
+/**
+ * Pauses the local runs that the source cell lacks and may have dropped the tombstones of. It says
+ * separately which stored jobs are gone.
+ */
 export function pauseUnknownToSource(
   state: CellState,
   { requests, tombstoneHorizon }: MergeHeader,
@@ -141,7 +144,7 @@ export function pauseUnknownToSource(
 ): void {
   const kept = new Set(requests.filter((one) => one.isKept).map(({ key }) => key));
   for (const run of state.runs.values())
-    if (run.submittedAt < tombstoneHorizon && !kept.has(run.requestKey))
+    if (!run.wasStored && run.submittedAt < tombstoneHorizon && !kept.has(run.requestKey))
       pauseStale(state, run, events);
 }
 

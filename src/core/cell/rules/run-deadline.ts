@@ -24,11 +24,20 @@ export function isEnding({ flow }: RunRecord): boolean {
 function expire(state: CellState, { run: number, endsCleanUp }: CommandOf<'expire'>): Applied {
   const run = state.runs.get(number);
   const events: CellEvent[] = [];
-  if (run !== undefined && isOverdue(state, run, state.now) && isEnding(run) === endsCleanUp) {
-    const reason = sentence('deadlinePassed', { seconds: run.spec.deadlineMs! / 1000 });
-    // A run that never started has nothing to clean up, and probably no node for it either.
-    const cleansUp = !endsCleanUp && run.startedAt !== 0 && mayCleanUp(state, run);
-    failRun(state, run, reason, events, cleansUp);
-  }
+  if (run !== undefined) failIfOverdue(state, run, events, endsCleanUp);
   return { reply: ok, events };
+}
+
+/** @param endsCleanUp Whether this applies to a run that is cleaning up, instead of one at work. */
+export function failIfOverdue(
+  state: CellState,
+  run: RunRecord,
+  events: CellEvent[],
+  endsCleanUp = false,
+): void {
+  if (!isOverdue(state, run, state.now) || isEnding(run) !== endsCleanUp) return;
+  const reason = sentence('deadlinePassed', { seconds: run.spec.deadlineMs! / 1000 });
+  // A run that never started has nothing to clean up, and probably no node for it either.
+  const cleansUp = !endsCleanUp && run.startedAt !== 0 && mayCleanUp(state, run);
+  failRun(state, run, reason, events, cleansUp);
 }

@@ -45,7 +45,7 @@ import { notifyReplaced } from '../../../features/notifications/core/causes.ts';
 import { owePendingStatus } from '../../../features/notifications/core/statuses.ts';
 import { oversizedProblem } from '../state/users/slots.ts';
 import { setStarter } from '../state/users/user.ts';
-import { actor } from '../../../records/access.ts';
+import { actor, type Actor, type Change } from '../../../records/access.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { tokenIdOf } from '../submitter.ts';
 import { buildRefusal, resumeProblem } from '../secrets/builds.ts';
@@ -200,13 +200,8 @@ export function submit(
         `concurrency group ${concurrency.group} has reached its limit of ${GROUP_WAITING_MAX} waiting runs`,
       ),
     );
-  // An actor that cannot be recorded is ignored below, which must not drop a slot limit.
-  if (by?.cap !== undefined && !(supports(state.level, 'slotLimits') && isValidActor(by)))
-    return refused(refuse('REQUEST_INVALID', 'the slot limit of the token cannot be recorded'));
-  const invalid = oversizedProblem(run.spec, by) ?? buildRefusal(run.spec);
-  if (invalid !== undefined) return refused(refuse('REQUEST_INVALID', invalid));
-  const unusable = secretsProblem(state, run);
-  if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
+  const refusal = refusalOf(state, run, by);
+  if (refusal !== undefined) return refused(refusal);
   if (supports(state.level, 'mergeFacts'))
     editRun(state, run).earlierRuns = earlierRunsOf(state, requestKey);
   state.runs.set(run.number, run);
@@ -218,10 +213,7 @@ export function submit(
   if (legacyKeys === true && supports(state.level, 'requestIdempotency'))
     writable.legacyKeyPrefix = run.runId;
   if (by !== undefined) {
-    const action = type === 'rerun' ? 'runs.rerun' : 'runs.submit';
-    // After a split, two cells may give the same id to different runs.
-    const id = new Hasher().text(run.runId).text(requestKey).hex();
-    const change = { id, by, action, target: run.runId, isAdmin: false };
+    const change = submissionOf(run, by, type === 'rerun' ? 'runs.rerun' : 'runs.submit');
     if (audit(state, [change]).reply.type === 'ok')
       setStarter(writable, by, tokenIdOf(state, by.name));
   }
@@ -246,6 +238,24 @@ export function submit(
   // An interrupted merge may have brought a cancel or a pause without its run.
   if (hasFacts(state, requestKey)) settleRequest(state, run, events);
   return { reply: { type: 'run', run: run.number, runId: run.runId, duplicate: false }, events };
+}
+
+/** Returns why a new run must be refused, however few others there are. */
+export function refusalOf(state: CellState, run: RunRecord, by?: Actor): Reply | undefined {
+  // An actor that cannot be recorded is ignored, which must not drop a slot limit.
+  if (by?.cap !== undefined && !(supports(state.level, 'slotLimits') && isValidActor(by)))
+    return refuse('REQUEST_INVALID', 'the slot limit of the token cannot be recorded');
+  const invalid = oversizedProblem(run.spec, by) ?? buildRefusal(run.spec);
+  if (invalid !== undefined) return refuse('REQUEST_INVALID', invalid);
+  const unusable = secretsProblem(state, run);
+  return unusable === undefined ? undefined : refuse('SECRET_UNAVAILABLE', unusable);
+}
+
+/** Returns the audit entry for the start of a run. */
+export function submissionOf({ runId, requestKey }: RunRecord, by: Actor, action: string): Change {
+  // After a split, two cells may give the same id to different runs.
+  const id = new Hasher().text(runId).text(requestKey).hex();
+  return { id, by, action, target: runId, isAdmin: false };
 }
 
 /** Says how a new run continues an earlier one, if it does. */

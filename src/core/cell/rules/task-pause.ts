@@ -22,6 +22,7 @@ export function taskPause(state: CellState, command: CommandOf<'taskPause'>): Ap
 function isKnownTask(state: CellState, task: string): boolean {
   if (state.tables.taskPauses.rows.has(task) || deployedTaskOf(state, task) !== undefined)
     return true;
+  for (const { template } of state.backlog.lanes.values()) if (template.name === task) return true;
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase) && taskOfJob(run) === task) return true;
   return false;

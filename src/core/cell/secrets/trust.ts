@@ -50,8 +50,12 @@ export function withTrust(state: CellState, given: RunSpec, row: Row): RunSpec {
 export function withTrustOfVersion(state: CellState, spec: RunSpec, version: string): RunSpec {
   const { trigger, occasion } = spec;
   if (trigger === undefined || occasion === undefined) return spec;
-  if (secretLimitedTo(state, trigger.name) === undefined) return spec;
-  return { ...withOwnProcesses(spec), occasion: { ...occasion, trustedVersion: version } };
+  return secretLimitedTo(state, trigger.name) === undefined ? spec : markedTrusted(spec, version);
+}
+
+/** @param spec A run of a trigger that has been found to be trusted. */
+export function markedTrusted(spec: RunSpec, trustedVersion: string): RunSpec {
+  return { ...withOwnProcesses(spec), occasion: { ...spec.occasion!, trustedVersion } };
 }
 
 /** An older node would let the modules share processes and caches with other runs. */

@@ -29,6 +29,7 @@ export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
     .row(run.slotsMax > 0, run.slotsMax)
     .row(run.streams, run.streams)
     .row(run.itemsMax > 0, run.itemsMax)
+    .row(run.wasStored, run.wasStored)
     .cut();
   const hasAll = isMerged || trailing.length > 0;
   if (isPlain && !hasAll && startedBy === '' && images.length === 0 && run.cancelCode === '')
@@ -83,6 +84,7 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
   if (reader.remaining > 0) run.slotsMax = reader.count();
   if (reader.remaining > 0) run.streams = reader.flag();
   if (reader.remaining > 0) run.itemsMax = reader.count();
+  if (reader.remaining > 0) run.wasStored = reader.flag();
   run.user = userOf(run);
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));

@@ -86,6 +86,7 @@ import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { opaqueLength } from '../../lib/values/output-values.ts';
 import { VALUE_LENGTH_PER_STEP } from '../../lib/values/opaque-json.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
+import { BacklogReader, isBacklogSection } from '../backlog/sections.ts';
 
 /** Reading or deriving one run, and one module of it, costs this many `Slice` steps. */
 const RUN_STEPS = 200;
@@ -94,7 +95,7 @@ const MODULE_STEPS = 20;
 /**
  * Restores a cell from a snapshot.
  * @param header The header that `toSections` produced.
- * @param runs The encoded run sections, in any order.
+ * @param runs The other sections. Their order matters only if the cell has stored jobs.
  * @throws SkeinError LOG_DAMAGED if the reducer could not have reached this state, or LOG_NEWER.
  */
 export function fromSections(
@@ -124,12 +125,18 @@ export function* fromSectionsInSlices(
     );
     yield* readRequests(state, requests, slice);
     const records: RunRecord[] = [];
+    const backlog = new BacklogReader(state.backlog);
     for (const plain of runs) {
       if (plain === undefined) yield undefined;
+      else if (isBacklogSection(plain)) yield* backlog.read(plain, slice);
       else records.push(yield* readRun(state, new EncodedReader(plain, 'run'), slice));
     }
-    for (const run of records.sort((a, b) => a.number - b.number)) {
-      if (state.runs.has(run.number)) throw damaged(`run ${run.number} appears twice`);
+    if (backlog.end() !== 0) throw damaged('some stored jobs are missing');
+    // All members must visit the runs in the same order, and a promoted one is not the newest.
+    if (!state.backlog.isUsed) records.sort((a, b) => a.number - b.number);
+    for (const run of records) {
+      if (state.runs.has(run.number) || state.backlog.get(run.number))
+        throw damaged(`run ${run.number} appears twice`);
       state.runs.set(run.number, run);
     }
     if (state.runs.size !== expected)
@@ -174,9 +181,10 @@ export function* headerInSlices(
  */
 export function fromPieces(
   header: EncodedValue,
-  runs: readonly EncodedValue[],
+  pieces: readonly EncodedValue[],
   hooks: CellHooks,
 ): CellState {
+  const runs = pieces.filter((piece) => !isBacklogSection(piece));
   const attempt = (some: readonly EncodedValue[]): CellState => {
     const state = createCell(hooks);
     const { requests } = runToCompletion((slice) =>
@@ -214,7 +222,20 @@ export function fromPieces(
     if (fits(both)) return both;
     return first.length < second.length ? second : first;
   };
-  return attempt(inOrder(fitting(runs)));
+  const state = attempt(inOrder(fitting(runs)));
+  salvageBacklog(state, pieces.filter(isBacklogSection));
+  return state;
+}
+
+function salvageBacklog(state: CellState, sections: readonly EncodedValue[]): void {
+  const reader = new BacklogReader(state.backlog);
+  for (const section of sections)
+    try {
+      runToCompletion((slice) => reader.read(section, slice, true));
+    } catch (error) {
+      if (!(error instanceof SkeinError)) throw error;
+    }
+  reader.end();
 }
 
 /** Sorts run sections by run number, which is their first field. */

@@ -42,6 +42,8 @@ import { encodeWrites } from '../state/requests/writes.ts';
 
 export { fromPieces, fromSections } from './restore.ts';
 import { areCodesStored } from '../state/notes/note-codes.ts';
+import { backlogSections, type BacklogSection } from '../backlog/sections.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 
 export interface RunSection {
   readonly run: RunNumber;
@@ -64,12 +66,20 @@ export interface RunSection {
 
 export interface Sections {
   readonly header: EncodedValue;
-  /** The run sections, ordered by run number. */
+  /** The run sections, in the order of `state.runs`. */
   readonly runs: readonly RunSection[];
+  /** The sections of the stored jobs, which follow those of the runs. */
+  readonly backlog: readonly BacklogSection[];
 }
 
 export function toSections(state: CellState): Sections {
-  return { header: encodeHeader(state), runs: Array.from(state.runs.values(), sectionOf) };
+  const runs = Array.from(state.runs.values(), sectionOf);
+  return { header: encodeHeader(state), runs, backlog: backlogSections(state.backlog) };
+}
+
+/** Encodes all sections after the header, as `fromSections` takes them. */
+export function encodeBody({ runs, backlog }: Sections): EncodedValue[] {
+  return [...runs.map(({ encode }) => encode()), ...backlog.map(({ freeze }) => freeze()())];
 }
 
 export function sectionOf(run: RunRecord): RunSection {
@@ -333,7 +343,18 @@ export function stateHash(state: CellState): string {
   hashEncodedValue(hasher, encodeHeader(state));
   for (const run of state.runs.values())
     for (const word of runDigest(state, run)) hasher.word(word);
+  for (const section of backlogSections(state.backlog)) hasher.text(sectionDigest(section));
   return hasher.hex();
+}
+
+const sectionDigests = new WeakMap<object, string>();
+
+function sectionDigest({ version, freeze }: BacklogSection): string {
+  return getOrCreate(sectionDigests, version, () => {
+    const hasher = new Hasher();
+    hashEncodedValue(hasher, freeze()());
+    return hasher.hex();
+  });
 }
 
 function runDigest(state: CellState, run: RunRecord): readonly number[] {

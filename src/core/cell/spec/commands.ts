@@ -61,6 +61,7 @@ import {
 import type { FilesRef, Outcome, RunSpec } from './run-types.ts';
 import { answerFields } from '../../../records/automation/wait.ts';
 import { stateLimits } from '../../../records/retention.ts';
+import { jobSettings } from '../../../records/automation/job-settings.ts';
 
 /** The maximum length of a user-supplied reason in a command. The state stores a shorter prefix. */
 const REASON_LENGTH_MAX = 4096;
@@ -94,6 +95,9 @@ const awaitsFiles = added(6, flag);
 
 /** The leader's `AgreedClock`, in ms since 1970. It is set only if a job's `delay` may need it. */
 const agreedWall = added(10, whole(1, Number.MAX_SAFE_INTEGER));
+
+/** What a job adds to the stored run of its task. `spec` is then ''. */
+const job = added(10, jobSettings);
 
 /** Set if the client has the role `admin`. A node below level 6 never sets it. */
 const isAdmin = added(6, flag);
@@ -712,10 +716,13 @@ export const commands = {
       fileTimes: added(6, fileTimes),
       push: added(6, pushedRef),
       agreedWall,
+      job,
+      /** The job is stored as a record if the cluster has at least this many unfinished runs. */
+      storeFrom: added(10, count),
     },
     request: {
       position: 15,
-      fields: { ...fireFields, by, fileTimes: added(6, fileTimes), push: added(6, pushedRef) },
+      fields: { ...fireFields, by, fileTimes: added(6, fileTimes), push: added(6, pushedRef), job },
     },
   },
   /** Makes a trigger forget files that a node has found to be deleted. */
@@ -999,6 +1006,13 @@ export const commands = {
     recognisedBy: 'writeId',
     fields: { now, task: name, on: flag, reason, write, audit },
     request: { position: 29, name: 'pauseTask' },
+  },
+  /** Turns the stored jobs with these numbers into runs. */
+  promote: {
+    since: 10,
+    ...newWork,
+    recognisedBy: 'target',
+    fields: { now, jobs: values(run, ITEMS_PER_ENTRY_MAX) },
   },
 } as const satisfies Record<string, CommandRow>;
 

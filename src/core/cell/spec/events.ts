@@ -38,7 +38,12 @@ interface RunChange {
  * the events and their order.
  */
 export type CellEvent =
-  | (RunChange & { readonly type: 'runSubmitted' })
+  /** With `wasStored`, the run is that of a stored job, which `jobStored` has announced. */
+  | (RunChange & { readonly type: 'runSubmitted'; readonly wasStored?: true })
+  /** A job was accepted or imported as a record. It is not among the runs. */
+  | (RunChange & { readonly type: 'jobStored' })
+  /** A stored job has gone without becoming a run. `removed` means that another cell has ended it. */
+  | (RunChange & { readonly type: 'jobDropped'; readonly why: 'cancelled' | 'removed' })
   | (RunChange & { readonly type: 'runFinal'; readonly phase: RunPhase })
   | (RunChange & {
       readonly type: 'module';

@@ -175,6 +175,8 @@
  *    - The command `taskPause`, and the table `taskPauses`.
  *    - Runs have `repairs`, `rerun` has `skipRepaired`, and there is the table `repairedRuns`.
  *    - Triggers have `waiting`, an occasion has `code`, and a claim has `codeEdit`.
+ *    - Jobs are stored as records: `job` and `storeFrom` in `fire`, the command `promote`, sections of
+ *      snapshots, merge chunks, and `wasStored` in runs.
  */
 export const LEVEL = 10;
 
@@ -452,6 +454,8 @@ export const featureLevels = {
   repairs: 10,
   /** A trigger can give its accepted jobs new code, and jobs record their versions. */
   jobUpdates: 10,
+  /** A job that cannot start soon is stored as a record. */
+  storedJobs: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

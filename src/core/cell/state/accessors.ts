@@ -1,5 +1,5 @@
 /** Read-only helpers for views, the planner and the leader's timers. */
-import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
+import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import { namesOf, numberOf } from './lineage/lineage.ts';
 import { parseRunId, runNumberOfShort } from '../spec/run-id.ts';
 import {
@@ -12,10 +12,12 @@ import {
 } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { WORKER_SESSION } from '../../lib/worker-ids.ts';
+import type { StoredJob } from '../backlog/lane.ts';
 
 /** Yields the live and finished runs, newest first. */
 export function* runsNewestFirst(state: CellState): Generator<RunRecord> {
   const numbers = [...state.runs.keys()];
+  if (state.backlog.isUsed) numbers.sort((a, b) => a - b);
   for (let i = numbers.length - 1; i >= 0; i--) yield state.runs.get(numbers[i]!)!;
 }
 
@@ -60,14 +62,27 @@ export function findRun(state: CellState, text: string): RunRecord | undefined {
  * match only if they were submitted to different cells.
  */
 function wholeIds(state: CellState, short: string, cell: string): RunRecord[] {
-  const runs: RunRecord[] = [];
+  return numbersOfId(state, short, cell).flatMap((number) => state.runs.get(number) ?? []);
+}
+
+/** Looks up a stored job by its full ID or the short part of it, unless that also names a run. */
+export function findStoredJob(state: CellState, text: string): StoredJob | undefined {
+  if (state.backlog.size === 0) return undefined;
+  const { short, cell } = parseRunId(text.trim().toLowerCase());
+  const numbers = numbersOfId(state, short, cell);
+  const [job, another] = numbers.flatMap((number) => state.backlog.get(number) ?? []);
+  return another !== undefined || numbers.some((one) => state.runs.has(one)) ? undefined : job;
+}
+
+/** Returns the local numbers that a short ID may stand for. Nothing need have them. */
+function numbersOfId(state: CellState, short: string, cell: string): RunNumber[] {
+  const numbers: RunNumber[] = [];
   for (const name of namesOf(state)) {
     const number = name.startsWith(cell) ? runNumberOfShort(name, short) : undefined;
     const own = number === undefined ? undefined : numberOf(state, { cell: name, number });
-    const run = own === undefined ? undefined : state.runs.get(own);
-    if (run !== undefined) runs.push(run);
+    if (own !== undefined) numbers.push(own);
   }
-  return runs;
+  return numbers;
 }
 
 /** Returns the spec of a module. An item has the spec of its `foreach` module. */

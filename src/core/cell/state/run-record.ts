@@ -73,6 +73,7 @@ export function* newRunInSlices(
     rerunOf: 0,
     rerunOfId: '',
     shared: false,
+    wasStored: false,
     phase: 'queued',
     submittedAt: at,
     startedAt: 0,

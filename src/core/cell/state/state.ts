@@ -45,6 +45,7 @@ import type { Reply } from '../spec/reply.ts';
 import { holderOf, WORKER_SESSION } from '../../lib/worker-ids.ts';
 import { ResultCache } from './cache/result-cache.ts';
 import { SharedParts } from './finished/shared-parts.ts';
+import { Backlog } from '../backlog/backlog.ts';
 
 /** The codecs that the reducer depends on. They must be pure and behave the same on every node. */
 export interface CellHooks {
@@ -394,6 +395,8 @@ export interface RunRecord {
   readonly rerunOfId: RunId | '';
   /** Whether another cell also had this run and may still be running it (`diverged-cells.ts`). */
   readonly shared: boolean;
+  /** Whether the run is that of a job that was stored as a record (`backlog/DESIGN.md`). */
+  readonly wasStored: boolean;
   readonly phase: RunPhase;
   /** When the run was accepted, in wall-clock ms. */
   readonly submittedAt: number;
@@ -637,8 +640,10 @@ export interface CellState {
    * opened a session.
    */
   readonly nodeNames: Map<NodeId, string>;
-  /** Live and finished runs, by number, in the order in which they were submitted. */
+  /** Live and finished runs, by number, in the order in which they were submitted or promoted. */
   readonly runs: Map<RunNumber, RunRecord>;
+  /** The jobs that are not runs yet. It is empty below level 10. */
+  readonly backlog: Backlog;
   /** Derived: the numbers of the runs that have each request key, in ascending order. */
   readonly runsByKey: Map<string, readonly RunNumber[]>;
   /** Derived: the numbers of the unfinished runs that have each label (`scheduling/live-runs.ts`). */
@@ -725,6 +730,11 @@ export function openModules(run: RunRecord): number {
   );
 }
 
+/** Counts the unfinished runs, without the stored jobs. */
+export function liveRunCount({ runs, finished }: CellState): number {
+  return runs.size - finished.size;
+}
+
 export function moduleAt(
   state: CellState,
   run: RunNumber,
@@ -774,6 +784,7 @@ export function createCell(hooks: CellHooks): CellState {
     groups: new Map(),
     nodeNames: new Map(),
     runs: new Map(),
+    backlog: new Backlog(),
     runsByKey: new Map(),
     liveByLabel: new Map(),
     held: new Map(),

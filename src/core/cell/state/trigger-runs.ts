@@ -1,7 +1,6 @@
 /** Finds the runs of a trigger, and orders them for `overlap: queue`. */
 import { HELD_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
-import type { TriggerKind } from '../../../records/automation/trigger.ts';
-import { Hasher } from '../../lib/hash.ts';
+import { OCCASION_KEY_PREFIX } from '../occasions/occasion-key.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
@@ -9,20 +8,9 @@ import { isInTransit } from './lineage/lineage.ts';
 import { liveRunsWith } from './accessors.ts';
 import { supports } from '../spec/level.ts';
 
-/** HTTP clients cannot put a slash into a request key, so these keys are never theirs. */
-const PREFIX = 'trigger/';
-
-/**
- * Returns the request key of an occasion. It leaves out the trigger's version, so runs that two
- * cells made from different versions are duplicates and have the same idempotency keys.
- */
-export function occasionKey(id: string, kind: TriggerKind, occasion: string): string {
-  return `${PREFIX}${id}/${kind}/${kind === 'schedule' ? occasion : new Hasher().text(occasion).hex()}`;
-}
-
 /** Whether a trigger made this run for an occasion, as opposed to a user who repeats such a run. */
 export function isFired({ requestKey, spec }: RunRecord): boolean {
-  return spec.trigger !== undefined && requestKey.startsWith(PREFIX);
+  return spec.trigger !== undefined && requestKey.startsWith(OCCASION_KEY_PREFIX);
 }
 
 /** Whether a backfill made this run. A rerun of it counts like any other rerun. */
@@ -34,7 +22,10 @@ export function isBackfilled(run: RunRecord): boolean {
 export function triggerIdOf(run: RunRecord): string {
   const { requestKey, spec } = run;
   if (!isFired(run)) return spec.occasion?.trigger ?? '';
-  return requestKey.slice(PREFIX.length, requestKey.indexOf('/', PREFIX.length));
+  return requestKey.slice(
+    OCCASION_KEY_PREFIX.length,
+    requestKey.indexOf('/', OCCASION_KEY_PREFIX.length),
+  );
 }
 
 /** Whether a run waits for the earlier runs of its trigger. */

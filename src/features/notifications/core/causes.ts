@@ -15,7 +15,7 @@ import {
 } from '../../../core/cell/state/state.ts';
 import { isApprovalRun, isFired } from '../../../core/cell/state/trigger-runs.ts';
 import { pipelineOfProblem } from '../../triggers/core/occasions/pipeline-name.ts';
-import { occasionText, subjectOf } from '../../triggers/core/occasions/subject.ts';
+import { occasionText, subjectOf } from '../../../core/cell/occasions/subject.ts';
 import { describe, failureDetails, type Details } from './occurrences.ts';
 import { owe } from './outbox.ts';
 import { hasReceivers, listedId, receiversOf, type Receiver } from './receivers.ts';

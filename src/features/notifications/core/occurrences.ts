@@ -7,7 +7,7 @@ import { isFault } from '../../../core/cell/state/conditions.ts';
 import { titleInLog } from '../../../core/cell/state/names/item-names.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
-import { subjectOf, subjectText } from '../../triggers/core/occasions/subject.ts';
+import { subjectOf, subjectText } from '../../../core/cell/occasions/subject.ts';
 
 const LAST_LINES_MAX = 10;
 

@@ -16,7 +16,7 @@ import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { isFired } from '../../../core/cell/state/trigger-runs.ts';
 import type { ValueOf } from '../../../core/cell/tables/values.ts';
 import { isTrusted } from '../../triggers/core/occasions/progress.ts';
-import { unknownWork, workOf } from '../../triggers/core/occasions/subject.ts';
+import { unknownWork, workOf } from '../../../core/cell/occasions/subject.ts';
 import type { Details } from './occurrences.ts';
 import type { Receiver } from './receivers.ts';
 import { erase, read, write } from './rows.ts';

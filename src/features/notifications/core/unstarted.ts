@@ -13,12 +13,8 @@ import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
-import {
-  isFired,
-  liveRunsOf,
-  occasionKey,
-  triggerIdOf,
-} from '../../../core/cell/state/trigger-runs.ts';
+import { isFired, liveRunsOf, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
+import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
 import { blockedOccasions } from '../../triggers/core/occasions/blocked.ts';
 import { pipelineNameOf } from '../../triggers/core/occasions/pipeline-name.ts';
 import { progressOf } from '../../triggers/core/occasions/progress.ts';
@@ -31,7 +27,7 @@ import {
   workOf,
   workOfOccasion,
   type Work,
-} from '../../triggers/core/occasions/subject.ts';
+} from '../../../core/cell/occasions/subject.ts';
 import { decideReplacedRun } from './notify-replaced-run.ts';
 import { decideSkippedOccasion } from './notify-skipped-occasion.ts';
 import { describe } from './occurrences.ts';

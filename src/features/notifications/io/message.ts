@@ -1,5 +1,5 @@
 /** Words a notification for people. The result is plain text, which each format then escapes. */
-import { subjectText } from '../../triggers/core/occasions/subject.ts';
+import { subjectText } from '../../../core/cell/occasions/subject.ts';
 import { unreachable } from '../../../core/lib/assert.ts';
 import { collapseOverwrites } from '../../../core/lib/terminal-text.ts';
 import { formatCount } from '../../../core/text/count.ts';

@@ -1,6 +1,6 @@
 /** Describes triggers for people. Times are shown in the local time zone. */
 import { paramText } from '../../../core/cell/spec/param-text.ts';
-import { pathOfOccasion } from '../core/occasions/subject.ts';
+import { pathOfOccasion } from '../../../core/cell/occasions/subject.ts';
 import { formatDuration } from '../../../core/text/duration.ts';
 import { queueLines, repositoryFacts } from '../../../core/text/repository.ts';
 import { rejectionsText } from '../../../core/text/trigger-problem.ts';

@@ -11,7 +11,6 @@ import {
   LIVE_RUNS_PER_TRIGGER_MAX,
   OCCASION_LENGTH_MAX,
   TRIGGER_TIME_MAX,
-  JOB_BACKLOG_MAX,
 } from '../../../records/automation/trigger-limits.ts';
 import type { Occasion, SkipReason, Subject } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
@@ -23,7 +22,6 @@ import { dropsApprovers } from '../../../core/cell/answers/approvers.ts';
 import { notifySkipped } from '../../notifications/core/unstarted.ts';
 import { cancelRun } from '../../../core/cell/rules/finish.ts';
 import { runPause } from '../../../core/cell/rules/pause.ts';
-import { acceptedCode } from '../../../core/cell/job-code/update.ts';
 import { joinUnfinishedJob } from '../../../core/cell/rules/requests/unique.ts';
 import { submit } from '../../../core/cell/rules/submit.ts';
 import { withTrust } from '../../../core/cell/secrets/trust.ts';
@@ -51,10 +49,10 @@ import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/s
 import {
   holdCapacity,
   liveRunsOf,
-  occasionKey,
   refOf,
   fillsTrigger,
 } from '../../../core/cell/state/trigger-runs.ts';
+import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { withDueTime } from '../../../core/cell/waits/due-time.ts';
 import { holdReason, heldUntil } from './holds.ts';
@@ -79,9 +77,14 @@ import {
 import { isProtectedPush, isPushBuild } from '../../../core/cell/occasions/replacement.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
-import { workOfOccasion } from './occasions/subject.ts';
+import { workOfOccasion } from '../../../core/cell/occasions/subject.ts';
 import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
+import { storeJob } from '../../../core/cell/backlog/accept.ts';
+import { firedRun } from '../../../core/cell/occasions/fired-run.ts';
+import { withJobSettings } from '../../../core/cell/spec/job-settings.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import { admissionOf, ownRunOf, storedJobOf } from './jobs.ts';
 
 const isSeenFile = fitOf(seenFile);
 
@@ -299,15 +302,18 @@ function overlaps({ repository, kind }: Fire, run: RunRecord): boolean {
 }
 
 export function start(state: CellState, row: Row, command: Fire): Applied {
-  const { name, kind, occasion, legacyKeys, by, isBackfill = false } = command;
+  const { name, kind, occasion, legacyKeys, by, job, isBackfill = false } = command;
   const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
-  const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
+  const { on, spec: stored } = triggerValueOf(row.versions[0]);
   const build = command.repository?.build;
   if (on.repository !== undefined && (build === undefined || command.spec === ''))
     return queueTime(state, row, command);
   const overlap = isBackfill ? 'allow' : (command.repository?.overlap ?? overlapOf(on, kind));
-  const given = decodeStoredRun(command.spec || stored);
+  const base = command.spec ? decodeStoredRun(command.spec) : ownRunOf(state, row);
+  if (job !== undefined && (kind !== 'manual' || command.spec || !base || !submittedTaskOf(base)))
+    return skip(state, command, 'refused', { detail: 'only a task takes the settings of a job' });
+  const given = base && job ? withJobSettings(base, job) : base;
   const requestKey = occasionKey(row.id, kind, occasion);
   // A request that starts no run is not subject to `overlap` or to any limit.
   const joined = given && joinUnfinishedJob(state, given, requestKey, isGeneratedKey(occasion));
@@ -319,12 +325,15 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const isAlone = isBackfill || held !== undefined || (build?.role ?? 'pipeline') !== 'pipeline';
   const isJob =
     kind === 'manual' && overlap === 'allow' && !build && supports(state.level, 'jobBacklog');
-  if (isJob && state.runs.size - state.finished.size >= JOB_BACKLOG_MAX)
-    return skip(state, command, 'full', { detail: String(JOB_BACKLOG_MAX) });
+  const admission = isJob ? admissionOf(state, command, given, held !== undefined) : 'run';
+  if (typeof admission === 'number')
+    return skip(state, command, 'full', { detail: String(admission) });
   const live = isAlone || isJob ? [] : liveRunsOf(state, row.id);
-  const earlier = live.find((run) => overlaps(command, run) && !isInTransit(state, run.number));
+  const earlier =
+    live.find((run) => overlaps(command, run) && !isInTransit(state, run.number))?.runId ??
+    (isAlone || isJob ? undefined : storedJobOf(state, row.id));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
-    return skip(state, command, 'overlap', { run: earlier.runId });
+    return skip(state, command, 'overlap', { run: earlier });
   const replaceable = live
     .filter((run) => overlaps(command, run) && cancelledFor(run) === undefined)
     .filter((run) => isPushBuild(build) || !isProtectedPush(state, run));
@@ -350,7 +359,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     });
   if (given === undefined)
     return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
-  const registered = command.spec ? decodeStoredRun(stored) : given;
+  const registered = command.spec ? decodeStoredRun(stored) : base;
   if (command.spec && registered !== undefined && dropsApprovers(registered, given))
     return skip(state, command, 'refused', {
       detail: 'it names approvers, and the node that prepared the run is too old for them',
@@ -370,25 +379,10 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
-  const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
-  const { occasion: _ignored, ...own } = given;
   const work = workOfOccasion(command, given, registered);
-  const made = {
-    ...own,
-    ...(supports(state.level, 'triggerResults') && {
-      occasion: {
-        trigger: row.id,
-        id: occasion,
-        ...work,
-        queued,
-        rerunOf: '',
-        ...(build && { build }),
-        ...(!build && acceptedCode(state, given, row.versions[0])),
-      },
-    }),
-    ...(hasNames && { given: names }),
-    trigger: { name, kind, time: timeOf(command), queued, ...(isBackfill && { backfill: true }) },
-  };
+  const time = timeOf(command);
+  const firing = { name, trigger: row.id, kind, occasion, time, work, queued, build, isBackfill };
+  const made = firedRun(state.level, given, { ...firing, version: row.versions[0] });
   const spec = withTrust(state, made, row);
   const problem = specProblem(spec);
   if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
@@ -396,17 +390,31 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const number = runOfEntry(state.appliedIndex);
   const origin = sharedOrigin(state, command);
   const home = origin ?? { cell: state.cellId as CellId, number };
-  const aligned = withAlignedValues(withDueTime(spec, command.agreedWall), state.level);
+  // A record is ordered by the wall clock, even if the nodes have not agreed on one yet.
+  const wall = command.agreedWall ?? (admission === 'record' ? command.wall : undefined);
+  const aligned = withAlignedValues(withDueTime(spec, wall), state.level);
   const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);
   const request = { requestKey, spec, ...(legacyKeys && { legacyKeys }), ...(by && { by }) };
-  const { reply, events } = submit(
-    state,
-    { type: 'submit', now: state.now, ...request },
-    Object.assign(run, { shared }),
-    { replaces: !isAlone, isHeld: held !== undefined },
-  );
+  const { reply, events } =
+    admission === 'record'
+      ? storeJob(state, run, {
+          base: base!,
+          settings: job!,
+          version: row.versions[0],
+          by,
+          hasLegacyKeys: legacyKeys === true,
+        })
+      : submit(
+          state,
+          { type: 'submit', now: state.now, ...request },
+          Object.assign(run, { shared }),
+          {
+            replaces: !isAlone,
+            isHeld: held !== undefined,
+          },
+        );
   if (reply.type === 'error') {
     setOrigins(state, number, []);
     return skip(state, command, 'refused', { detail: reply.message });

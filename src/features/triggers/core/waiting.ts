@@ -12,9 +12,10 @@ import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { isWanted } from '../../../core/cell/state/requests/duplicates.ts';
-import { countOf, type CellState } from '../../../core/cell/state/state.ts';
+import { countOf, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import { runOfJob } from '../../../core/cell/backlog/job-run.ts';
 
 /** Counts the unfinished jobs of a trigger that have other code than its current version. */
 export interface OlderJobs {
@@ -34,7 +35,9 @@ export function waitingProblem(
 ): string | undefined {
   if (submittedTaskOf(spec) === undefined)
     return `--waiting applies only to tasks, but ${spec.name} is a pipeline; add it without that flag`;
-  if (before === undefined || !state.liveByLabel.has(`trigger ${before.id}`)) return undefined;
+  if (before === undefined) return undefined;
+  if (!state.liveByLabel.has(`trigger ${before.id}`) && state.backlog.countOf(before.id) === 0)
+    return undefined;
   if (!needsOtherPlatform(storedRunOf(before), spec)) return undefined;
   return `the new code of ${spec.name} has native packages for another platform than its unfinished jobs require; add it without --waiting, or when they have finished`;
 }
@@ -75,16 +78,19 @@ export function countOlderJobs(state: CellState, row: Row): OlderJobs {
   const stored = storedRunOf(row);
   if (submittedTaskOf(stored) === undefined) return counts;
   const current = codeTextOf(stored);
-  for (const run of liveRunsWith(state, `trigger ${row.id}`)) {
-    if (!isWanted(run) || state.held.has(run.number)) continue;
+  const count = (run: RunRecord, jobs: number): void => {
     const own = codeTextOf(run.spec);
     const serving = hasTriggerCode(run) ? servingRun(run.spec, value) : undefined;
-    if ((serving === undefined ? own : codeTextOf(serving)) !== current) counts.kept++;
+    if ((serving === undefined ? own : codeTextOf(serving)) !== current) counts.kept += jobs;
     else if (own !== current) {
-      counts.updated++;
+      counts.updated += jobs;
       if (countOf(run, 'claimed') > 0) counts.executing++;
     }
-  }
+  };
+  for (const run of liveRunsWith(state, `trigger ${row.id}`))
+    if (isWanted(run) && !state.held.has(run.number)) count(run, 1);
+  for (const { jobs } of state.backlog.lanesOf(row.id))
+    count(runOfJob(state, jobs.first!), jobs.size);
   return counts;
 }
 

@@ -1,6 +1,6 @@
 /** The JSON forms of triggers. */
 import * as z from 'zod';
-import { pathOfOccasion, subjectText } from '../core/occasions/subject.ts';
+import { pathOfOccasion, subjectText } from '../../../core/cell/occasions/subject.ts';
 import { nextTimes } from '../../../core/schedule/cron.ts';
 import { dayRuleWarnings } from '../../../core/schedule/day-rule.ts';
 import { registeredParams } from '../../../pipeline/compile/origin.ts';

@@ -8,8 +8,9 @@ import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { recompile, type Changes } from './recompile.ts';
 import { withTaskInput } from './task-input.ts';
 import type { TriggerToStart } from '../../../runtime/api/triggers.ts';
-import { withJobOptions } from '../../../pipeline/jobs/with-job-options.ts';
+import { jobSettingsOf, withJobOptions } from '../../../pipeline/jobs/with-job-options.ts';
 import type { JobFields } from '../../../pipeline/jobs/job-fields.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 
 /** How often an occasion is compiled again because the trigger was updated meanwhile. */
 const RETRIES_MAX = 2;
@@ -76,15 +77,17 @@ export async function fireTrigger(
       credentials:
         secret === undefined ? undefined : await secretOf?.(secret, { name, id, version }),
     });
-    const compiled = isChanged
-      ? (withTaskInput(trigger, changes.params) ??
-        (await recompile(trigger, { ...changes, fetch }, blobs)))
-      : spec;
-    const run = withJobOptions(compiled, options, { name, now: Date.now() });
+    const plain = isChanged ? withTaskInput(trigger, changes.params) : spec;
+    const compiled = plain ?? (await recompile(trigger, { ...changes, fetch }, blobs));
+    const start = { name, now: Date.now() };
+    const run = withJobOptions(compiled, options, start);
+    const isJob = request.occasion.kind === 'manual' && !job && plain && submittedTaskOf(spec);
+    const input = isChanged && { input: changes.params?.['input'] as string };
     const answer = await triggers.fire({
       ...request,
       trigger: { name, id },
       version,
+      ...(isJob && { job: { ...input, ...jobSettingsOf(spec, options, start) } }),
       ...(job === undefined ? run !== spec && { spec: run } : { spec: { ...run, job } }),
     });
     if (answer.outcome !== 'skipped' || answer.reason !== 'changed' || retries === RETRIES_MAX)

@@ -9,8 +9,11 @@ import { listProblems } from './problem-views.ts';
 import { Scheduler } from './scheduler.ts';
 import { TriggerWatch } from './trigger-watch.ts';
 import { watchRevision } from './watch-queries.ts';
+import { Promoter } from './promoter.ts';
 
-export function triggerDuties(leadership: Leadership): Record<string, Duty> {
+export function triggerDuties(
+  leadership: Leadership,
+): Record<string, Duty> & { promoter: Promoter } {
   const { context, replica } = leadership;
   const wall = (): number => replica.wall;
   const compilations = new Compilations(context, context.ports.compileTrigger);
@@ -26,6 +29,7 @@ export function triggerDuties(leadership: Leadership): Record<string, Duty> {
     scheduler,
     abandonedDeliveries: new AbandonedDeliveries({ ...leadership, wall, isClockSettled }),
     backfills: new BackfillDriver({ ...leadership, compilations }),
+    promoter: new Promoter(leadership),
     triggerWatch: new TriggerWatch(leadership),
     triggerReports: triggerReports(leadership),
   };

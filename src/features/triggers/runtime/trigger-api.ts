@@ -199,7 +199,9 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 
   async fire(request: FireRequest): Promise<FireAnswer> {
-    const { trigger, version, occasion, spec, file, fileTimes, withheld, push, by } = request;
+    const { trigger, version, occasion, file, fileTimes, withheld, push, by } = request;
+    const job = supports(this.#runtime.cellLevel, 'storedJobs') ? request.job : undefined;
+    const spec = job === undefined ? request.spec : undefined;
     if (occasion.kind !== 'manual') this.#refuseInRehearsal();
     const lengthMax = supports(this.#runtime.cellLevel, 'compiledTriggers')
       ? FIRED_SPEC_LENGTH_MAX
@@ -221,6 +223,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       ...(by && { by }),
       ...(fileTimes && { fileTimes }),
       ...(push && { push }),
+      ...(job && { job }),
     };
     return answerOf(await this.#request(fire, request, spec));
   }

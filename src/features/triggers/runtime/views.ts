@@ -2,7 +2,8 @@
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { findRun, liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
-import { isBackfilled, occasionKey } from '../../../core/cell/state/trigger-runs.ts';
+import { isBackfilled } from '../../../core/cell/state/trigger-runs.ts';
+import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { decodeValue } from '../../../core/cell/tables/values.ts';
 import { progressOf } from '../core/occasions/progress.ts';

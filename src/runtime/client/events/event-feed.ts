@@ -22,6 +22,8 @@ import {
   runEvent,
   type VisibleEvent,
 } from './run-event.ts';
+import { runOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { withStoredJobs } from './job-events.ts';
 
 /** The number of events retained for watchers that subscribe late or reconnect. */
 const EVENTS_MAX = 50_000;
@@ -178,7 +180,12 @@ export class EventFeed {
     this.#state = state;
     const position = index + state.lineage.eventShift;
     if (state.lineage.eventShift !== this.#shift) this.#leap(state, position);
-    this.#unread.push({ index: position, events: withAdopted(events, state), at, next: 0 });
+    this.#unread.push({
+      index: position,
+      events: withAdopted(withStoredJobs(events, state), state),
+      at,
+      next: 0,
+    });
     this.#tell();
   }
 
@@ -474,7 +481,7 @@ function* presentEvents(state: CellState, number: RunNumber): Generator<Kept['ev
   if (number === EVERYTHING)
     for (const news of currentClusterChanges(state)) yield clusterEvent(0, state.now, news, state);
   const runs: Iterable<RunRecord | undefined> =
-    runOfTopic(number) === 0 ? state.runs.values() : [state.runs.get(runOfTopic(number))];
+    runOfTopic(number) === 0 ? state.runs.values() : [runOrJob(state, runOfTopic(number))];
   for (const run of runs)
     if (run !== undefined) yield* number < EVERYTHING ? finalEventOf(run) : eventsOf(run);
 }

@@ -1,7 +1,7 @@
 /** Tells a removed run from one that this state does not have yet. */
 import { parseRunId, runNumberOfShort } from '../../../core/cell/spec/run-id.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
-import { findRun } from '../../../core/cell/state/accessors.ts';
+import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
@@ -34,7 +34,7 @@ function isSeenRun(value: unknown): value is SeenRun {
 }
 
 function isRemoved(state: CellState, [runId, requestKey, cell, number]: SeenRun): boolean {
-  if (findRun(state, runId) !== undefined || mutant(state.hooks, 'removed-run-awaited'))
+  if (findRunOrJob(state, runId) !== undefined || mutant(state.hooks, 'removed-run-awaited'))
     return false;
   if (mutant(state.hooks, 'unmerged-run-removed')) return true;
   // A run's number is the log index at which it entered the cell.

@@ -15,6 +15,7 @@ import { waitsForField } from '../../waits/views.ts';
 import { isQueued, isUnstarted } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { inUserTerms } from '../../../core/cell/state/names/exec-names.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
+import { runOrJob } from '../../../core/cell/backlog/job-run.ts';
 
 type EventOfRun = Extract<
   CellEvent,
@@ -49,7 +50,7 @@ function isQueuedEvent({ phase, attempt }: Extract<CellEvent, { type: 'module' }
  * @param state The state at delivery time, which may be several log entries after the event.
  */
 export function runEvent(sequence: number, event: VisibleEvent, state: CellState): RunEvent {
-  const run = state.runs.get(event.run);
+  const run = runOrJob(state, event.run);
   let said: Said;
   let title: string | undefined;
   if (event.type === 'module' || event.type === 'expanded' || event.type === 'hedge') {

@@ -1,11 +1,6 @@
 /** Finds the run or module that a query names. A user typed the names, so they may be prefixes. */
 import type { Json } from '../../../core/cell/spec/types.ts';
-import {
-  findRun,
-  isLatest,
-  moduleName,
-  runsNewestFirst,
-} from '../../../core/cell/state/accessors.ts';
+import { isLatest, moduleName, runsNewestFirst } from '../../../core/cell/state/accessors.ts';
 import { itemByLongerPath, moduleTitle } from '../../../core/cell/state/names/item-names.ts';
 import { legacyNamesIn } from '../../../core/cell/state/names/legacy-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
@@ -14,6 +9,7 @@ import { SkeinError } from '../../../errors.ts';
 import { NAMES_LISTED_MAX } from '../../limits.ts';
 import { moduleByName } from '../../../core/cell/state/names/module-index.ts';
 import { type Query, fields, query, text, unchecked } from './query.ts';
+import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
 
 /** Declares a query whose argument is a run. */
 export function runQuery<Result>(answer: Query<RunRecord, Result>['answer']) {
@@ -51,7 +47,7 @@ function withRun<Answer>(
   argument: Json,
   answer: (run: RunRecord) => Answer,
 ): Answer | SkeinError {
-  const found = typeof argument === 'string' ? findRun(state, argument) : undefined;
+  const found = typeof argument === 'string' ? findRunOrJob(state, argument) : undefined;
   return found === undefined ? unknownRun(state, argument) : answer(found);
 }
 

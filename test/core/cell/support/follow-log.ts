@@ -171,6 +171,7 @@ function compare(
     case 'delivered':
     case 'outOfSpace':
     case 'taskPause':
+    case 'promote':
     case 'expire':
     case 'backfill':
     case 'backfillCancel':

@@ -10,6 +10,7 @@ import { supports } from '../../../../src/core/cell/spec/level.ts';
 import { originOf, originsOf } from '../../../../src/core/cell/state/lineage/lineage.ts';
 import { PART_BYTES_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import {
+  encodeBody,
   fromSections,
   stateHash,
   toSections,
@@ -27,12 +28,8 @@ export const successor = cellId('ffeeddccbbaa99887766554433221100');
 /** The same cell in another memory, as a copy of its log makes it. */
 export function copyOf({ state, now, index }: TestCell): TestCell {
   const copy = new TestCell(false);
-  const { header, runs } = toSections(state);
-  copy.state = fromSections(
-    header,
-    runs.map((run) => run.encode()),
-    hooks,
-  );
+  const sections = toSections(state);
+  copy.state = fromSections(sections.header, encodeBody(sections), hooks);
   return Object.assign(copy, { now, index });
 }
 
@@ -58,7 +55,9 @@ export function goOn(
 /** What comes before its runs. */
 export function household(absent: readonly string[], from?: CellState): EncodedValue {
   const sender =
-    from === undefined ? { position: 0, now: 0, partedAt: 0, level: 0 } : senderOf(from, from.now);
+    from === undefined
+      ? { position: 0, now: 0, partedAt: 0, level: 0, doubted: [] }
+      : senderOf(from, from.now);
   return encodeMergeHeader(sender, {
     absent: absent.map(nodeId),
     exclusive: true,
@@ -110,12 +109,8 @@ export function importChunks(to: TestCell, cell: CellId, chunks: readonly Encode
 }
 
 export function isWhole({ state }: TestCell): void {
-  const { header, runs } = toSections(state);
-  const again = fromSections(
-    header,
-    runs.map((run) => run.encode()),
-    hooks,
-  );
+  const sections = toSections(state);
+  const again = fromSections(sections.header, encodeBody(sections), hooks);
   assert.equal(stateHash(again), stateHash(state));
   assert.deepEqual(state.liveByLabel, again.liveByLabel);
 }

@@ -16,7 +16,8 @@ export function unfinishedJobWith(state: CellState, unique: string): Origin | un
   const run = liveRunsWith(state, `unique ${unique}`).find(
     (one) => isWanted(one) && !state.held.has(one.number),
   );
-  return run && originOf(state, run.number);
+  const job = run ?? state.backlog.withDigest('unique', unique)[0];
+  return job && originOf(state, job.number);
 }
 
 /**

@@ -4,7 +4,7 @@
  * src/core/cell/merge/DESIGN.md.
  */
 import type { CellId, Fence, LogIndex, NodeId, RunId, RunNumber } from '../../../lib/ids.ts';
-import { fenceOf } from '../../../lib/ids.ts';
+import { fenceOf, runOfEntry } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { EncodedReader, damaged, type EncodedValue } from '../../../lib/encoded-value.ts';
 import { runIdOf } from '../../spec/run-id.ts';
@@ -45,9 +45,17 @@ export function advanceEvents(state: CellState, position: number): void {
   state.lineage.eventShift = before + EVENT_GAP - state.appliedIndex;
 }
 
-export function originOf({ cellId, lineage }: CellState, number: RunNumber): Origin {
-  const home = lineage.origins.get(number)?.[0];
-  if (home !== undefined) return home;
+export function originOf(state: CellState, number: RunNumber): Origin {
+  return listedOrigins(state, number)?.[0] ?? ownOriginOf(state, number);
+}
+
+/** A stored job keeps its own list, because the lineage is part of a snapshot's header. */
+function listedOrigins(state: CellState, number: RunNumber): readonly Origin[] | undefined {
+  return state.lineage.origins.get(number) ?? state.backlog.homesOf(number);
+}
+
+/** Returns the origin that a number has if its run was neither imported nor renamed. */
+export function ownOriginOf({ cellId, lineage }: CellState, number: RunNumber): Origin {
   const former = lineage.former.find(({ last }) => number <= last);
   return { cell: former?.id ?? (cellId as CellId), number };
 }
@@ -59,7 +67,7 @@ export function publicIdOf(state: CellState, number: RunNumber): RunId {
 
 /** Returns all origins of a run, starting with the one that determines its id. */
 export function originsOf(state: CellState, number: RunNumber): readonly Origin[] {
-  return state.lineage.origins.get(number) ?? [originOf(state, number)];
+  return listedOrigins(state, number) ?? [ownOriginOf(state, number)];
 }
 
 /**
@@ -97,10 +105,10 @@ function keyOf({ cell, number }: Origin): string {
 /** Returns the local run number for an origin, or undefined. The run itself may not exist. */
 export function numberOf(state: CellState, home: Origin): RunNumber | undefined {
   const { lineage, cellId } = state;
-  const own = lineage.byOrigin.get(keyOf(home));
+  const own = lineage.byOrigin.get(keyOf(home)) ?? state.backlog.withHome(home)?.number;
   if (own !== undefined) return own;
   const { cell, number } = home;
-  if (lineage.origins.has(number) || originOf(state, number).cell !== cell) return undefined;
+  if (listedOrigins(state, number) || ownOriginOf(state, number).cell !== cell) return undefined;
   // Trust a predecessor's run numbers only up to its last known committed entry. Beyond that, it
   // may have had a different entry at the same index.
   const agreed = lineage.former.find(({ id }) => id === cell)?.agreed ?? 0;
@@ -112,9 +120,15 @@ export function numberOf(state: CellState, home: Origin): RunNumber | undefined 
  * predecessor could assign the old ids to other runs. The old ids remain valid here as aliases.
  */
 export function renameUncertain(state: CellState, successor: CellId, agreed: LogIndex): void {
-  for (const number of knownNumbers(state))
-    if (number > agreed && !state.lineage.origins.has(number))
-      setOrigins(state, number, [{ cell: successor, number }, originOf(state, number)]);
+  for (const number of knownNumbers(state, runOfEntry(agreed)))
+    if (number > agreed && listedOrigins(state, number) === undefined)
+      rename(state, number, [{ cell: successor, number }, originOf(state, number)]);
+}
+
+function rename(state: CellState, number: RunNumber, homes: readonly Origin[]): void {
+  const job = state.backlog.get(number);
+  if (job === undefined) setOrigins(state, number, homes);
+  else state.backlog.setHomes(job, homes);
 }
 
 /**
@@ -128,11 +142,11 @@ export function disownEntries(
   { cell, common }: { readonly cell: CellId; readonly common: LogIndex },
 ): void {
   const { former, terms } = state.lineage;
-  for (const number of knownNumbers(state)) {
+  for (const number of knownNumbers(state, 0)) {
     const homes = originsOf(state, number);
     const home = homes[0]!;
     if (home.cell === cell && home.number > common && home.number < TRIGGER_ORIGIN_MIN)
-      setOrigins(state, number, [{ cell: successor, number }, ...homes]);
+      rename(state, number, [{ cell: successor, number }, ...homes]);
   }
   for (const [at, one] of former.entries())
     if (one.id === cell)
@@ -140,10 +154,17 @@ export function disownEntries(
   forgetAfter(terms, cell, common);
 }
 
-/** Returns the numbers of the runs, including removed ones whose request keys remain. */
-function knownNumbers({ runs, requests }: CellState): Set<RunNumber> {
+/**
+ * Returns the numbers of the runs, including removed ones whose request keys remain, and those of the
+ * stored jobs above `jobsAfter`.
+ */
+function knownNumbers(
+  { runs, requests, backlog }: CellState,
+  jobsAfter: RunNumber,
+): Set<RunNumber> {
   const numbers = new Set(runs.keys());
   for (const { run } of requests.values()) numbers.add(run);
+  for (const job of backlog.jobs.from(({ number }) => number <= jobsAfter)) numbers.add(job.number);
   return numbers;
 }
 
@@ -162,12 +183,12 @@ export function recordTerm(state: CellState, entry: Entry, config: Config): void
  */
 export function reclaimId(state: CellState, number: RunNumber): void {
   const { origins, byOrigin } = state.lineage;
-  if (byOrigin.size === 0 || origins.has(number)) return;
+  if (byOrigin.size + state.backlog.byOrigin.size === 0 || origins.has(number)) return;
   const home = originOf(state, number);
-  const other = byOrigin.get(keyOf(home));
+  const other = byOrigin.get(keyOf(home)) ?? state.backlog.withHome(home)?.number;
   if (other === undefined) return;
-  const rest = origins.get(other)!.filter((one, at) => at === 0 || !isSameOrigin(one, home));
-  setOrigins(state, other, rest);
+  const rest = originsOf(state, other).filter((one, at) => at === 0 || !isSameOrigin(one, home));
+  rename(state, other, rest);
 }
 
 /** Deletes the origins of a run once both the run and its request key have been removed. */
@@ -180,8 +201,8 @@ export function forgetOrigin(state: CellState, number: RunNumber, key: string): 
  * Drops the predecessors that no run or request key refers to. The newest ones are kept, because
  * other nodes recognise this cell by them.
  */
-export function forgetPredecessors({ lineage, runs, requests }: CellState): void {
-  let oldest = Infinity;
+export function forgetPredecessors({ lineage, runs, requests, backlog }: CellState): void {
+  let oldest = backlog.jobs.first?.number ?? Infinity;
   for (const number of runs.keys())
     if (!lineage.origins.has(number)) oldest = Math.min(oldest, number);
   for (const { run } of requests.values())
@@ -191,10 +212,11 @@ export function forgetPredecessors({ lineage, runs, requests }: CellState): void
 }
 
 /** Returns the ids of all cells that runs in this cell may originate from. */
-export function namesOf({ cellId, lineage }: CellState): ReadonlySet<CellId> {
+export function namesOf({ cellId, lineage, backlog }: CellState): ReadonlySet<CellId> {
   const names = new Set<CellId>(cellId === '' ? [] : [cellId]);
   for (const { id } of lineage.former) names.add(id);
   for (const homes of lineage.origins.values()) for (const { cell } of homes) names.add(cell);
+  for (const cell of backlog.byOrigin.keys()) names.add(cell);
   return names;
 }
 

@@ -45,6 +45,9 @@ export function answerForKey(state: CellState, key: string): Reply | undefined {
   const entry = state.requests.get(key);
   if (entry !== undefined && !mutant(state.hooks, 'dedupe-off'))
     return { type: 'run', run: entry.run, runId: entry.runId, duplicate: true };
+  const [job] = entry === undefined ? state.backlog.withKey(key) : [];
+  if (job !== undefined && !mutant(state.hooks, 'dedupe-off'))
+    return { type: 'run', run: job.number, runId: publicIdOf(state, job.number), duplicate: true };
   const madeAt = uuidV7Time(key);
   if (madeAt !== undefined && madeAt < state.requestHorizon) {
     return refuse(

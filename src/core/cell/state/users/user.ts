@@ -1,8 +1,11 @@
 /** Decides whose slots a run uses, for even shares and for the slot limits of tokens. */
 import type { Actor } from '../../../../records/access.ts';
 import type { RunRecord, Writable } from '../state.ts';
+import type { TriggerKind } from '../../../../records/automation/trigger.ts';
 
-type Starter = Pick<RunRecord, 'startedBy' | 'tokenId' | 'slotsMax' | 'spec'>;
+type Starter = Pick<RunRecord, 'startedBy' | 'tokenId' | 'slotsMax'> & {
+  readonly spec: { readonly trigger?: { readonly name: string; readonly kind: TriggerKind } };
+};
 
 interface User {
   readonly kind: 'token' | 'owner' | 'trigger' | 'anonymous';
@@ -29,6 +32,13 @@ export function userOf(run: Starter): string {
   if (run.slotsMax > 0) return `capped ${run.tokenId}`;
   const { kind, name } = describeUser(run);
   return name === '' ? '' : `${kind} ${name}`;
+}
+
+/** Returns the user that a job will have if this actor starts it with the trigger `name`. */
+export function userOfCaller(by: Actor | undefined, name: string): string {
+  const { tokenId = '', slots: slotsMax = 0 } = by?.cap ?? {};
+  const spec = { trigger: { name, kind: 'manual' } } as const;
+  return userOf({ startedBy: by?.name ?? '', tokenId, slotsMax, spec });
 }
 
 /**

@@ -16,7 +16,7 @@ import { mutant } from '../../../../core/lib/mutants.ts';
 import { supports } from '../../../../core/cell/spec/level.ts';
 import type { CellState } from '../../../../core/cell/state/state.ts';
 import { copiesAt, storeCombined } from '../../../../core/cell/tables/combined.ts';
-import { subjectText } from './subject.ts';
+import { subjectText } from '../../../../core/cell/occasions/subject.ts';
 
 /** Progress that is further ahead of the wall clock than this was made by a wrong clock. */
 const TRUSTED_AHEAD_MS = 86_400_000;

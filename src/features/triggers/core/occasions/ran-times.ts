@@ -15,7 +15,7 @@ import { isFired, triggerIdOf } from '../../../../core/cell/state/trigger-runs.t
 import { copiesAt, storeCombined } from '../../../../core/cell/tables/combined.ts';
 import type { Tables } from '../../../../core/cell/tables/snapshot.ts';
 import { compact, includes, lastOf, seriesOf, withTime } from './series.ts';
-import { unknownWork } from './subject.ts';
+import { unknownWork } from '../../../../core/cell/occasions/subject.ts';
 
 export function ranTimesOf(cell: Pick<CellState, 'tables'>, id: string): TriggerTimes {
   const [stored] = copiesAt(cell, 'triggerTimes', id);

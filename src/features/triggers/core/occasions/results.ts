@@ -7,19 +7,15 @@ import { supports } from '../../../../core/cell/spec/level.ts';
 import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 import { runsOfKey } from '../../../../core/cell/state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../../core/cell/state/state.ts';
-import {
-  isApprovalRun,
-  isFired,
-  occasionKey,
-  triggerIdOf,
-} from '../../../../core/cell/state/trigger-runs.ts';
+import { isApprovalRun, isFired, triggerIdOf } from '../../../../core/cell/state/trigger-runs.ts';
+import { occasionKey } from '../../../../core/cell/occasions/occasion-key.ts';
 import { queueIfApproved } from '../../../repositories/core/build-queue.ts';
 import { recordVerdict } from '../../../repositories/core/verdicts.ts';
 import { addOccasion, progressOf, rankOfResult, recordSuccess } from './progress.ts';
 import { noteResult } from './ran-times.ts';
 import { overlapOf, triggerRow, triggerValueOf } from '../../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../../core/cell/occasions/stored-run.ts';
-import { workOfChanges, workOfRepeat } from './subject.ts';
+import { workOfChanges, workOfRepeat } from '../../../../core/cell/occasions/subject.ts';
 
 /**
  * Returns the spec of a run that a user has submitted. If it repeats a run of a trigger, it belongs

@@ -2,18 +2,18 @@
  * Says what a run works on. The subject names it for people, and the digest `work` decides whether
  * one run repeats the work of another.
  */
-import type { Build } from '../../../../records/automation/repository.ts';
-import type { Occasion, RunOccasion, Subject } from '../../../../records/automation/trigger.ts';
-import { NAME_LENGTH_MAX } from '../../../../records/limits.ts';
-import { Hasher } from '../../../../core/lib/hash.ts';
-import { jsonText } from '../../../../core/lib/json-text.ts';
-import { wallText } from '../../../../core/lib/wall-text.ts';
-import type { CommandOf } from '../../../../core/cell/spec/commands.ts';
-import { filesOfParam } from '../../../../core/cell/spec/files/files.ts';
-import { shareFilesText } from '../../../../core/cell/spec/shares/share-files.ts';
-import { declaredParams } from '../../../../core/cell/spec/files/source.ts';
-import type { RunSpec } from '../../../../core/cell/spec/types.ts';
-import { clip } from '../../../../core/cell/state/mutate.ts';
+import type { Build } from '../../../records/automation/repository.ts';
+import type { Occasion, RunOccasion, Subject } from '../../../records/automation/trigger.ts';
+import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
+import { Hasher } from '../../lib/hash.ts';
+import { jsonText } from '../../lib/json-text.ts';
+import { wallText } from '../../lib/wall-text.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import { filesOfParam } from '../spec/files/files.ts';
+import { shareFilesText } from '../spec/shares/share-files.ts';
+import { declaredParams } from '../spec/files/source.ts';
+import type { RunSpec } from '../spec/types.ts';
+import { clip } from '../state/mutate.ts';
 
 type Fire = Pick<CommandOf<'fire'>, 'kind' | 'occasion' | 'push' | 'withheld'> & {
   readonly isBackfill?: boolean;

@@ -1,0 +1,155 @@
+/** The stored jobs that share a version of a task and a starter, in the order in which they fall due. */
+import { SortedBlocks } from '../../lib/collections/sorted-blocks.ts';
+import type { CellId, RunNumber } from '../../lib/ids.ts';
+import { utf8Length } from '../../lib/json-text.ts';
+import type { Limit } from '../spec/types.ts';
+import type { Origin } from '../state/lineage/lineage-state.ts';
+import type { Version } from '../tables/table.ts';
+
+/** What the jobs of a lane have in common. */
+export interface Template {
+  /** The name of the trigger. */
+  readonly name: string;
+  /** The ID of the trigger. */
+  readonly trigger: string;
+  readonly version: Pick<Version, 'id' | 'count'>;
+  /** The run of that version, as `encodeStoredRun` returns it. */
+  readonly spec: string;
+  /** Whether the runs may use the limited secrets of the trigger. */
+  readonly isTrusted: boolean;
+  readonly hasLegacyKeys: boolean;
+  readonly hasDelay: boolean;
+  /** This and the following fields are those of `RunRecord`. */
+  readonly startedBy: string;
+  readonly tokenId: string;
+  readonly slotsMax: number;
+  readonly user: string;
+}
+
+/** The fields that most jobs lack. */
+export interface JobExtras {
+  readonly debounce?: string;
+  readonly unique?: string;
+  /** The job's `mutex` and `limit`, in that order. */
+  readonly limits?: readonly Limit[];
+  readonly earlierRuns?: readonly string[];
+  /** Set like `Lineage.origins`, if the job was imported or may have another ID elsewhere. */
+  readonly homes?: readonly Origin[];
+}
+
+/** A record never changes, so a snapshot can encode it later. */
+export interface StoredJob {
+  /** The number that its run will have. */
+  readonly number: RunNumber;
+  readonly lane: Lane;
+  /** The log time at which it was accepted, in ms. */
+  readonly at: number;
+  /** The same by the wall clock. */
+  readonly time: number;
+  /** When its delay ends by the wall clock. Without a delay it equals `time`, and only orders the job. */
+  readonly dueAt: number;
+  readonly delayMs: number;
+  /** The caller's key. */
+  readonly occasion: string;
+  readonly input: string | undefined;
+  readonly extras: JobExtras | undefined;
+}
+
+/** Where a lane has come from in a merge. */
+export interface LaneSource {
+  readonly cell: CellId;
+  /** The lane's `id` in that cell. */
+  readonly id: number;
+}
+
+export function byDueTime(a: StoredJob, b: StoredJob): number {
+  return a.dueAt - b.dueAt || a.number - b.number;
+}
+
+/** Returns the limit that puts a job into a chain. */
+export function chainLimitOf({ extras }: StoredJob): Limit | undefined {
+  return extras?.limits?.[0];
+}
+
+/** Returns the bytes of a job that its caller has chosen. They count against `BACKLOG_BYTES_MAX`. */
+export function jobBytes(job: Pick<StoredJob, 'occasion' | 'input' | 'extras'>): number {
+  let bytes = utf8Length(job.occasion) + utf8Length(job.input ?? '');
+  for (const { key } of job.extras?.limits ?? []) bytes += utf8Length(key);
+  return bytes;
+}
+
+export class Lane {
+  /** The number of the job that opened the lane. */
+  readonly id: number;
+  readonly template: Template;
+  readonly source: LaneSource | undefined;
+  /** Whether another cell may have these jobs too. Such a lane takes no new jobs from clients. */
+  isShared: boolean;
+  readonly jobs = new SortedBlocks(byDueTime);
+  /** The jobs that are in no chain. */
+  readonly free = new SortedBlocks(byDueTime);
+  /** The first job of each chain. */
+  readonly heads = new SortedBlocks(byDueTime);
+  /** The jobs by the key of their limit. Most chains have one job, and need no list. */
+  readonly #chains = new Map<string, StoredJob | SortedBlocks<StoredJob>>();
+
+  constructor(id: number, template: Template, isShared: boolean, source?: LaneSource) {
+    this.id = id;
+    this.template = template;
+    this.isShared = isShared;
+    this.source = source;
+  }
+
+  /** Counts the jobs whose delay has ended by this time of the wall clock. */
+  countDue(wall: number): number {
+    if (!this.template.hasDelay) return this.jobs.size;
+    return this.jobs.countBefore(({ dueAt }) => dueAt <= wall);
+  }
+
+  /** Returns the jobs of a chain, earliest first. */
+  chain(key: string): Iterable<StoredJob> {
+    const chain = this.#chains.get(key);
+    return chain instanceof SortedBlocks ? chain.from() : chain === undefined ? [] : [chain];
+  }
+
+  add(job: StoredJob): void {
+    this.jobs.add(job);
+    const key = chainLimitOf(job)?.key;
+    if (key === undefined) return this.free.add(job);
+    const known = this.#chains.get(key);
+    if (known === undefined) {
+      this.#chains.set(key, job);
+      return this.heads.add(job);
+    }
+    const chain = known instanceof SortedBlocks ? known : this.#startList(key, known);
+    const head = chain.first!;
+    chain.add(job);
+    if (chain.first === head) return;
+    this.heads.delete(head);
+    this.heads.add(job);
+  }
+
+  delete(job: StoredJob): void {
+    this.jobs.delete(job);
+    const key = chainLimitOf(job)?.key;
+    if (key === undefined) return this.free.delete(job);
+    const chain = this.#chains.get(key);
+    if (!(chain instanceof SortedBlocks)) {
+      this.#chains.delete(key);
+      return this.heads.delete(job);
+    }
+    const wasHead = chain.first === job;
+    chain.delete(job);
+    if (chain.size === 1) this.#chains.set(key, chain.first!);
+    if (!wasHead) return;
+    this.heads.delete(job);
+    this.heads.add(chain.first);
+  }
+
+  #startList(key: string, job: StoredJob): SortedBlocks<StoredJob> {
+    const chain = new SortedBlocks(byDueTime);
+    chain.appendBlock([job]);
+    this.#chains.set(key, chain);
+    return chain;
+  }
+}

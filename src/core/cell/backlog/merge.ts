@@ -1,0 +1,204 @@
+/** The merge chunks of stored jobs, and their import. See DESIGN.md. */
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
+import { runOfEntry, type CellId, type RunNumber } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import type { Slice } from '../../lib/slice.ts';
+import { readOrigins, senderPlain, type Sender } from '../merge/chunks.ts';
+import { shiftedTime } from '../merge/clock-offset.ts';
+import { freeOrigins, isGoneForGood, knownAs, withFreeId, withOrigins } from '../merge/origins.ts';
+import { occasionKey } from '../occasions/occasion-key.ts';
+import { cancelRun } from '../rules/finish.ts';
+import { ok, refuse } from '../spec/reply.ts';
+import { shortIdOf } from '../spec/run-id.ts';
+import { sentence } from '../spec/sentences.ts';
+import type { CellEvent, Reply } from '../spec/types.ts';
+import type { Origin } from '../state/lineage/lineage-state.ts';
+import { originOf, originsOf, ownOriginOf, publicIdOf } from '../state/lineage/lineage.ts';
+import { findTombstone, hasRemovedDuplicate } from '../state/lineage/tombstones.ts';
+import { duplicatesOf, isWanted, runsOfKey } from '../state/requests/duplicates.ts';
+import type { CellState } from '../state/state.ts';
+import { backlogLoad } from './accept.ts';
+import { requestKeyOf } from './backlog.ts';
+import { runOfJob } from './job-run.ts';
+import { Lane, type StoredJob } from './lane.ts';
+import { isStillDelayed, promoteRequest, replaceStored } from './promote.ts';
+import { encodeJob, encodeTemplate, newJob, readJob, readTemplate } from './sections.ts';
+import { allSeen, doubtedCells } from './seen.ts';
+
+/** The origins in one chunk of `remainingChunks`. */
+const ORIGINS_PER_CHUNK = 16_384;
+/** Dropping this many jobs takes a few ms. The source repeats its chunk until all are gone. */
+const DROPS_PER_ENTRY = 2048;
+/** Two full backlogs would not fit in a snapshot, so a merge waits at this multiple of the limits. */
+const MERGED_LOAD_MAX = 1.5;
+
+/** @param withTemplate Set once the target has said that it lacks the job's lane. */
+export function jobChunk(
+  state: CellState,
+  sender: Sender,
+  job: StoredJob,
+  withTemplate: boolean,
+): EncodedValue {
+  const { id, template } = job.lane;
+  const homes = homesOfJob(state, job).map(({ cell, number }) => [cell, number]);
+  const lane = [id, template.trigger, withTemplate ? encodeTemplate(template) : null];
+  return ['job', senderPlain(sender), homes, ...lane, encodeJob(job)];
+}
+
+/**
+ * Lists the jobs that this cell still has, as records or as runs, for each range of origins that it
+ * has seen. No entry may be applied until the generator finishes.
+ */
+export function* remainingChunks(
+  state: CellState,
+  sender: Sender,
+  slice: Slice,
+): Generator<undefined, EncodedValue[]> {
+  const seen = allSeen(state);
+  const remaining = new Map(Array.from(seen.keys(), (cell) => [cell, [] as RunNumber[]]));
+  const add = (homes: readonly Origin[]): void => {
+    for (const home of homes)
+      if (home.number <= (seen.get(home.cell) ?? 0)) remaining.get(home.cell)!.push(home.number);
+  };
+  for (const job of state.backlog.jobs.from()) {
+    add(homesOfJob(state, job));
+    if (slice.spent(1)) yield undefined;
+  }
+  for (const { number, wasStored } of state.runs.values())
+    if (wasStored) add(originsOf(state, number));
+  const chunks: EncodedValue[] = [];
+  for (const [cell, unsorted] of remaining) {
+    const numbers = Float64Array.from(unsorted).sort();
+    for (let from = 0; from === 0 || from < numbers.length; from += ORIGINS_PER_CHUNK) {
+      const some = Array.from(numbers.subarray(from, from + ORIGINS_PER_CHUNK));
+      const upTo = from + ORIGINS_PER_CHUNK < numbers.length ? some.at(-1)! : seen.get(cell)!;
+      chunks.push(['remaining', senderPlain(sender), cell, numbers[from - 1] ?? 0, upTo, some]);
+      if (slice.spent(some.length)) yield undefined;
+    }
+  }
+  return chunks;
+}
+
+/** Drops the jobs in a range of origins that the source has seen and no longer has. */
+export function takeRemaining(state: CellState, reader: EncodedReader, events: CellEvent[]): Reply {
+  const [cell, after, upTo] = [reader.text() as CellId, reader.count(), reader.count()];
+  const remaining = new Set(reader.list());
+  if (doubtedCells(state).includes(cell) || mutant(state.hooks, 'gone-job-kept')) return ok;
+  const isGone = (home: Origin): boolean =>
+    home.cell === cell && home.number > after && home.number <= upTo && !remaining.has(home.number);
+  const gone: StoredJob[] = [];
+  for (const job of jobsFrom(state, cell, after, upTo)) {
+    if (isGone(homesOfJob(state, job)[0]!)) gone.push(job);
+    if (gone.length === DROPS_PER_ENTRY) break;
+  }
+  for (const job of gone) dropJob(state, job, 'removed', events);
+  if (gone.length === DROPS_PER_ENTRY) return refuse('RUN_NOT_FOUND', 'there may be more to drop');
+  for (const run of state.runs.values()) {
+    if (!run.wasStored || !isWanted(run) || !isGone(originOf(state, run.number))) continue;
+    // A tombstone says how the job ended, and the rules for runs have acted on that.
+    if (findTombstone(state, run.requestKey, originsOf(state, run.number)) === undefined)
+      cancelRun(state, run, sentence('removedElsewhere'), events, false);
+  }
+  return ok;
+}
+
+/** Like `originsOf`, but it needs no search, and the job need not be stored any more. */
+function homesOfJob(state: CellState, { extras, number }: StoredJob): readonly Origin[] {
+  return extras?.homes ?? [ownOriginOf(state, number)];
+}
+
+/** Yields at least the stored jobs whose first origin is in a range of one cell. */
+function* jobsFrom(
+  { backlog, cellId, lineage }: CellState,
+  cell: CellId,
+  after: RunNumber,
+  upTo: RunNumber,
+): Generator<StoredJob> {
+  for (const [number, job] of backlog.byOrigin.get(cell) ?? [])
+    if (job.extras!.homes![0]!.number === number) yield job;
+  if (cell !== cellId && lineage.former.every(({ id }) => id !== cell)) return;
+  for (const job of backlog.jobs.from(({ number }) => number <= after)) {
+    if (job.number > upTo) return;
+    if (job.extras?.homes === undefined) yield job;
+  }
+}
+
+/** Removes a stored job without making its run. */
+export function dropJob(
+  state: CellState,
+  job: StoredJob,
+  why: 'cancelled' | 'removed',
+  events: CellEvent[],
+): void {
+  const runId = publicIdOf(state, job.number);
+  state.backlog.delete(job, state.appliedIndex);
+  events.push({ type: 'jobDropped', run: job.number, runId, why, at: state.now });
+}
+
+/** Imports one stored job of the cell `source`, unless this cell has it or has had it. */
+export function takeJob(
+  state: CellState,
+  source: CellId,
+  sender: Sender,
+  reader: EncodedReader,
+  events: CellEvent[],
+): Reply {
+  const { backlog } = state;
+  const sent = readOrigins(reader);
+  const [id, trigger, template] = [reader.count(), reader.text(), reader.listOrNull()];
+  const fields = readJob(new EncodedReader(reader.list(), 'stored job'));
+  const requestKey = occasionKey(trigger, 'manual', fields.occasion);
+  if (isGoneForGood(state, sender, sent)) return ok;
+  const homes = withFreeId(state, sent, { requestKey, submittedAt: fields.at });
+  const known = knownAs(state, homes, requestKey);
+  const own = backlog.get(known ?? 0);
+  if (own !== undefined) {
+    const all = withOrigins(state, own.number, freeOrigins(state, homes, known));
+    if (all.length > 1) backlog.setHomes(own, all);
+  }
+  if (known !== undefined || findTombstone(state, requestKey, homes)?.isConclusive) return ok;
+  if (mutant(state.hooks, 'stored-job-not-merged')) return ok;
+  if (backlogLoad(backlog) >= MERGED_LOAD_MAX)
+    return refuse('LIMIT_EXCEEDED', 'too many jobs are waiting on both sides together');
+  const number = runOfEntry(state.appliedIndex);
+  const from = { cell: source, id };
+  let lane = backlog.importedLane(from);
+  if (lane === undefined) {
+    if (template === null) return refuse('RUN_NOT_FOUND', 'the job must be sent with its template');
+    const read = readTemplate(template);
+    if (read.trigger !== trigger) throw damaged('a job has the template of another trigger');
+    lane = backlog.addLane(new Lane(number, read, true, from));
+  }
+  const job = newJob(number, lane, {
+    ...fields,
+    at: shiftedTime(fields.at, state.now - sender.now),
+    extras: { ...fields.extras, homes: freeOrigins(state, homes) },
+  });
+  backlog.add(job, state.appliedIndex);
+  state.established = true;
+  events.push({ type: 'jobStored', run: number, runId: publicIdOf(state, number), at: job.at });
+  if (needsRun(state, job)) promoteRequest(state, requestKey, events);
+  else debounce(state, job, events);
+  return ok;
+}
+
+/** Whether a job has a duplicate whose outcome could be forgotten before the job's turn. */
+function needsRun(state: CellState, job: StoredJob): boolean {
+  const key = requestKeyOf(job);
+  // The order of debounced jobs depends on the first acceptance among their duplicates.
+  if (job.extras?.debounce !== undefined && state.backlog.withKey(key).length > 1) return true;
+  if (runsOfKey(state, key).length === 0 && findTombstone(state, key) === undefined) return false;
+  const run = runOfJob(state, job);
+  return duplicatesOf(state, run).length > 0 || hasRemovedDuplicate(state, run);
+}
+
+/** Lets the newest stored job with an imported job's `debounce` key replace the others. */
+function debounce(state: CellState, job: StoredJob, events: CellEvent[]): void {
+  const digest = job.extras?.debounce;
+  if (digest === undefined) return;
+  const jobs = state.backlog.withDigest('debounce', digest).sort((a, b) => a.at - b.at);
+  const { cell, number } = originOf(state, jobs.pop()!.number);
+  const reason = sentence('debounced', { run: shortIdOf(cell, number) });
+  for (const older of jobs)
+    if (isStillDelayed(state, older)) replaceStored(state, older, reason, events);
+}

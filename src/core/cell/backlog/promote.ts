@@ -1,0 +1,110 @@
+/** Turns stored jobs into runs. Their acceptance has validated them, so nothing here refuses one. */
+import { mutant } from '../../lib/mutants.ts';
+import { guardEffects } from '../merge/removals.ts';
+import { cancelRun, expandFirst } from '../rules/finish.ts';
+import { settleRequest } from '../rules/requests/duplicates.ts';
+import { failIfOverdue } from '../rules/run-deadline.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import { LIVE_RUNS_MAX } from '../spec/limits.ts';
+import { ok, rejected, type Applied } from '../spec/reply.ts';
+import type { CellEvent, Command } from '../spec/types.ts';
+import { setOrigins } from '../state/lineage/lineage.ts';
+import { indexRun } from '../state/requests/duplicates.ts';
+import { hasFacts } from '../state/requests/facts.ts';
+import { rememberKey } from '../state/requests/requests.ts';
+import { indexLiveRun } from '../state/scheduling/live-runs.ts';
+import { isRunFinal, liveRunCount, type CellState, type RunRecord } from '../state/state.ts';
+import { requestKeyOf } from './backlog.ts';
+import { runOfJob } from './job-run.ts';
+import type { Lane, StoredJob } from './lane.ts';
+
+export const backlogRules = { promote: promoteAll };
+
+/** The commands of clients that change one run, and so need it to be in the state. */
+const NAMES_A_RUN: ReadonlySet<Command['type']> = new Set<Command['type']>([
+  'answer',
+  'cancel',
+  'keep',
+  'runPause',
+]);
+
+/** Ignores the jobs that are no longer stored, because the leader may propose one twice. */
+function promoteAll(state: CellState, { jobs }: CommandOf<'promote'>): Applied {
+  const events: CellEvent[] = [];
+  for (const number of jobs) {
+    const job = state.backlog.get(number);
+    if (job !== undefined) promoteRequest(state, requestKeyOf(job), events);
+  }
+  return { reply: ok, events };
+}
+
+/** Applies a command, after promoting the stored job that it names, if any. */
+export function applyPromoted(state: CellState, command: Command, apply: () => Applied): Applied {
+  const number = state.backlog.size > 0 && 'run' in command ? command.run : undefined;
+  const job = typeof number === 'number' ? state.backlog.get(number) : undefined;
+  if (job === undefined) return apply();
+  if (command.type === 'remove' || command.type === 'rerun')
+    return rejected('RUN_LIVE', `run ${runOfJob(state, job).shortId} has not finished yet`);
+  if (!NAMES_A_RUN.has(command.type)) return apply();
+  if (command.type !== 'cancel' && liveRunCount(state) >= LIVE_RUNS_MAX)
+    return rejected(
+      'LIMIT_EXCEEDED',
+      `this would exceed the limit of ${LIVE_RUNS_MAX} unfinished runs; to hold all jobs of a task, use \`skein queue pause\``,
+    );
+  const events: CellEvent[] = [];
+  promoteRequest(state, requestKeyOf(job), events);
+  const applied = apply();
+  return { reply: applied.reply, events: [...events, ...applied.events] };
+}
+
+/**
+ * Promotes all stored jobs with a request key. Duplicates must meet as runs, before one of them has
+ * run and been forgotten.
+ */
+export function promoteRequest(state: CellState, requestKey: string, events: CellEvent[]): void {
+  const runs = state.backlog.withKey(requestKey).map((job) => admit(state, job, events));
+  for (const run of runs) {
+    if (run.shared) guardEffects(state, run, events);
+    if (run.shared || runs.length > 1 || hasFacts(state, requestKey))
+      settleRequest(state, run, events);
+    failIfOverdue(state, run, events);
+  }
+}
+
+/** Whether a job's delay is still running. One that only waits for its turn cannot be replaced. */
+export function isStillDelayed({ now }: CellState, { at, delayMs }: StoredJob): boolean {
+  return now - at < delayMs;
+}
+
+/** Cancels a stored job for a newer one. It becomes a run first, which says what has happened. */
+export function replaceStored(
+  state: CellState,
+  job: StoredJob,
+  reason: string,
+  events: CellEvent[],
+): void {
+  promoteRequest(state, requestKeyOf(job), events);
+  const run = state.runs.get(job.number)!;
+  if (!isRunFinal(run.phase)) cancelRun(state, run, reason, events, false, 'debounced');
+}
+
+function admit(state: CellState, job: StoredJob, events: CellEvent[]): RunRecord {
+  const run = runOfJob(state, job);
+  const { number, runId, requestKey } = run;
+  if (!mutant(state.hooks, 'promoted-job-stays')) state.backlog.delete(job, state.appliedIndex);
+  if (job.extras?.homes !== undefined) setOrigins(state, number, job.extras.homes);
+  state.runs.set(number, run);
+  indexRun(state, run);
+  indexLiveRun(state, run);
+  state.liveModules += run.modules.length;
+  if (!state.requests.has(requestKey)) rememberKey(state, requestKey, number);
+  for (const { imports } of state.lineage.divergedCells.values())
+    if (imports !== undefined && isFrom(job.lane, imports.sources)) imports.runs.add(number);
+  events.push({ type: 'runSubmitted', run: number, runId, at: state.now, wasStored: true });
+  expandFirst(state, run, events);
+  return run;
+}
+
+export function isFrom({ source }: Lane, cells: ReadonlySet<string>): boolean {
+  return source !== undefined && cells.has(source.cell);
+}

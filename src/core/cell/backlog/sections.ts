@@ -1,0 +1,263 @@
+/**
+ * Encodes the backlog as sections of a snapshot: a summary, the lanes, and the pages of jobs. Each
+ * begins with a text, whereas the section of a run begins with a number.
+ */
+import { limit } from '../../../records/module.ts';
+import { versionOf } from '../../lib/collections/sorted-blocks.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
+import type { CellId, RunNumber } from '../../lib/ids.ts';
+import type { Slice } from '../../lib/slice.ts';
+import { decodeStoredRun } from '../occasions/stored-run.ts';
+import { textsOf } from '../spec/encoding/record-encoding.ts';
+import { fitOf } from '../spec/record-check.ts';
+import { specProblem } from '../spec/run-spec.ts';
+import { submittedTaskOf } from '../spec/submitted-task.ts';
+import type { Limit } from '../spec/types.ts';
+import type { Origin } from '../state/lineage/lineage-state.ts';
+import { Backlog } from './backlog.ts';
+import { Lane, type JobExtras, type StoredJob, type Template } from './lane.ts';
+
+/** Reading and indexing one job costs this many `Slice` steps. */
+const JOB_STEPS = 10;
+
+const isLimit = fitOf(limit);
+
+export interface BacklogSection {
+  /** Stays the same object while the section is unchanged. */
+  readonly version: object;
+  /** Call it before the next `apply`. It is quick, and returns an encoder that may run later. */
+  readonly freeze: () => () => EncodedValue;
+}
+
+/** Returns no sections for a cell that has never stored a job. */
+export function backlogSections(backlog: Backlog): BacklogSection[] {
+  if (!backlog.isUsed) return [];
+  const { revision, size, seen, lanes, jobs } = backlog;
+  return [
+    { version: {}, freeze: () => constant(['backlog', revision, size, encodeSeen(seen)]) },
+    ...Array.from(lanes.values(), (lane) => ({
+      // Becoming shared is the only change to a lane, and it happens at most once.
+      version: lane.isShared ? lane : lane.template,
+      freeze: () => constant(encodeLane(lane)),
+    })),
+    ...jobs.blocks.map((page) => ({
+      version: versionOf(page),
+      freeze: () => encodePage.bind(undefined, page.items.slice()),
+    })),
+  ];
+}
+
+function constant(plain: EncodedValue): () => EncodedValue {
+  return () => plain;
+}
+
+function encodePage(jobs: readonly StoredJob[]): EncodedValue {
+  return ['jobs', jobs.map((job) => [job.number, job.lane.id, ...encodeJob(job)])];
+}
+
+/**
+ * Reads one section without the others.
+ * @throws SkeinError LOG_DAMAGED
+ */
+export function* checkBacklogSection(
+  plain: EncodedValue,
+  slice: Slice,
+): Generator<undefined, void> {
+  yield* new BacklogReader(new Backlog()).read(plain, slice, true);
+}
+
+export function isBacklogSection(plain: EncodedValue): boolean {
+  return Array.isArray(plain) && typeof plain[0] === 'string';
+}
+
+export function encodeSeen(seen: ReadonlyMap<CellId, RunNumber>): EncodedValue {
+  return Array.from(seen, ([cell, number]) => [cell, number]);
+}
+
+function encodeLane({ id, template, isShared, source }: Lane): EncodedValue {
+  const from = source === undefined ? null : [source.cell, source.id];
+  return ['lane', id, isShared, from, encodeTemplate(template)];
+}
+
+export function encodeTemplate(template: Template): EncodedValue {
+  const { name, trigger, version, spec, isTrusted, hasLegacyKeys, hasDelay } = template;
+  const starter = [template.startedBy, template.tokenId, template.slotsMax, template.user];
+  return [
+    name,
+    trigger,
+    version.id,
+    version.count,
+    spec,
+    isTrusted,
+    hasLegacyKeys,
+    hasDelay,
+    ...starter,
+  ];
+}
+
+/** @throws SkeinError LOG_DAMAGED */
+export function readTemplate(plain: readonly EncodedValue[]): Template {
+  const reader = new EncodedReader(plain, 'template of jobs');
+  const template = {
+    name: reader.text(),
+    trigger: reader.text(),
+    version: { id: reader.text(), count: reader.count() },
+    spec: reader.text(),
+    isTrusted: reader.flag(),
+    hasLegacyKeys: reader.flag(),
+    hasDelay: reader.flag(),
+    startedBy: reader.text(),
+    tokenId: reader.text(),
+    slotsMax: reader.count(),
+    user: reader.text(),
+  };
+  reader.end();
+  const spec = decodeStoredRun(template.spec);
+  if (spec === undefined || specProblem(spec) !== undefined || submittedTaskOf(spec) === undefined)
+    throw damaged(`the stored jobs of ${template.name} have no valid task`);
+  return template;
+}
+
+/** The fields of a job that are the same in every cell. */
+export type JobFields = Omit<StoredJob, 'number' | 'lane'>;
+
+/** The times are differences, which are short. */
+export function encodeJob(job: JobFields): EncodedValue[] {
+  const { at, time, dueAt, delayMs, occasion, input = null, extras } = job;
+  const fields = [at, time - at, dueAt - time - delayMs, delayMs, occasion, input];
+  if (extras === undefined) return fields;
+  const { debounce = '', unique = '', limits = [], earlierRuns = [], homes = [] } = extras;
+  return [
+    ...fields,
+    debounce,
+    unique,
+    limits.map(({ key, max }) => [key, max]),
+    earlierRuns,
+    homes.map(({ cell, number }) => [cell, number]),
+  ];
+}
+
+/**
+ * Reads the rest of a list as a job.
+ * @throws SkeinError LOG_DAMAGED
+ */
+export function readJob(reader: EncodedReader): JobFields {
+  const at = reader.count();
+  const time = at + reader.number();
+  const dueOffset = reader.number();
+  const delayMs = reader.count();
+  const occasion = reader.text();
+  const input = reader.textOrNull() ?? undefined;
+  const extras = reader.remaining > 0 ? readExtras(reader) : undefined;
+  reader.end();
+  return { at, time, dueAt: time + delayMs + dueOffset, delayMs, occasion, input, extras };
+}
+
+function readExtras(reader: EncodedReader): JobExtras {
+  const [debounce, unique] = [reader.text(), reader.text()];
+  const limits = reader.list().map(readLimit);
+  const earlierRuns = textsOf(reader.list());
+  const homes = reader.list().map(readOrigin);
+  return {
+    ...(debounce !== '' && { debounce }),
+    ...(unique !== '' && { unique }),
+    ...(limits.length > 0 && { limits }),
+    ...(earlierRuns.length > 0 && { earlierRuns }),
+    ...(homes.length > 0 && { homes }),
+  };
+}
+
+function readLimit(plain: EncodedValue): Limit {
+  const reader = new EncodedReader(plain, 'limit of a job');
+  const read = { key: reader.text(), max: reader.count() };
+  if (!isLimit(read)) throw damaged('a stored job has an invalid limit');
+  return read;
+}
+
+/** The jobs of one cell share its ID, instead of each having a copy. */
+let lastCell = '' as CellId;
+
+export function readOrigin(plain: EncodedValue): Origin {
+  const reader = new EncodedReader(plain, 'origin of a job');
+  const cell = reader.text() as CellId;
+  if (cell !== lastCell) lastCell = cell;
+  return { cell: lastCell, number: reader.count() };
+}
+
+/** Gives every job the same layout in memory, with all fields inside the object. */
+export function newJob(number: RunNumber, lane: Lane, fields: JobFields): StoredJob {
+  const { at, time, dueAt, delayMs, occasion, input, extras } = fields;
+  return { number, lane, at, time, dueAt, delayMs, occasion, input, extras };
+}
+
+/** Reads the sections of a backlog, in the order in which they were written. */
+export class BacklogReader {
+  readonly #backlog: Backlog;
+  #expected = 0;
+
+  constructor(backlog: Backlog) {
+    this.#backlog = backlog;
+  }
+
+  /**
+   * Changes nothing if the section is damaged.
+   * @param mayLackLanes Whether jobs are left out if their lane is missing, as in a salvage.
+   * @throws SkeinError LOG_DAMAGED
+   */
+  *read(plain: EncodedValue, slice: Slice, mayLackLanes = false): Generator<undefined, void> {
+    const reader = new EncodedReader(plain, 'backlog');
+    const kind = reader.text();
+    if (kind === 'backlog') this.#readSummary(reader);
+    else if (kind === 'lane') this.#readLane(reader);
+    else if (kind === 'jobs') yield* this.#readPage(reader.list(), slice, mayLackLanes);
+    else throw damaged(`unknown section ${kind}`);
+    this.#backlog.isUsed = true;
+  }
+
+  /** Drops the lanes without jobs, and returns how many jobs are missing. */
+  end(): number {
+    for (const lane of this.#backlog.lanes.values())
+      if (lane.jobs.size === 0) this.#backlog.deleteLane(lane);
+    return this.#expected - this.#backlog.size;
+  }
+
+  #readSummary(reader: EncodedReader): void {
+    const [revision, size, seen] = [reader.count(), reader.count(), reader.list().map(readOrigin)];
+    reader.end();
+    this.#backlog.revision = revision;
+    this.#expected = size;
+    for (const { cell, number } of seen) this.#backlog.seen.set(cell, number);
+  }
+
+  #readLane(reader: EncodedReader): void {
+    const [id, isShared, from] = [reader.count(), reader.flag(), reader.listOrNull()];
+    const template = readTemplate(reader.list());
+    reader.end();
+    if (this.#backlog.lanes.has(id)) throw damaged(`lane ${id} appears twice`);
+    const source = from === null ? undefined : readOrigin(from);
+    this.#backlog.addLane(
+      new Lane(id, template, isShared, source && { cell: source.cell, id: source.number }),
+    );
+  }
+
+  *#readPage(
+    rows: readonly EncodedValue[],
+    slice: Slice,
+    mayLackLanes: boolean,
+  ): Generator<undefined, void> {
+    const backlog = this.#backlog;
+    const jobs: StoredJob[] = [];
+    for (const row of rows) {
+      const reader = new EncodedReader(row, 'stored job');
+      const [number, lane] = [reader.count(), backlog.lanes.get(reader.count())];
+      if (number <= ((jobs.at(-1) ?? backlog.jobs.last)?.number ?? 0))
+        throw damaged(`the stored job ${number} is out of order`);
+      const fields = readJob(reader);
+      if (lane !== undefined) jobs.push(newJob(number, lane, fields));
+      else if (!mayLackLanes) throw damaged(`the stored job ${number} has no lane`);
+    }
+    if (jobs.length > 0) backlog.jobs.appendBlock(jobs);
+    for (const job of jobs) backlog.index(job);
+    if (slice.spent(JOB_STEPS * rows.length)) yield undefined;
+  }
+}

@@ -1,0 +1,221 @@
+/** Decides which stored jobs the leader promotes, and which new jobs it stores. See DESIGN.md. */
+import { JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import type { RunNumber } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { LIVE_MODULES_MAX } from '../spec/limits.ts';
+import type { Limit } from '../spec/types.ts';
+import { countOf, liveRunCount, type CellState, type RunRecord } from '../state/state.ts';
+import { elapsesAt, clockOf, isDelay, waitsOf, type WaitTimes } from '../waits/status.ts';
+import { taskRunOf } from './job-run.ts';
+import { byDueTime, chainLimitOf, type Lane, type StoredJob } from './lane.ts';
+import { isFrom } from './promote.ts';
+
+/** A delayed job becomes a run this long before it is due, so that it starts on time. */
+export const PROMOTION_LEAD_MS = 2000;
+/** A chain may have this many runs more than its limit admits, so that the next one is at hand. */
+const CHAIN_SPARE_RUNS = 2;
+/** A window holds this many times the jobs that the cluster can run at once. */
+const WINDOW_ROUNDS = 4;
+/** From this many unfinished runs on, only a task that has less than a window of them gets more. */
+export const PARKED_RUNS_MAX = JOB_BACKLOG_MAX - 1000;
+
+export interface WindowSizes {
+  /** No job is stored while the cluster has fewer unfinished runs than this. */
+  readonly freeRuns: number;
+  /** The smallest window, unless many tasks must share `total`. */
+  readonly min: number;
+  /** The runs in all windows together. Every window has at least one. */
+  readonly total: number;
+}
+
+export const WINDOW_SIZES: WindowSizes = { freeRuns: 500, min: 256, total: 2000 };
+
+/** The unfinished runs of one task and user, and the lanes that they come from. */
+export class Window {
+  readonly lanes: Lane[] = [];
+  /** The number of places. */
+  size: number;
+  /** The places that are taken. */
+  taken = 0;
+  /** All runs, including those that take no place. */
+  runs = 0;
+  /** The runs that wait for a retry. */
+  retrying = 0;
+  /** Whether the lanes have due jobs. */
+  hasDueJobs = false;
+  /** Whether one of them waits only for a place, so that a new job must queue behind it. */
+  hasQueue = false;
+  readonly #chainRuns = new Map<string, number>();
+
+  constructor(size: number) {
+    this.size = size;
+  }
+
+  admits(limit: Limit | undefined): boolean {
+    return this.taken < this.size && (limit === undefined || this.needsRunOf(limit));
+  }
+
+  needsRunOf(limit: Limit): boolean {
+    return this.#runsWith(limit) < limit.max + CHAIN_SPARE_RUNS;
+  }
+
+  /** Counts a run that could start, apart from its limit. */
+  take(limit: Limit | undefined): void {
+    this.runs++;
+    if (limit === undefined || this.#runsWith(limit) < limit.max) this.taken++;
+    if (limit !== undefined) this.#chainRuns.set(limit.key, this.#runsWith(limit) + 1);
+  }
+
+  #runsWith({ key }: Limit): number {
+    return this.#chainRuns.get(key) ?? 0;
+  }
+}
+
+export function windowName(trigger: string, user: string, isShared: boolean): string {
+  return `${trigger} ${Number(isShared)} ${user}`;
+}
+
+/** Counts the unfinished jobs by window. It takes time in proportion to the runs and the lanes. */
+export function countWindows(
+  state: CellState,
+  now: WaitTimes,
+  sizes: WindowSizes,
+): Map<string, Window> {
+  const windows = new Map<string, Window>();
+  const windowOf = (name: string): Window =>
+    getOrCreate(windows, name, () => new Window(sizes.min));
+  for (const [label, numbers] of state.liveByLabel) {
+    if (!label.startsWith('trigger ')) continue;
+    for (const number of numbers) {
+      const run = state.runs.get(number)!;
+      const { trigger, occasion, jobLimits } = run.spec;
+      if (trigger?.kind !== 'manual' || occasion === undefined) continue;
+      const window = windowOf(windowName(occasion.trigger, run.user, run.shared));
+      const isRetrying = waitsForRetry(run, now.log);
+      if (isRetrying) window.retrying++;
+      if (isRetrying || run.paused !== null || isDueLater(run, now)) window.runs++;
+      else window.take(jobLimits?.[0]);
+    }
+  }
+  for (const lane of state.backlog.lanes.values()) {
+    if (!isDue(lane.jobs.first!, now) || isLeftToOthers(state, lane)) continue;
+    const { trigger, user } = lane.template;
+    const window = windowOf(windowName(trigger, user, lane.isShared));
+    window.lanes.push(lane);
+    window.hasDueJobs = true;
+    const first = lane.free.first;
+    window.hasQueue ||=
+      (first !== undefined && isDue(first, now)) ||
+      openChains(window, lane, now).next().done !== true;
+  }
+  const busy = [...windows.values()].filter(({ hasDueJobs }) => hasDueJobs);
+  const share = Math.max(1, Math.floor(sizes.total / busy.length));
+  for (const window of busy)
+    window.size = Math.min(share, Math.max(sizes.min, WINDOW_ROUNDS * capacityFor(state, window)));
+  return windows;
+}
+
+/** Chooses the jobs to promote, earliest first in each window, and counts them into `windows`. */
+export function chooseJobs(
+  state: CellState,
+  windows: ReadonlyMap<string, Window>,
+  now: WaitTimes,
+  countMax: number,
+): RunNumber[] {
+  const chosen: RunNumber[] = [];
+  let runs = liveRunCount(state);
+  let modules = state.liveModules;
+  // The emptiest window comes first, or a busy task could use every command by itself.
+  for (const window of [...windows.values()].sort((a, b) => a.taken - b.taken))
+    for (const job of candidatesOf(window, now)) {
+      const runsMax = window.runs < window.size ? JOB_BACKLOG_MAX : PARKED_RUNS_MAX;
+      const added = taskRunOf(job.lane.template).modules.length + 1;
+      if (runs >= runsMax || modules + added > LIVE_MODULES_MAX || chosen.length >= countMax) break;
+      if (window.admits(chainLimitOf(job))) window.take(chainLimitOf(job));
+      else if (!isOverdue(job, now)) continue;
+      chosen.push(job.number);
+      runs++;
+      modules += added;
+    }
+  return chosen;
+}
+
+/** Returns the wall time at which the next delayed job needs a run, or Infinity. */
+export function nextPromotionAt({ backlog }: CellState, wall: number): number {
+  let next = Infinity;
+  for (const { jobs, template } of backlog.lanes.values()) {
+    const job = jobs.firstFrom(({ dueAt }) => dueAt <= wall + PROMOTION_LEAD_MS);
+    if (template.hasDelay && job !== undefined) next = Math.min(next, job.dueAt);
+  }
+  return next - PROMOTION_LEAD_MS;
+}
+
+/** Returns enough of a window's due jobs to fill it, in order. */
+function candidatesOf(window: Window, now: WaitTimes): StoredJob[] {
+  const room = Math.max(0, window.size - window.taken);
+  const found = new Set<StoredJob>();
+  const collect = (jobs: Iterable<StoredJob>, countMax: number, isWanted = isDue): void => {
+    let count = 0;
+    for (const job of jobs) {
+      if (count++ >= countMax || !isWanted(job, now)) return;
+      found.add(job);
+    }
+  };
+  for (const lane of window.lanes) {
+    collect(lane.jobs.from(), window.size, isOverdue);
+    collect(lane.free.from(), room);
+    let chains = 0;
+    for (const { key, max } of openChains(window, lane, now)) {
+      if (chains++ >= room) break;
+      collect(lane.chain(key), Math.min(room, max) + CHAIN_SPARE_RUNS);
+    }
+  }
+  return [...found].sort(byDueTime);
+}
+
+/** Yields the limits of the due chains that need another run. It skips at most one for each run. */
+function* openChains(window: Window, lane: Lane, now: WaitTimes): Generator<Limit, void> {
+  for (const head of lane.heads.from()) {
+    if (!isDue(head, now)) return;
+    const limit = chainLimitOf(head)!;
+    if (window.needsRunOf(limit)) yield limit;
+  }
+}
+
+function isDue({ lane, dueAt }: StoredJob, { wall }: WaitTimes): boolean {
+  return !lane.template.hasDelay || dueAt <= wall + PROMOTION_LEAD_MS;
+}
+
+/** A job that has missed its `deadline` fails as soon as it is a run, so it needs no place. */
+function isOverdue({ lane, at }: StoredJob, { log }: WaitTimes): boolean {
+  return log - at >= (taskRunOf(lane.template).deadlineMs ?? Infinity);
+}
+
+function isDueLater(run: RunRecord, now: WaitTimes): boolean {
+  const delay = waitsOf(run).find(isDelay);
+  return delay?.phase === 'waiting' && elapsesAt(delay) > now[clockOf(delay)] + PROMOTION_LEAD_MS;
+}
+
+function waitsForRetry(run: RunRecord, now: number): boolean {
+  if (countOf(run, 'claimed') > 0 || countOf(run, 'ready') === 0) return false;
+  return run.modules.every(({ phase, notBefore }) => phase !== 'ready' || notBefore > now);
+}
+
+/** Whether another cell is responsible for a lane's jobs, as `yieldProblem` says for a run. */
+function isLeftToOthers({ lineage, hooks }: CellState, lane: Lane): boolean {
+  if (!lane.isShared || mutant(hooks, 'yield-ignored')) return false;
+  for (const { yields, after, imports } of lineage.divergedCells.values()) {
+    if (!yields) continue;
+    if (imports === undefined ? lane.id > after : isFrom(lane, imports.sources)) return true;
+  }
+  return false;
+}
+
+/** Returns how many jobs of a window's task the cluster can run at once. */
+function capacityFor({ sessions }: CellState, { lanes }: Window): number {
+  let slots = 0;
+  for (const { capabilities } of sessions.values()) slots += capabilities.slots;
+  const { cpu } = taskRunOf(lanes.at(-1)!.template).modules[0]!.requires;
+  return cpu === 0 ? Infinity : Math.ceil(slots / cpu);
+}

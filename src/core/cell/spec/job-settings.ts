@@ -1,0 +1,65 @@
+/** Makes the run of one job from the run of its task. Nodes, clients and the reducer share this. */
+import type { JobSettings } from '../../../records/automation/job-settings.ts';
+import type { Wait } from '../../../records/automation/wait.ts';
+import { anyRequires } from './matching.ts';
+import { modulePolicy } from './policy.ts';
+import { submittedTaskOf } from './submitted-task.ts';
+import type { Limit, ModuleSpec, RunSpec } from './types.ts';
+
+/** No task has a space in its name. */
+const DELAY_MODULE = 'job delay';
+
+/** @param spec The run of a task. */
+export function withJobSettings(spec: RunSpec, settings: JobSettings): RunSpec {
+  const { input, delayMs, dueAt, debounce, unique, limits = [] } = settings;
+  const task = submittedTaskOf(spec);
+  const modules = spec.modules.map((one) => (one === task ? withLimits(one, limits) : one));
+  return {
+    ...spec,
+    ...(input !== undefined && { params: { ...spec.params, input }, given: ['input'] }),
+    modules: delayMs === undefined ? modules : delayed(modules, delayMs, dueAt),
+    ...(limits.length > 0 && { jobLimits: limits }),
+    ...(debounce !== undefined && { debounce }),
+    ...(unique !== undefined && { unique }),
+  };
+}
+
+/** A job can tighten a limit of its task, but not loosen it. */
+export function withLimits(task: ModuleSpec, added: readonly Limit[]): ModuleSpec {
+  if (added.length === 0) return task;
+  const policy = modulePolicy(task);
+  const maxByKey = new Map<string, number>();
+  for (const { key, max } of [...policy.limits, ...added])
+    maxByKey.set(key, Math.min(max, maxByKey.get(key) ?? max));
+  const limits = Array.from(maxByKey, ([key, max]) => ({ key, max }));
+  return { ...task, policy: { ...policy, limits } };
+}
+
+/** Appends a wait, and makes the first modules come after it. */
+function delayed(modules: readonly ModuleSpec[], durationMs: number, dueAt?: number): ModuleSpec[] {
+  const after = [modules.length];
+  const wait: Wait = {
+    kind: 'duration',
+    event: '',
+    durationMs,
+    message: '',
+    isDelay: true,
+    ...(dueAt !== undefined && { dueAt }),
+  };
+  const delay: ModuleSpec = {
+    name: DELAY_MODULE,
+    needs: [],
+    action: { type: 'run', command: 'false' },
+    env: {},
+    requires: { ...anyRequires, cpu: 0 },
+    timeoutMs: 0,
+    retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
+    effectful: false,
+    durationMs,
+    wait,
+  };
+  return [
+    ...modules.map((one) => (one.needs.length === 0 ? { ...one, needs: after, after } : one)),
+    delay,
+  ];
+}

@@ -1,0 +1,130 @@
+/** Keeps the windows of stored jobs full, and tells the reducer which new jobs to store. */
+import type { Actor } from '../../../records/access.ts';
+import type { JobSettings } from '../../../records/automation/job-settings.ts';
+import { JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
+import {
+  chooseJobs,
+  countWindows,
+  nextPromotionAt,
+  PARKED_RUNS_MAX,
+  PROMOTION_LEAD_MS,
+  Window,
+  WINDOW_SIZES,
+  windowName,
+  type WindowSizes,
+} from '../../../core/cell/backlog/window.ts';
+import type { CellEvent } from '../../../core/cell/spec/types.ts';
+import { liveRunCount } from '../../../core/cell/state/state.ts';
+import { userOfCaller } from '../../../core/cell/state/users/user.ts';
+import type { WaitTimes } from '../../../core/cell/waits/status.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import type { Duty, Holds } from '../../../runtime/leader/duties/duty.ts';
+import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
+
+/** A promotion of this many jobs takes a few ms to apply. */
+const JOBS_PER_ENTRY = 128;
+/** A count of the windows decides about new jobs for this long. */
+const RECOUNT_MS = 100;
+/** While due jobs wait, they are also counted this often without any event, for their deadlines. */
+const DEADLINE_CHECK_MS = 1000;
+/** They are counted at once when this fraction of the smallest window has finished. */
+const REFILL_FRACTION = 0.25;
+
+export class Promoter implements Duty {
+  readonly holds: Holds = {
+    rehearsal: 'The real cluster runs the stored jobs.',
+    restart: 'The cell that took over may have run the stored jobs.',
+    merge: 'The merge target is about to get the stored jobs.',
+  };
+  readonly #leadership: Leadership;
+  readonly #sizes: WindowSizes;
+  /** The latest count, with the jobs that have been promoted or accepted since. */
+  #windows = new Map<string, Window>();
+  /** The monotonic time of that count. */
+  #countedAt = -Infinity;
+  #hasChanged = true;
+  /** The runs that have finished since that count. */
+  #finished = 0;
+  /** The wall time at which the next delayed job needs a run. */
+  #wakeAt = Infinity;
+  #hasDueJobs = false;
+  #isProposing = false;
+
+  constructor(leadership: Leadership) {
+    this.#leadership = leadership;
+    this.#sizes = leadership.context.init.storage?.jobWindows ?? WINDOW_SIZES;
+  }
+
+  applied(events: readonly CellEvent[]): void {
+    this.#hasChanged = true;
+    for (const { type } of events) if (type === 'runFinal') this.#finished++;
+    if (this.#hasDueJobs && this.#hasManyFinished) this.#tickSoon();
+  }
+
+  isDueWithin(ms: number): boolean {
+    if (this.#leadership.state().backlog.size === 0) return false;
+    return this.#hasChanged || this.#hasDueJobs || this.#wakeAt <= this.#times().wall + ms;
+  }
+
+  tick(now: number): void {
+    const state = this.#leadership.state();
+    if (state.backlog.size === 0) this.#hasDueJobs = false;
+    if (state.backlog.size === 0 || this.#isProposing) return;
+    const times = this.#times();
+    const isStale = this.#hasDueJobs && now - this.#countedAt >= DEADLINE_CHECK_MS;
+    if (!this.#hasChanged && !isStale && times.wall < this.#wakeAt) return;
+    this.#count(now, times);
+    this.#hasChanged = false;
+    this.#wakeAt = nextPromotionAt(state, times.wall);
+    const jobs = chooseJobs(state, this.#windows, times, JOBS_PER_ENTRY);
+    if (jobs.length === 0) return;
+    this.#isProposing = true;
+    this.#leadership.propose({ type: 'promote', jobs }, () => {
+      this.#isProposing = false;
+      this.#hasChanged = true;
+      if (jobs.length === JOBS_PER_ENTRY) this.#tickSoon();
+    });
+  }
+
+  /** Returns `storeFrom` for the command `fire`, and counts the job if it is to become a run. */
+  storeFrom(trigger: string, name: string, job: JobSettings, by: Actor | undefined): number {
+    const state = this.#leadership.state();
+    const { freeRuns, min } = this.#sizes;
+    const live = liveRunCount(state);
+    if (live < freeRuns && state.backlog.size === 0) return freeRuns;
+    if ((job.delayMs ?? 0) > PROMOTION_LEAD_MS) return freeRuns;
+    const now = this.#leadership.context.now();
+    const isStale = now - this.#countedAt >= RECOUNT_MS || this.#hasManyFinished;
+    if (isStale && !this.#isProposing) this.#count(now, this.#times());
+    const key = windowName(trigger, userOfCaller(by, name), false);
+    const window = getOrCreate(this.#windows, key, () => new Window(min));
+    const limit = job.limits?.[0];
+    if (window.hasQueue) return 0;
+    if (!window.admits(limit)) return window.hasDueJobs ? 0 : freeRuns;
+    window.take(limit);
+    return window.runs <= window.size ? JOB_BACKLOG_MAX : PARKED_RUNS_MAX;
+  }
+
+  get #hasManyFinished(): boolean {
+    return this.#finished >= REFILL_FRACTION * this.#sizes.min;
+  }
+
+  #count(now: number, times: WaitTimes): void {
+    this.#windows = countWindows(this.#leadership.state(), times, this.#sizes);
+    this.#hasDueJobs = [...this.#windows.values()].some(({ hasDueJobs }) => hasDueJobs);
+    this.#countedAt = now;
+    this.#finished = 0;
+  }
+
+  /** A command must not be proposed while an entry is being applied. */
+  #tickSoon(): void {
+    this.#finished = 0;
+    this.#leadership.context.defer(() => this.#leadership.tickNow(this));
+  }
+
+  /** A promotion starts no job, so this node's own clock will do until the others have agreed. */
+  #times(): WaitTimes {
+    const { replica, agreedWall } = this.#leadership;
+    return { log: replica.logNow, wall: agreedWall() ?? replica.wall };
+  }
+}

@@ -1,0 +1,114 @@
+/** Sends the stored jobs of a merge source. See src/core/cell/backlog/DESIGN.md. */
+import type { StoredJob } from '../../core/cell/backlog/lane.ts';
+import { jobChunk, remainingChunks } from '../../core/cell/backlog/merge.ts';
+import { senderOf, type Sender } from '../../core/cell/merge/chunks.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { EncodedValue } from '../../core/lib/encoded-value.ts';
+import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
+import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
+import { wait, type Flow } from '../flow.ts';
+import type { Replica } from '../member/replica.ts';
+
+/** The limits on the number and total size of jobs in transit. */
+const IN_FLIGHT_MAX = 128;
+const IN_FLIGHT_BYTES_MAX = 2 ** 20;
+
+/** `more` is called instead of `done` if the target asks for the chunk again. */
+export type SendChunk = (
+  key: string,
+  bytes: Uint8Array,
+  done: (isAccepted: boolean) => void,
+  more?: () => void,
+) => void;
+
+/** Remembers what one merge target has got, also across failed attempts. */
+export class JobSender {
+  /** The target has all stored jobs up to this number. */
+  #sentUpTo: RunNumber = 0;
+  /** The target knows which jobs remained after this entry. */
+  #listedAt: LogIndex = -1;
+
+  /** Records that the target has had all jobs up to this number, because it has the same entries. */
+  skipUpTo(number: RunNumber): void {
+    this.#sentUpTo = Math.max(this.#sentUpTo, number);
+  }
+
+  isBehind({ backlog, sharedRevision }: CellState): boolean {
+    if (!backlog.isUsed) return false;
+    // The removal of a run changes the tables, and leaves the backlog alone.
+    const changedAt = Math.max(backlog.revision, sharedRevision);
+    return changedAt > this.#listedAt || (backlog.jobs.last?.number ?? 0) > this.#sentUpTo;
+  }
+
+  /** Sends what the target lacks, and returns whether it has accepted everything. */
+  *send(replica: Replica, send: SendChunk, progress: (left: number) => void): Flow<boolean> {
+    if (!this.isBehind(replica.state)) return true;
+    return (
+      (yield* this.#sendRemaining(replica, send)) &&
+      (yield* this.#sendJobs(replica, send, progress))
+    );
+  }
+
+  *#sendRemaining(replica: Replica, send: SendChunk): Flow<boolean> {
+    const { index, chunks } = yield* wait<{ index: LogIndex; chunks: EncodedValue[] }>((done) =>
+      replica.betweenEntries(function* (state, at, slice) {
+        done({ index: at, chunks: yield* remainingChunks(state, senderAt(replica), slice) });
+      }),
+    );
+    for (const [at, chunk] of chunks.entries()) {
+      const bytes = encodeSnapshotValue(chunk);
+      const isAccepted = yield* wait<boolean>((done) => {
+        const repeat = (): void => send(`remaining/${index}/${at}`, bytes, done, repeat);
+        repeat();
+      });
+      if (!isAccepted) return false;
+    }
+    this.#listedAt = index;
+    return true;
+  }
+
+  /** Sends the jobs that were stored when it began. One that has left since is a run, or is gone. */
+  *#sendJobs(replica: Replica, send: SendChunk, progress: (left: number) => void): Flow<boolean> {
+    const last = replica.state.backlog.jobs.last?.number ?? 0;
+    while (this.#sentUpTo < last) {
+      const { state } = replica;
+      const { jobs } = state.backlog;
+      const isSent = ({ number }: StoredJob): boolean => number <= this.#sentUpTo;
+      progress(jobs.size - jobs.countBefore(isSent));
+      const batch: StoredJob[] = [];
+      let bytes = 0;
+      for (const job of jobs.from(isSent)) {
+        if (batch.length >= IN_FLIGHT_MAX || bytes >= IN_FLIGHT_BYTES_MAX) break;
+        batch.push(job);
+        bytes += job.input?.length ?? 0;
+      }
+      if (!(yield* wait<boolean>((done) => sendBatch(replica, batch, send, done)))) return false;
+      this.#sentUpTo = batch.at(-1)?.number ?? last;
+    }
+    return true;
+  }
+}
+
+function sendBatch(
+  replica: Replica,
+  batch: readonly StoredJob[],
+  send: SendChunk,
+  done: (isAccepted: boolean) => void,
+): void {
+  let [left, areAccepted] = [batch.length, true];
+  if (left === 0) return done(true);
+  const answered = (isAccepted: boolean): void => {
+    areAccepted &&= isAccepted;
+    if (--left === 0) done(areAccepted);
+  };
+  const encode = (job: StoredJob, withTemplate: boolean): Uint8Array =>
+    encodeSnapshotValue(jobChunk(replica.state, senderAt(replica), job, withTemplate));
+  for (const job of batch)
+    send(`job/${job.number}`, encode(job, false), answered, () =>
+      send(`job/${job.number}+template`, encode(job, true), answered),
+    );
+}
+
+function senderAt(replica: Replica): Sender {
+  return senderOf(replica.state, Math.floor(replica.stamp()));
+}

@@ -1,0 +1,153 @@
+/** A stored job behaves as its run would. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { findRunOrJob } from '../../../../src/core/cell/backlog/job-run.ts';
+import { holdEffects } from '../../../../src/core/cell/lost-history.ts';
+import { fromPieces } from '../../../../src/core/cell/snapshot/restore.ts';
+import { encodeBody, sectionOf, toSections } from '../../../../src/core/cell/snapshot/snapshot.ts';
+import { countOlderJobs } from '../../../../src/features/triggers/core/waiting.ts';
+import {
+  BACKLOG_BYTES_MAX,
+  JOB_BACKLOG_MAX,
+} from '../../../../src/records/automation/trigger-limits.ts';
+import { BacklogCell, taskRun } from '../support/backlog-cell.ts';
+import { hooks } from '../support/cells.ts';
+import { copyOf, isWhole } from '../support/halves.ts';
+
+const HOUR_MS = 3_600_000;
+
+for (const [name, job] of Object.entries({
+  'no input': {},
+  'an input': { input: '{"user":"é"}' },
+  'a delay and debounce': { input: '1', delayMs: HOUR_MS, debounce: 'd' },
+  'a time': { delayMs: HOUR_MS, dueAt: 1_900_000_000_000 },
+  'a delay of zero': { delayMs: 0 },
+  'unique, a mutex and a limit': {
+    unique: 'u',
+    limits: [
+      { key: 'user', max: 1 },
+      { key: 'smtp', max: 5 },
+    ],
+  },
+}))
+  test(`a stored job with ${name} becomes the run that it would have been`, () => {
+    const [direct, stored] = [new BacklogCell(), new BacklogCell()];
+    const { run, runId } = direct.start({ ...job, storeFrom: JOB_BACKLOG_MAX });
+    assert.deepEqual(stored.start(job), { type: 'run', run, runId, duplicate: false });
+    assert.equal(stored.state.runs.size, 0);
+    const expected = direct.state.runs.get(run)!;
+    assert.deepEqual(findRunOrJob(copyOf(stored).state, runId)!.spec, expected.spec);
+    stored.promote(run);
+    direct.apply({ type: 'waits', runs: job.delayMs === 0 ? [] : [run] });
+    Object.assign(expected, { wasStored: true, revision: stored.index });
+    if (job.delayMs === 0) return assert.deepEqual(stored.state.runs.get(run)!.spec, expected.spec);
+    assert.deepEqual(sectionOf(stored.state.runs.get(run)!).encode(), sectionOf(expected).encode());
+    isWhole(stored);
+  });
+
+test('a repeated key returns the job before and after its promotion, which happens once', () => {
+  const cell = new BacklogCell();
+  const first = cell.start({ key: 'k' });
+  assert.deepEqual(cell.start({ key: 'k' }), { ...first, duplicate: true });
+  cell.promote(first.run, first.run);
+  cell.finish(first.run);
+  cell.promote(first.run);
+  assert.deepEqual(cell.start({ key: 'k' }), { ...first, duplicate: true });
+  assert.deepEqual([cell.phase(first.run), cell.state.backlog.size], ['succeeded', 0]);
+  assert.deepEqual([cell.state.backlog.bytes, cell.state.backlog.lanes.size], [0, 0]);
+});
+
+test('cancel and pause work on a stored job, and a removal is refused', () => {
+  const cell = new BacklogCell();
+  const [a, b, c] = [cell.start().run, cell.start().run, cell.start().run];
+  cell.apply({ type: 'cancel', run: b, reason: 'no' });
+  cell.apply({ type: 'runPause', run: a, on: true, reason: 'wait' });
+  assert.equal(cell.refusal({ type: 'remove', run: c }), 'RUN_LIVE');
+  assert.deepEqual([cell.phase(a), cell.phase(b), cell.phase(c)], ['paused', 'cancelled', 'none']);
+  isWhole(cell);
+  assert.deepEqual([...copyOf(cell).state.runs.keys()], [b, a]);
+});
+
+test('debounce replaces stored jobs and runs alike, but not a job that is due', () => {
+  const cell = new BacklogCell();
+  const job = { delayMs: HOUR_MS, debounce: 'd' };
+  const run = cell.start({ ...job, storeFrom: 100 }).run;
+  const stored = cell.start(job).run;
+  const next = cell.start({ ...job, storeFrom: 100 }).run;
+  const due = cell.start(job).run;
+  cell.now += HOUR_MS;
+  const last = cell.start(job).run;
+  for (const number of [run, stored, next])
+    assert.equal(cell.state.runs.get(number)!.cancelCode, 'debounced');
+  assert.deepEqual(
+    Array.from(cell.state.backlog.jobs.from(), ({ number }) => number),
+    [due, last],
+  );
+});
+
+test('unique returns a stored job', () => {
+  const cell = new BacklogCell();
+  const { runId } = cell.start({ unique: 'u' });
+  assert.equal(cell.start({ unique: 'u' }).runId, runId);
+  assert.equal(cell.state.backlog.size, 1);
+});
+
+test('stored jobs keep their code and outlast their trigger, unless --waiting updates them', () => {
+  const cell = new BacklogCell();
+  const [a, b] = [cell.start().run, cell.start().run];
+  const older = () => countOlderJobs(cell.state, cell.state.tables.triggers.rows.get('mail')![0]!);
+  const codeOf = (run: number): string => {
+    cell.promote(run);
+    const fence = cell.claim(run, 0, cell.session);
+    const code = Object.keys(cell.state.runs.get(run)!.spec.bundles).join();
+    cell.apply({ type: 'cancel', run, reason: '' });
+    return fence === 0 ? 'not claimed' : code;
+  };
+  cell.deploy(taskRun('mail', {}, 'second'));
+  assert.deepEqual(older(), { updated: 0, executing: 0, kept: 2 });
+  assert.equal(codeOf(a), 'code');
+  cell.deploy(taskRun('mail', {}, 'third'), '--waiting');
+  assert.deepEqual(older(), { updated: 1, executing: 0, kept: 0 });
+  assert.equal(codeOf(b), 'third');
+  const c = cell.start().run;
+  cell.apply({ type: 'trigger', action: 'remove', name: 'mail', row: '', value: '', wall: 1 });
+  assert.equal(codeOf(c), 'third');
+});
+
+test('a stored job that has missed its deadline fails, although its window is full', () => {
+  const cell = new BacklogCell({ ...taskRun('mail'), deadlineMs: 1000 });
+  const runs = Array.from({ length: 6 }, () => cell.start().run);
+  assert.equal(cell.fillWindows(4).length, 4);
+  cell.now += 1000;
+  cell.fillWindows(4);
+  assert.deepEqual([cell.phase(runs[4]!), cell.phase(runs[5]!)], ['failed', 'failed']);
+});
+
+test('a full backlog refuses a task that has filled it, but not another', () => {
+  const cell = new BacklogCell();
+  cell.deploy(taskRun('reset'));
+  for (let count = 0; count < 10_000; count++) cell.start();
+  cell.state.backlog.bytes = BACKLOG_BYTES_MAX;
+  assert.deepEqual(cell.fire(), { type: 'skipped', reason: 'full', detail: '1000000' });
+  assert.equal(cell.fire({ task: 'reset' }).type, 'run');
+  cell.state.backlog.bytes *= 1.1;
+  assert.equal(cell.fire({ task: 'reset' }).type, 'skipped');
+  assert.equal(cell.fire({ task: 'reset', storeFrom: 100 }).type, 'run');
+});
+
+test('a restore pauses the queue of a task whose stored jobs have effects', () => {
+  const cell = new BacklogCell(taskRun('mail', { effectful: true }));
+  cell.deploy(taskRun('refresh'));
+  cell.start();
+  cell.start({ task: 'refresh' });
+  assert.deepEqual(holdEffects(cell.state, 'restore', cell.now).tasks, ['mail']);
+  assert.deepEqual([...cell.state.tables.taskPauses.rows.keys()], ['mail']);
+});
+
+test('a salvage keeps the pages that are intact', () => {
+  const cell = new BacklogCell();
+  for (let count = 0; count < 1100; count++) cell.start();
+  const sections = toSections(cell.state);
+  const body = encodeBody(sections);
+  assert.equal(fromPieces(sections.header, body.toSpliced(-2, 1), hooks).backlog.size, 1100 - 512);
+});
