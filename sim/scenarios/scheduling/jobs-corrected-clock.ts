@@ -18,8 +18,8 @@ export const jobsCorrectedClock: Scenario = {
       cluster.setWallClock(node, 3 * HOUR_MS);
       scene.run(500);
     }
-    scene.demandSuccess(overdue, 10_000);
     const next = sendDelayed(scene, leader, 60_000);
+    scene.demandSuccess(overdue, 10_000);
     scene.blackout();
     scene.bootAll();
     demandStartAt(scene, next.key, next.dueAt);

@@ -10,16 +10,16 @@ export const jobsWrongClock: Scenario = {
   play(scene) {
     const { cluster } = scene;
     const [leader, follower, other] = scene.three();
-    const jobs = [sendDelayed(scene, follower, 150_000)];
+    const jobs = [sendDelayed(scene, follower, 400_000)];
     for (const node of [follower, leader])
-      for (const byMs of [HOUR_MS, -HOUR_MS]) {
+      for (const byMs of [HOUR_MS, -HOUR_MS, 40_000]) {
         // The cell becomes idle, so that the other clocks are reported less often.
         scene.run(25_000);
         scene.demand('S240', leader.runtime!.context.idle.leadsIdleCell, 'the cell is not idle');
         cluster.setWallClock(node, byMs);
-        if (byMs < 0) jobs.push(sendDelayed(scene, node, 200_000));
-        scene.run(10_000);
-        jobs.push(sendDelayed(scene, node, 200_000));
+        jobs.push(sendDelayed(scene, node, 12_000));
+        scene.run(20_000);
+        jobs.push(sendDelayed(scene, node, 8000));
         cluster.setWallClock(node, -byMs);
       }
 

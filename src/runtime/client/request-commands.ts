@@ -1,6 +1,7 @@
 /** Turns a client's request into the log commands that record it. */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
+import { decodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import { hasDelay } from '../../core/cell/waits/due-time.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { requestRow } from '../../protocol/client-request.ts';
@@ -71,6 +72,18 @@ export function commandsOf(
     default:
       return [{ ...request, type: requestRow(request).command, now } as Command];
   }
+}
+
+/** Whether a request is a delayed job whose due time the leader cannot tell yet. */
+export function awaitsClock(request: ClientRequest, bytes: Uint8Array, leader: Leader): boolean {
+  if (request.type !== 'fire' && request.type !== 'submit') return false;
+  if (!supports(leader.level, 'wallDelays') || leader.agreedClock.now() !== undefined) return false;
+  if (request.type === 'fire') {
+    const spec = request.spec === '' ? undefined : decodeStoredRun(request.spec);
+    return request.job?.delayMs !== undefined || (spec !== undefined && hasDelay(spec));
+  }
+  // Decoding a large run would take longer than a turn may.
+  return bytes.length > SUBMIT_WHOLE_BYTES_MAX || hasDelay(decodeSpec(bytes));
 }
 
 function agreedWallField(leader: Leader): { readonly agreedWall?: number } {

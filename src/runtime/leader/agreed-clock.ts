@@ -3,37 +3,47 @@ import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { ClockSettling } from './clock-settling.ts';
 
-type Context = Pick<NodeContext, 'now' | 'timing' | 'majorityAheadMs'>;
-type Member = Pick<Replica, 'wall' | 'state' | 'clocksAgree'>;
+/** A smaller difference from the majority may be only the delay of the keepalives. */
+const SKEW_MS_MIN = 2000;
 
 export class AgreedClock {
-  readonly #context: Context;
-  readonly #replica: Member;
+  readonly #context: NodeContext;
+  readonly #replica: Replica;
   readonly #settling: ClockSettling;
-  /** How far the last trusted reading was ahead of the monotonic clock. */
-  #trustedOffset: number | undefined;
+  /** Whether this node knew the majority's time at its election, and its clock has not jumped since. */
+  #knowsMajority: boolean;
+  /** The monotonic time of the last jump. */
+  #jumpedAt = -Infinity;
 
-  constructor(context: Context, replica: Member) {
+  constructor(context: NodeContext, replica: Replica) {
     this.#context = context;
     this.#replica = replica;
+    this.#knowsMajority = context.majorityAheadMs !== undefined;
     // After a failover or a partition, too few nodes may be left to outvote this one.
-    if (context.majorityAheadMs !== undefined) {
-      replica.clocksAgree(context.majorityAheadMs);
-      this.#trustedOffset = replica.wall - context.now();
-    }
-    this.#settling = new ClockSettling(context, replica.wall);
+    if (context.majorityAheadMs !== undefined) replica.clocksAgree(context.majorityAheadMs);
+    this.#settling = new ClockSettling(context, this.#read());
   }
 
   /**
-   * Returns the time that most nodes agree on, in whole ms since 1970. It may go backwards. While
-   * the other nodes may still outvote this one, it continues from the last trusted reading.
-   * @returns Undefined if there is none, as in the first seconds after all nodes have restarted.
+   * Returns the time that most nodes agree on, in whole ms since 1970. It may go backwards.
+   * @returns Undefined for a few seconds after a jump, or after all nodes have restarted.
    */
   now(): number | undefined {
-    const { wall, state } = this.#replica;
+    const wall = this.#read();
     const now = this.#context.now();
-    if (this.#settling.check(wall, state.sessions.size).isSettled) this.#trustedOffset = wall - now;
-    if (this.#trustedOffset === undefined) return undefined;
-    return Math.max(1, Math.round(now + this.#trustedOffset));
+    const { hasJumped, isSettled } = this.#settling.check(wall, this.#replica.state.sessions.size);
+    if (hasJumped) {
+      this.#knowsMajority = false;
+      this.#jumpedAt = now;
+    }
+    // Until the node notices that its clock was set, it adds an offset that no longer applies.
+    if (now - this.#jumpedAt <= this.#context.timing.keepaliveMs) return undefined;
+    return isSettled || this.#knowsMajority ? wall : undefined;
+  }
+
+  #read(): number {
+    const { majorityAheadMs = 0, ports } = this.#context;
+    const aheadMs = Math.abs(majorityAheadMs) < SKEW_MS_MIN ? 0 : majorityAheadMs;
+    return Math.max(1, Math.floor(ports.clock.wall() + aheadMs));
   }
 }

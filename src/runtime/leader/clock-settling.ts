@@ -5,7 +5,7 @@
 import type { NodeContext } from '../context.ts';
 
 /** The wall clock has jumped if it moves by this much against the monotonic clock. */
-const JUMP_MS = 5000;
+export const JUMP_MS = 5000;
 /** The time that the leader needs to poll the clocks, besides two keepalives. */
 const POLL_MS = 1000;
 

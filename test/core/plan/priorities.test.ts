@@ -20,9 +20,9 @@ class Jobs extends PlannedCell {
     this.open('a', { capabilities: { slots } });
   }
 
-  add(task: string, priority: number, count = 1, sketch = (_: number): ModuleSketch => ({})): void {
+  add(task: string, priority: number, count = 1, sketch?: (job: number) => ModuleSketch): void {
     for (let job = 0; job < count; job++)
-      this.submit([module(task, [], sketch(job))], undefined, task, { priority });
+      this.submit([module(task, [], sketch?.(job))], undefined, task, { priority });
     while (this.planner.busy) this.planner.advance();
   }
 

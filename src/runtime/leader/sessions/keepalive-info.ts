@@ -7,7 +7,8 @@ import { OFFLINE_NODES_SENT_MAX } from '../../../protocol/limits.ts';
 import type { WantedTool } from '../../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Replica } from '../../member/replica.ts';
-import { CLOCKS_AGREE_MS, isMajority, referenceClock, type PolledClock } from './clock-poll.ts';
+import { JUMP_MS } from '../clock-settling.ts';
+import { isMajority, referenceClock, type PolledClock } from './clock-poll.ts';
 import type { LeaderSessions } from './leader-sessions.ts';
 import { wantedTools } from './wanted-tools.ts';
 
@@ -61,7 +62,7 @@ export class KeepaliveInfo {
   /** Records the wall clock in a node's keepalive. A jump is polled at once. */
   clockReported(session: { clockAheadMs: number | undefined }, wall: number): void {
     const aheadMs = wall - this.#context.ports.clock.wall();
-    if (Math.abs(aheadMs - (session.clockAheadMs ?? aheadMs)) >= CLOCKS_AGREE_MS) this.#pollAt = 0;
+    if (Math.abs(aheadMs - (session.clockAheadMs ?? aheadMs)) > JUMP_MS) this.#pollAt = 0;
     session.clockAheadMs = aheadMs;
   }
 
@@ -78,8 +79,10 @@ export class KeepaliveInfo {
         known.filter((ahead) => ahead !== undefined),
         this.#context.ports.clock.wall(),
       );
-      if (this.#polled !== undefined && isMajority(this.#polled))
+      if (this.#polled !== undefined && isMajority(this.#polled)) {
         this.#replica.clocksAgree(this.#polled.aheadMs);
+        this.#context.majorityAheadMs = this.#polled.aheadMs;
+      }
     }
     if (this.#polled === undefined) return { wall: 0, agreeing: 0, asked: 0 };
     const { aheadMs, agreeing, asked } = this.#polled;
