@@ -5,6 +5,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { Plugin } from 'esbuild';
 import { errorMessage } from '../errors.ts';
@@ -14,6 +15,7 @@ import { bundleFailed } from './files/bundles/build.ts';
 import { isFile } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
 import { refuseFile } from './text/problems.ts';
+import { canImportBeside, importBeside } from './import-beside.ts';
 import { importModule } from './import-module.ts';
 import { inPlacePlugin, tasksPlugin } from './load-tasks.ts';
 import { installedPlugins } from './files/bundles/npm/installed-plugins.ts';
@@ -31,12 +33,48 @@ export async function importScript(file: string): Promise<Record<string, unknown
   const absolute = path.resolve(file);
   if (!(await isFile(absolute))) refuseFile(file, 'no such file');
   const { code, hasTasks } = await bundleScript(absolute);
+  const load = (): Promise<unknown> =>
+    hasTasks && canImportBeside ? importBeside(absolute, code) : importFromTemporaryFile(code);
+  const advice = hasTasks && code.includes('process.env') ? WITHOUT_SECRETS : '';
+  const before = process.sourceMapsEnabled;
+  process.setSourceMapsEnabled(true);
+  try {
+    return (await (hasTasks ? withUncaughtErrors(load) : load())) as Record<string, unknown>;
+  } catch (thrown) {
+    // The variables of a configuration that loads asynchronously are read inside its package.
+    const [error, hint] =
+      thrown instanceof UncaughtError ? [thrown.cause, WITHOUT_SECRETS] : [thrown, advice];
+    return refuseFile(
+      file,
+      `the file threw an error while loading: ${errorText(error)}${frameOf(error, file)}${hint}`,
+    );
+  } finally {
+    process.setSourceMapsEnabled(before);
+  }
+}
+
+class UncaughtError extends Error {}
+
+/** Rejects with an error that nothing handles during `load`, if it would end this process. */
+async function withUncaughtErrors(load: () => Promise<unknown>): Promise<unknown> {
+  if (process.listenerCount('uncaughtException') > 0) return load();
+  const uncaught = Promise.withResolvers<never>();
+  const onUncaught = (cause: unknown): void => uncaught.reject(new UncaughtError('', { cause }));
+  process.on('uncaughtException', onUncaught);
+  try {
+    // Node.js reports an unhandled rejection only after the pending promise callbacks have run.
+    return await Promise.race([load().finally(() => nextTurn()), uncaught.promise]);
+  } finally {
+    process.off('uncaughtException', onUncaught);
+  }
+}
+
+async function importFromTemporaryFile(code: string): Promise<unknown> {
   const folder = await mkdtemp(path.join(tmpdir(), 'skein-pipeline-'));
   try {
     const target = path.join(folder, 'pipeline.mjs');
     await writeFile(target, code);
-    const advice = hasTasks && code.includes('process.env') ? WITHOUT_SECRETS : '';
-    return (await importMapped(target, file, advice)) as Record<string, unknown>;
+    return await importModule(pathToFileURL(target).href);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
@@ -119,22 +157,6 @@ const ownPlacesPlugin: Plugin = {
     });
   },
 };
-
-/** @param advice Follows the message of an error. */
-async function importMapped(target: string, file: string, advice: string): Promise<unknown> {
-  const before = process.sourceMapsEnabled;
-  process.setSourceMapsEnabled(true);
-  try {
-    return await importModule(pathToFileURL(target).href);
-  } catch (error) {
-    return refuseFile(
-      file,
-      `the file threw an error while loading: ${errorText(error)}${frameOf(error, file)}${advice}`,
-    );
-  } finally {
-    process.setSourceMapsEnabled(before);
-  }
-}
 
 function errorText(error: unknown): string {
   const text = errorMessage(error);

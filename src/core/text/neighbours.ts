@@ -27,7 +27,7 @@ export function neighbourText({ address, source }: Neighbour): NeighbourText {
     },
     discovered: {
       summary: `A node at ${address} has another cluster key`,
-      advice: `${ADD_IT} To join its cluster instead, run \`skein invite\` there.`,
+      advice: `${ADD_IT} To join its cluster instead, run \`skein invite\` there. If it is meant to be separate, such as a staging cluster, ignore this, or start it with \`--no-mdns\`.`,
     },
     inbound: {
       summary: `A node tried to connect from ${address} with another cluster key`,

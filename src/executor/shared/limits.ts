@@ -84,6 +84,8 @@ export const POOLED_PER_CORE = 4;
 export const HOST_EXECUTIONS_MAX = 10_000;
 /** A pooled process exits after being idle for this long. */
 export const HOST_IDLE_MS = 10_000;
+/** An idle JavaScript process has this long for its shutdown hooks before it is killed. */
+export const HOST_SHUTDOWN_MS = 5000;
 /** How long an idle Python process is kept for the next call. @limit results */
 export const PYTHON_IDLE_MS = 5 * 60_000;
 /** Python processes that a node keeps warm, unless it runs more at once. @limit results */

@@ -101,6 +101,8 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
   readonly sent?: SentFiles;
   /** @default bundle the files that `uses` names */
   readonly bundles?: SentFiles['bundles'];
+  /** Lets the tasks of one file, which are compiled one by one, share its bundle. */
+  readonly taskBundles?: Map<string, Bundle>;
   /**
    * The trigger of the run that is repeated, or `deferred` for a run that is registered as one.
    * @default that of `beside`, or else none
@@ -259,7 +261,10 @@ async function compileWith(
       : undefined;
   for (const warning of fileWarnings(wanted, source)) warn?.(warning);
   if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
-  const bundling = { warn: isOnlySeen ? undefined : (onDoubt ?? (() => undefined)) };
+  const bundling = {
+    warn: isOnlySeen ? undefined : (onDoubt ?? (() => undefined)),
+    taskBundles: options.taskBundles,
+  };
   const early =
     pipeline.generate === undefined && beside === undefined
       ? (sent?.bundles ?? options.bundles ?? (await bundleFiles(pipeline, bundling)))

@@ -29,6 +29,8 @@ export interface FunctionFileOptions {
    * @default throw them
    */
   readonly warn?: ((warning: string) => void) | undefined;
+  /** The bundles of the files of tasks by path, which several pipelines share. New ones are added. */
+  readonly taskBundles?: Map<string, Bundle> | undefined;
 }
 
 type Report = (message: string, detail: ProblemDetail) => void;
@@ -41,7 +43,7 @@ const SYNTAX_PROBLEMS_SHOWN_MAX = 5;
  */
 export async function bundleFiles(
   pipeline: Pipeline,
-  { sent, warn }: FunctionFileOptions = {},
+  { sent, warn, taskBundles }: FunctionFileOptions = {},
 ): Promise<Map<string, Bundle>> {
   const { modules, origin } = pipeline;
   const bundles = new Map<string, Bundle>();
@@ -62,9 +64,11 @@ export async function bundleFiles(
     const file = pathOf(action);
     if (!byFile.has(file)) {
       const functions = [...new Set(calls.get(file)!.map((call) => call.export))];
+      const shared = functions.join() === TASK_EXPORT ? taskBundles : undefined;
       const made = isPythonPath(file)
         ? await pythonBundle(file, action.file, sent?.files ?? filesOnDisk, report)
-        : await scriptBundle(file, action, name, functions, report);
+        : (shared?.get(file) ?? (await scriptBundle(file, action, name, functions, report)));
+      if (made !== undefined) shared?.set(file, made);
       // A node does not ask its own Python, whose version says nothing about the workers.
       if (made !== undefined && isPython(made) && (sent ?? currentBoundary()) === undefined)
         await checkSyntax(made, action.file, pipeline, warn);

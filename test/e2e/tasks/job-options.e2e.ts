@@ -77,6 +77,8 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
 
   await step('explains a file that needs a secret to load, and an unused schedule', async () => {
     assert.match(deploy(`${JOBS} new URL(process.env.DATABASE_URL);`, 2), /without secrets/);
+    const configured = `${JOBS} Promise.reject(new Error('DATABASE_URL is required'));`;
+    assert.match(deploy(configured, 2), /while loading: DATABASE_URL is required.*without secrets/);
     writeFileSync(
       join(cwd, 'plain.ts'),
       JOBS.replace('export default nightly;', '').replaceAll("task('", "task('plain-"),

@@ -1,7 +1,7 @@
 /** The driver of JavaScript and TypeScript functions. */
 import { join } from 'node:path';
 import { programPath } from '../../../programs.ts';
-import { HOST_IDLE_MS } from '../../shared/limits.ts';
+import { HOST_IDLE_MS, HOST_SHUTDOWN_MS } from '../../shared/limits.ts';
 import { npmDirectoryPath } from '../../workdir/working-directory.ts';
 import { pooledDriver } from './pooled-driver.ts';
 import type { Language } from './language.ts';
@@ -10,6 +10,7 @@ import { processVariablesOf } from './process-variables.ts';
 const javaScript: Language = {
   extension: '.mjs',
   idleMs: HOST_IDLE_MS,
+  shutdownMs: HOST_SHUTDOWN_MS,
   warmCount: 0,
   variantOf: ({ processVariables }) => processVariables?.digest ?? '',
   programOf: ({ memory = 0, npm }, bundleFile, { env, workDir }) => ({

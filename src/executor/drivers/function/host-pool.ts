@@ -282,7 +282,7 @@ export class HostPool implements JobQueue {
     // The idle processes of other programs do not entitle this one to more than `countMax`.
     if (isFull && (idle === undefined || this.#busyWith(job) >= countMax)) return undefined;
     if (idle !== undefined && count >= this.#language.warmCount)
-      if (isUnused(idle) || (isFull && !this.#mayAlternate(idle, job))) idle.kill();
+      if (isUnused(idle) || (isFull && !this.#mayAlternate(idle, job))) idle.shutDown();
     this.freeMemory();
     const host = new PooledHost(`h${++hostsStarted}`, job.poolKey, this.#tools, this.#language, {
       free: (freed) => this.#freed(freed),
@@ -306,7 +306,7 @@ export class HostPool implements JobQueue {
 
   #freed(host: PooledHost): void {
     if (host.executions >= HOST_EXECUTIONS_MAX || host.directoryLost) {
-      host.kill();
+      host.shutDown();
       this.#serve();
       return;
     }
@@ -350,7 +350,7 @@ export class HostPool implements JobQueue {
     const now = performance.now();
     const { idleMs } = this.#language;
     for (const host of this.#hosts)
-      if (host.usable && !host.busy && now - host.idleSince >= idleMs) host.kill();
+      if (host.usable && !host.busy && now - host.idleSince >= idleMs) host.shutDown();
     if ([...this.#hosts].some((host) => host.usable))
       this.#idleTimer = setTimeout(() => this.#endIdle(), idleMs / 2);
   }

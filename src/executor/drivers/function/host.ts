@@ -502,7 +502,19 @@ function onLine(line: Line): void {
   } else if (line.kind === 'abort' && current?.id === line.id) {
     const { code, message } = JSON.parse(line.head) as { code: ErrorCode; message: string };
     current.context.abort(new SkeinError(code, message));
+  } else if (line.kind === 'shutdown') {
+    shutDown();
   }
+}
+
+/** Exits, or lets the hooks of user code do so. The supervisor kills a process that takes too long. */
+function shutDown(): void {
+  // A hook often ends by raising the signal again, which must then end the process.
+  process.off('SIGTERM', stopListeners.get('SIGTERM')!);
+  if (process.listenerCount('SIGTERM') + process.listenerCount('beforeExit') === 0) process.exit(0);
+  channel.unref();
+  // A real signal could arrive after the event loop has run empty.
+  process.emit('SIGTERM', 'SIGTERM');
 }
 
 /**
@@ -533,11 +545,13 @@ for (const stream of [process.stdout, process.stderr]) {
 process.on('uncaughtException', (error) => onUnhandled(error, 'exception'));
 process.on('unhandledRejection', (error) => onUnhandled(error, 'rejection'));
 process.on('exit', flushOutput);
+const stopListeners = new Map<string, () => void>();
 // A service manager may send a stop signal to all of the node's processes. Ignore it here, so that
 // running functions get their grace period.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2']) {
   const ignore = (): void => void (hasHandledStop ||= process.listenerCount(signal) > 1);
   process.on(signal, ignore);
+  stopListeners.set(signal, ignore);
   process.on('removeListener', (_, listener) => void (hasHandledStop ||= listener === ignore));
 }
 process.on('SIGCHLD', () => {

@@ -7,6 +7,8 @@ export interface Language {
   readonly extension: string;
   /** A process exits after being idle for this long. */
   readonly idleMs: number;
+  /** How long a process may take to exit after the message `shutdown`. By default, it is killed at once. */
+  readonly shutdownMs?: number;
   /** While the pool has fewer processes than this, an idle one is not replaced. */
   readonly warmCount: number;
   /** The signal that follows an `abort` message, for a process that does not read during a call. */

@@ -98,6 +98,8 @@ export class PooledHost implements JobHost {
   /** Whether the current job has sent `touched` or `written`. */
   #isTouched = false;
   #dying = false;
+  /** Set while the process runs its shutdown hooks. */
+  #shutdownTimer: NodeJS.Timeout | undefined;
   #killed: Promise<boolean> | undefined;
   #exited = false;
   #waitingJobId: number | undefined;
@@ -152,7 +154,7 @@ export class PooledHost implements JobHost {
   }
 
   get usable(): boolean {
-    return !this.#dying && !this.#exited;
+    return !this.#dying && !this.#exited && this.#shutdownTimer === undefined;
   }
 
   /**
@@ -286,6 +288,14 @@ export class PooledHost implements JobHost {
 
   reply({ id, head, body }: Line): void {
     this.#writer?.send('reply', id, head, body);
+  }
+
+  /** Ends a process that has no job, and lets it run its shutdown hooks first. */
+  shutDown(): void {
+    const { shutdownMs } = this.#language;
+    if (shutdownMs === undefined || !this.usable) return this.kill();
+    this.#shutdownTimer = setTimeout(() => this.kill(), shutdownMs).unref();
+    this.#writer?.send('shutdown', 0);
   }
 
   kill(): void {
@@ -493,6 +503,7 @@ export class PooledHost implements JobHost {
   #onGone(code: ErrorCode, message: string, exitCode: number | null): void {
     if (this.#exited) return;
     this.#exited = true;
+    clearTimeout(this.#shutdownTimer);
     this.#childWaits.close();
     this.#tools.children?.end(this.#tree);
     const job = this.#job;

@@ -17,6 +17,7 @@ import { runWarnings } from '../../../pipeline/check/warnings.ts';
 import { compileRegistration, type Registration } from '../../../pipeline/compile/registration.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import { exportedTasks, parseTaskPath } from '../../../pipeline/exported-tasks.ts';
+import type { Bundle } from '../../../pipeline/files/bundles/bundler-output.ts';
 import { loadPipeline } from '../../../pipeline/load.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import type { TriggerJson } from '../http/trigger-views.ts';
@@ -75,7 +76,9 @@ export async function addAllTasks(session: AddSession, file: string): Promise<Tr
       io.stderr,
       `warning: \`on\` does not start ${unstarted.join(', ')}; it applies only to a file's default export, so add \`export default TASK\`, and give each schedule a file of its own`,
     );
-  for (const { pipeline } of tasks) all.push(await prepare(session, await loadPipeline(pipeline)));
+  const taskBundles = new Map<string, Bundle>();
+  for (const { pipeline } of tasks)
+    all.push(await prepare(session, await loadPipeline(pipeline), taskBundles));
   // New tasks go first, because the new code of the others may start them.
   all.sort((a, b) => Number(a.before !== undefined) - Number(b.before !== undefined));
   const triggers: TriggerJson[] = [];
@@ -106,7 +109,11 @@ function notesOf(
   return [...changeNotes(before, added), ...olderJobNotes(added, flags.waiting === true)];
 }
 
-async function prepare({ io, client, flags }: AddSession, pipeline: Pipeline): Promise<Prepared> {
+async function prepare(
+  { io, client, flags }: AddSession,
+  pipeline: Pipeline,
+  taskBundles = new Map<string, Bundle>(),
+): Promise<Prepared> {
   const { name = pipeline.name, id } = flags;
   checkTriggerName(name);
   const given = await givenParams(flags, io);
@@ -118,6 +125,7 @@ async function prepare({ io, client, flags }: AddSession, pipeline: Pipeline): P
     compileRegistration(pipeline, given, {
       place: copied.watching(place),
       directory: io.cwd,
+      taskBundles,
       onSource: (progress) => meter.source(progress),
       onDoubt: (doubt) => void doubts.push(doubt),
     }),

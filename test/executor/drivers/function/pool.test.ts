@@ -1,6 +1,6 @@
 /** Functions of bundles in pooled processes. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
@@ -147,6 +147,27 @@ test('old and new code keep their processes while their calls alternate [full]',
   await pidOf(3);
   assert.ok(await until(() => !lives(older)), 'a third bundle replaces a process');
 });
+
+for (const [name, hook] of Object.entries({
+  'a SIGTERM listener that raises the signal again': `
+    setInterval(() => {}, 1000);
+    process.once('SIGTERM', () => flush().then(() => process.kill(process.pid, 'SIGTERM')));`,
+  'a SIGTERM listener that never exits': `setInterval(() => {}, 1000); process.on('SIGTERM', flush);`,
+  'a beforeExit listener': `process.once('beforeExit', flush);`,
+  'an exit listener': `setInterval(() => {}, 1000); process.on('exit', write);`,
+}))
+  test(`an idle process runs ${name}, and ends [full]`, async (t) => {
+    const { run } = bench(t, { maxPooled: 1 });
+    const file = join(temporaryFolder(t), 'flushed');
+    const source = `${steps}
+      const write = () => writeFileSync(${JSON.stringify(file)}, '');
+      const flush = () => new Promise((done) => setTimeout(done, 50)).then(write);
+      ${hook}`;
+    const pid = Number((await run(bundled(source, 'pid'))).values['pid']);
+    for (const release of [2, 3]) await run(bundled(`${steps}\n// ${release}`, 'pid'));
+    assert.ok(await until(() => !lives(pid), 20_000));
+    assert.ok(existsSync(file));
+  });
 
 test('an execution that is waiting for a process can be cancelled [full]', async (t) => {
   const { run, executor } = bench(t, { maxPooled: 1, graceMs: 100 });
