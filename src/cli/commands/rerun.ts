@@ -29,7 +29,7 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { SeveralRuns, type RunWrite } from './runs/several.ts';
 
 const JOB_NOTE =
-  "This rerun uses the job's old code, and skips `delay` and `debounce`. It gets a new `idempotencyKey`, and starts its own jobs again.";
+  "This rerun uses the job's old code, unless `skein trigger add --waiting` has replaced it, and skips `delay` and `debounce`. It gets a new `idempotencyKey`, and starts its own jobs again.";
 const RESUME_ADVICE = 'To use the current code, run `skein run FILE#TASK --resume RUN`.';
 
 const options = {

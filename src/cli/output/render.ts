@@ -283,7 +283,7 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
   if (isJob && triggerUpdate === undefined && trigger.name === run.name)
     return [
       `   After an edit: ${REDEPLOY_TASKS}`,
-      `   Retry with the old code: ${rerun}`,
+      `   Retry with the old code, or with that of \`trigger add --waiting\`: ${rerun}`,
       `   Retry with the new code: ${resume}`,
     ];
   const update = oneLine(triggerUpdate ?? updateTriggerCommand(trigger.name, run.name, file));

@@ -117,6 +117,16 @@ export const triggerValue = struct({
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 
+/** Counts the unfinished jobs of a trigger that have other code than its current version. */
+export interface OlderJobs {
+  /** The jobs that get the current code when they are next assigned. */
+  readonly updated: number;
+  /** Those of them that are executing, and so get it only for a retry or a later task. */
+  readonly executing: number;
+  /** The jobs that keep older code. */
+  readonly kept: number;
+}
+
 /** A row of the table `triggerPauses`. */
 export const triggerPause = struct({ reason: text(OCCASION_LENGTH_MAX), by: who });
 

@@ -10,6 +10,7 @@ import type {
 import type { SeenFile } from '../../records/automation/files.ts';
 import type {
   Occasion,
+  OlderJobs,
   PushedRef,
   RunResult,
   SkipReason,
@@ -19,7 +20,6 @@ import type {
   TriggerValue,
   Withheld,
 } from '../../records/automation/trigger.ts';
-import type { OlderJobs } from '../../features/triggers/core/waiting.ts';
 import type { ReadOptions, SubmitOptions, WriteOptions } from './requests.ts';
 import type { JobSettings } from '../../records/automation/job-settings.ts';
 

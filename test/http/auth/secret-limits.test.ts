@@ -135,8 +135,8 @@ function taskOf(code: string, module: Partial<ModuleSpec> = {}): RunSpec {
 
 test("a job that --waiting updates has the new version's trust, and keeps its starter", async () => {
   const { cluster, call, api, state, executions, runner, finished, add, start } = await stage();
-  const ran = (): unknown[] =>
-    executions.splice(0).map(({ spec, secrets = [] }) => [spec.env['code'], secrets.length]);
+  const ran = (): string[] =>
+    executions.splice(0).map(({ spec, secrets = [] }) => `${spec.env['code']} ${secrets.length}`);
   const added = await add(OWNER, 'deploy', taskOf('bug'));
   assert.equal(added.statusCode, 200, added.body);
   const done = await start('deploy');
@@ -150,12 +150,7 @@ test("a job that --waiting updates has the new version's trust, and keeps its st
   await call(OWNER, 'POST /api/v1/queue:resume');
   cluster.run(1000);
   await finished(api.rerun(done));
-  assert.deepEqual(ran().sort(), [
-    ['bug', 0],
-    ['fix', 1],
-    ['fix', 1],
-    ['own', 0],
-  ]);
+  assert.deepEqual(ran().sort(), ['bug 0', 'fix 1', 'fix 1', 'own 0']);
   assert.equal(findRun(state, waiting)!.startedBy, 'ci');
 
   // A runner replaces the code of a trusted job while the secret is not limited.

@@ -14,18 +14,8 @@ import { liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { isWanted } from '../../../core/cell/state/requests/duplicates.ts';
 import { countOf, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
-import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import type { OlderJobs, TriggerValue } from '../../../records/automation/trigger.ts';
 import { runOfJob } from '../../../core/cell/backlog/job-run.ts';
-
-/** Counts the unfinished jobs of a trigger that have other code than its current version. */
-export interface OlderJobs {
-  /** The jobs that get the current code when they are next assigned. */
-  readonly updated: number;
-  /** Those of them that are executing, and so get it only for a retry or a later task. */
-  readonly executing: number;
-  /** The jobs that keep older code. */
-  readonly kept: number;
-}
 
 /** Returns why a version cannot be added with `--waiting`, if there is a reason. */
 export function waitingProblem(

@@ -6,7 +6,6 @@ import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
 import { needsCompiledTriggers, skipsUnplaceable } from '../core/outline.ts';
-import type { OlderJobs } from '../core/waiting.ts';
 import { hasOneWatcher } from '../core/watchers.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { scheduleProblem, withShortNames } from '../../../core/schedule/cron.ts';
@@ -19,7 +18,7 @@ import {
   TRIGGER_SPEC_LENGTH_MAX,
   FIRED_SPEC_LENGTH_MAX,
 } from '../../../records/automation/trigger-limits.ts';
-import { triggerWriteFields } from '../../../records/automation/trigger.ts';
+import { triggerWriteFields, type OlderJobs } from '../../../records/automation/trigger.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { ReadOptions, WriteOptions } from '../../../runtime/api/requests.ts';
 import type {

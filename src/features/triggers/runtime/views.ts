@@ -9,7 +9,7 @@ import { decodeValue } from '../../../core/cell/tables/values.ts';
 import { progressOf } from '../core/occasions/progress.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
-import type { Occasion, SkipReason } from '../../../records/automation/trigger.ts';
+import type { Occasion, OlderJobs, SkipReason } from '../../../records/automation/trigger.ts';
 import type {
   TriggerOccasion,
   TriggerSummary,
@@ -19,7 +19,7 @@ import type {
 import { repositoryView } from '../../repositories/runtime/views.ts';
 import { problemView } from './problem-views.ts';
 import { watchView } from './watch-queries.ts';
-import { countOlderJobs, type OlderJobs } from '../core/waiting.ts';
+import { countOlderJobs } from '../core/waiting.ts';
 import { hasOtherFiles } from './other-files.ts';
 import { JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
 
