@@ -16,7 +16,7 @@ export function Tasks() {
   if (tasks.length === 0) return null;
   return (
     <Card title="Jobs by task">
-      <table class="table dense task-counts" aria-label="Jobs by task">
+      <table class="table task-counts" aria-label="Jobs by task">
         <thead>
           <tr>
             <th>Task</th>
@@ -24,7 +24,9 @@ export function Tasks() {
             <th class="num">Ready</th>
             <th class="num">Delayed</th>
             <th class="num">Failed</th>
-            <th aria-label="Actions" />
+            <th>
+              <span class="hidden-label">Actions</span>
+            </th>
           </tr>
         </thead>
         <tbody>
@@ -48,10 +50,10 @@ function Task({ task }: { task: TaskCountsJson }) {
           {name}
         </Link>
         {paused && (
-          <span class="note">
+          <div class="muted small">
             Paused {ago(paused.at, now.value)}
             {paused.reason && `: ${paused.reason}`}
-          </span>
+          </div>
         )}
       </td>
       <td class="num">{grouped(executing)}</td>
@@ -68,13 +70,13 @@ function Task({ task }: { task: TaskCountsJson }) {
       </td>
       <td class="num">
         <Button
-          class="small"
+          class="small square"
+          icon={paused ? 'play' : 'pause'}
+          label={`${paused ? 'Resume' : 'Pause'} the task ${name}`}
           role="admin"
           done={`${paused ? 'Resumed' : 'Paused'} the task ${name}.`}
           onClick={() => write(operation, { task: name }).then(reloadAll)}
-        >
-          {paused ? 'Resume' : 'Pause'}
-        </Button>
+        />
       </td>
     </tr>
   );
