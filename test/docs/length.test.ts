@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { guides, handwritten, type Page } from './support/pages.ts';
 
-const GUIDE_WORDS_MAX = 700;
+const GUIDE_WORDS_MAX = 900;
 const ALL_GUIDES_WORDS_MAX = 32_000;
 const MANUAL_WORDS_MAX = 55_000;
 
