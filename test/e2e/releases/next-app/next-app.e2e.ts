@@ -1,6 +1,7 @@
 /**
  * A Next.js application with Prisma and PostgreSQL installs the tarball, and is built for
- * production. It takes a burst of jobs while the leader is killed and new code is deployed.
+ * production. It takes a burst of jobs while the leader is killed and new code is deployed. Its
+ * second month follows.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -26,6 +27,7 @@ import {
   type Disruptions,
   type Records,
 } from './records.ts';
+import { overtakeBacklog, renameColumn, repairOutage, type Shop } from './second-month.ts';
 
 const JOBS = Number(process.env['BURST_JOBS'] ?? 5000);
 const VISITORS = 32;
@@ -52,6 +54,14 @@ function npx(line: string, env = {}): Promise<{ stdout: string; stderr: string }
   const [name, ...args] = line.split(' ');
   const options = { cwd: project, env: { ...toolEnv, ...env } };
   return promisify(execFile)(join(project, 'node_modules/.bin', name!), args, options);
+}
+
+/** Runs a shell command in the project, and returns all that it has printed. */
+async function shell(line: string, { dataDir }: TestNode): Promise<string> {
+  const PATH = `${join(project, 'node_modules/.bin')}:${toolEnv.PATH}`;
+  const options = { cwd: project, env: { ...toolEnv, PATH, SKEIN_DATA_DIR: dataDir } };
+  const { stdout, stderr } = await promisify(execFile)('sh', ['-c', line], options);
+  return stdout + stderr;
 }
 
 async function install(): Promise<void> {
@@ -161,7 +171,7 @@ async function endedRuns(node: TestNode): Promise<RunSummaryJson[]> {
 }
 
 scenario(
-  'a Next.js application runs its jobs through a failover and a deployment',
+  'a Next.js application runs its jobs through a failover, deployments and an outage',
   { skip, profile: 'default' },
   async (cluster, _step, t) => {
     await install();
@@ -175,7 +185,7 @@ scenario(
     await leader.ask('PUT', '/api/v1/secrets/DATABASE_URL', { value: postgres.url });
     await deploy(cluster, 1);
     const scope = [
-      ...[...KINDS, 'receipt'].map((name) => `--start ${name}`),
+      ...[...KINDS, 'receipt', 'newsletter', 'alert'].map((name) => `--start ${name}`),
       ...['input', 'delay', 'debounce', 'mutex'].map((name) => `--param ${name}`),
     ];
     const token = await npx(`skein token create shop ${scope.join(' ')}`, {
@@ -208,5 +218,14 @@ scenario(
     assert.ok(calls.length < records.calls.length);
     checkOutcomes({ ...records, calls }, runs);
     checkOptions(records, disruptions);
+
+    const node = await cluster.leader();
+    const { url } = server;
+    const shop: Shop = { project, node, postgres, url, shell: (line) => shell(line, node) };
+    for (const event of [renameColumn, repairOutage, overtakeBacklog]) {
+      const begunAt = Date.now();
+      await event(shop);
+      t.diagnostic(`${event.name} took ${Date.now() - begunAt} ms`);
+    }
   },
 );

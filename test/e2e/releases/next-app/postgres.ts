@@ -11,6 +11,10 @@ const run = promisify(execFile);
 
 export interface Postgres extends AsyncDisposable {
   readonly url: string;
+  query(sql: string): Promise<unknown>;
+  stop(): Promise<void>;
+  /** Starts the server again after `stop`. */
+  start(): Promise<void>;
 }
 
 /** @param schema A file of SQL statements. */
@@ -33,18 +37,28 @@ export async function startPostgres(bin: string, data: string, schema: string): 
   ]);
   const port = String(await freePort());
   const flags = ['-F', '-h', '127.0.0.1', '-p', port, '-k', ''];
-  const server = spawnTied('unshare', [...asUser('postgres'), ...flags], {
-    PATH: process.env['PATH'],
-  });
-  server.stderr!.resume();
-  const exited = once(server, 'exit');
   const url = `postgresql://shop@127.0.0.1:${port}/postgres`;
-  await until('PostgreSQL has the schema', () => run(join(bin, 'psql'), ['-f', schema, url]));
-  return {
-    url,
-    async [Symbol.asyncDispose]() {
+  const psql = (...args: string[]): Promise<unknown> => run(join(bin, 'psql'), [...args, url]);
+  let stop = (): Promise<void> => Promise.resolve();
+  const start = async (): Promise<void> => {
+    const server = spawnTied('unshare', [...asUser('postgres'), ...flags], {
+      PATH: process.env['PATH'],
+    });
+    server.stderr!.resume();
+    const exited = once(server, 'exit');
+    stop = async () => {
       server.kill('SIGINT');
       await exited;
-    },
+    };
+    await until('PostgreSQL answers', () => psql('-c', 'SELECT 1'));
+  };
+  await start();
+  await psql('-f', schema);
+  return {
+    url,
+    query: (sql) => psql('-c', sql),
+    start,
+    stop: () => stop(),
+    [Symbol.asyncDispose]: () => stop(),
   };
 }

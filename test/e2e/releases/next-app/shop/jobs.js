@@ -36,10 +36,19 @@ async function hangIfAsked() {
 const fn = recorded(() => sleep(20));
 
 export const welcome = task('welcome', { ...common, fn });
-export const remind = task('remind', { ...common, fn });
+export const remind = task('remind', {
+  ...common,
+  fn: recorded(({ user }) => db.customer.findUnique({ where: { name: user } })),
+});
 export const reindex = task('reindex', { ...common, fn });
 export const sync = task('sync', { ...common, fn });
 export const receipt = task('receipt', { ...common, fn });
+export const alert = task('alert', { ...common, requires: { cpu: 1 }, priority: 10, fn });
+export const newsletter = task('newsletter', {
+  ...common,
+  requires: { cpu: 1 },
+  fn: recorded(() => sleep(4000)),
+});
 
 export const charge = task('charge', {
   ...common,

@@ -4,9 +4,9 @@ import { db } from '../../db.js';
 const skein = connect();
 
 export async function POST(request) {
-  const { id, kind, user, requestedAt } = await request.json();
+  const { id, kind, user, requestedAt, dueAt } = await request.json();
   const options = {
-    remind: { delay: '5s' },
+    remind: { delay: dueAt === undefined ? '5s' : new Date(dueAt) },
     reindex: { delay: '5s', debounce: user },
     sync: { mutex: `user-${user}` },
   }[kind];
