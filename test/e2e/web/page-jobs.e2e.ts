@@ -124,4 +124,11 @@ scenario('an operator sees, pauses and repairs jobs', { size: 1 }, async (cluste
     }
     assert.deepEqual(wrong, []);
   });
+
+  await step('the overview shows finished runs behind a backlog', async () => {
+    await Promise.all(Array.from({ length: 310 }, () => start('remind', { delay: '1d' })));
+    await awaitCounts('remind', '0 0 310 0');
+    const { page } = await openPage(node, '/');
+    await page.getByRole('list', { name: 'Recently finished' }).waitFor();
+  });
 });

@@ -42,7 +42,7 @@ export async function renameColumn(shop: Shop): Promise<void> {
   writeFileSync(schema, readFileSync(schema, 'utf8').replace('email String', 'address String'));
   writeFileSync(join(project, 'release.js'), 'export const release = 3;');
   const output = await shell('prisma generate && skein trigger add jobs.js --all --waiting');
-  assert.match(output, new RegExp(`^${JOBS} unfinished jobs get the new code`, 'm'));
+  assert.match(output, new RegExp(`^remind: ${JOBS} unfinished jobs get the new code`, 'm'));
   await shell('skein queue resume remind');
 
   assert.equal((await drained(shop, 'remind')).failed, 0);
