@@ -73,7 +73,7 @@ interface Encoded {
  */
 const SECTION_STEPS = 5;
 /** `prepare` charges this for each run that it encodes, so that requests get their turns between. */
-const PREPARED_STEPS = 1000;
+const PREPARED_STEPS = 250;
 /** A live run above either size is left to the capture, because it may change again many times. */
 const SMALL_RUN_MODULES_MAX = 50;
 const SMALL_RUN_BYTES_MAX = 64 * 1024;
@@ -118,35 +118,41 @@ export class SnapshotImage {
   /**
    * Encodes runs ahead of the next capture. Entries may be applied between its slices. It drops a
    * section whose run changes meanwhile, and ends if the state is replaced.
-   * @param upTo Runs that a later entry has changed are skipped.
+   * @param restedAt Live runs that a later entry has changed are skipped.
+   * @returns The number of runs that it has encoded.
    */
   *prepare(
     current: () => CellState | undefined,
-    upTo: LogIndex,
+    restedAt: LogIndex,
     slice: Slice,
-  ): Generator<undefined, void> {
+  ): Generator<undefined, number> {
     const state = current();
-    if (state === undefined) return;
+    if (state === undefined) return 0;
+    const startedAt = state.appliedIndex;
+    let count = 0;
     for (const run of state.runs.values()) {
+      const upTo = isRunFinal(run.phase) ? startedAt : restedAt;
       if (run.revision <= upTo && this.#isWorthPreparing(run)) {
         const { number, revision } = run;
         const work = this.#encodeRun(state, sectionOf(run), slice);
         let next = work.next();
         while (next.done !== true) {
           yield undefined;
-          if (current() !== state) return;
+          if (current() !== state) return count;
           if (state.runs.get(number) !== run || run.revision !== revision) break;
           next = work.next();
         }
         if (next.done === true) this.#runs.set(number, next.value);
         slice.spent(PREPARED_STEPS);
+        count++;
       }
       if (!slice.spent(1)) continue;
       yield undefined;
-      if (current() !== state) return;
+      if (current() !== state) return count;
     }
-    if (this.#runs.size <= state.runs.size) return;
+    if (this.#runs.size <= state.runs.size) return count;
     for (const number of this.#runs.keys()) if (!state.runs.has(number)) this.#runs.delete(number);
+    return count;
   }
 
   #isWorthPreparing({ number, revision, phase, modules }: RunRecord): boolean {
