@@ -481,6 +481,18 @@ export const tables = {
     since: 10,
     isPrivate: true,
   },
+  /** Only the reducer writes these rows (`core/cell/retention/dropped-failures.ts`). */
+  droppedFailures: {
+    kind: 'object',
+    key: 'task name',
+    value: struct({
+      count: whole(1, Number.MAX_SAFE_INTEGER),
+      at: whole(0, Number.MAX_SAFE_INTEGER),
+    }),
+    keysMax: TRIGGERS_MAX,
+    since: 10,
+    isPrivate: true,
+  },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 
 export type TableName = keyof typeof tables;

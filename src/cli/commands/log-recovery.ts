@@ -133,6 +133,10 @@ async function perform(
   return [
     ...(aside === '' ? [] : [`Set aside: ${aside}`]),
     ...paused,
+    ...(rebuilt?.held.tasks ?? []).map(
+      (name) =>
+        `Task ${name} was paused because its waiting jobs may already have run. To continue them: skein queue resume ${name}`,
+    ),
     ...(rebuilt?.held.triggers ?? []).map(
       (name) =>
         `Trigger ${name} may have fired in the lost part of the log, so its effectful runs for times and files from before this recovery start paused. To list them: skein runs list --phase paused`,

@@ -1,9 +1,9 @@
-/** `skein queue [stats|pause|resume|placement]`: inspects and controls the cluster-wide queue. */
+/** `skein queue [stats|pause|resume|cancel|placement]`: inspects and controls the cluster-wide queue. */
 import type { Command } from 'commander';
 import { shortSpan } from '../../core/text/duration.ts';
 import { commaList } from '../../core/text/list.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
-import type { ActiveRunsJson, QueueJson, TaskCountsJson } from '../../http/views/queue.ts';
+import type { ActiveRunsJson, QueueJson, TaskListJson } from '../../http/views/queue.ts';
 import { usageError } from '../../errors.ts';
 import { placementPolicies } from '../../core/cell/spec/policy.ts';
 import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
@@ -14,10 +14,11 @@ import { defineCommand } from '../command.ts';
 import { readOptions, writeOptions } from '../options.ts';
 import { isHumanReadable } from '../output/output.ts';
 import { warnIfUndone } from '../client/writes/undone-write.ts';
-import { askActiveRuns, askTasks } from '../client/waits/active-runs.ts';
+import { askActiveRuns, askTasks, NO_TASKS } from '../client/waits/active-runs.ts';
 import { drainedRows, formatRows, waitingRows, type Row } from '../output/work-rows.ts';
 import { runTitle } from '../../core/text/run-title.ts';
-import { pausedTaskRows, taskTable } from '../output/task-table.ts';
+import { backlogRows, pausedTaskRows, taskTable } from '../output/task-table.ts';
+import { formatCount } from '../../core/text/count.ts';
 
 const stats = defineCommand({
   usage: 'stats',
@@ -33,7 +34,7 @@ const stats = defineCommand({
     const queue = await client.call('GET /api/v1/queue');
     const [active, tasks] = isHumanReadable(flags.output)
       ? await Promise.all([askActiveRuns(client), askTasks(client)])
-      : [undefined, []];
+      : [undefined, NO_TASKS];
     print(queue, stateOf(queue), () =>
       describe(queue, active, tasks, io.now(), painter(hasColour(io, io.stdout))),
     );
@@ -103,6 +104,26 @@ const resume = defineCommand({
   },
 });
 
+const cancel = defineCommand({
+  usage: 'cancel <task>',
+  summary: 'Cancel all waiting jobs of a task',
+  arguments: TASK_ARGUMENT,
+  details: [
+    'This cancels the ready and delayed jobs, including those that wait for a retry. Executing jobs continue, and new ones are still accepted.',
+    'In a backlog of more than a few hundred, most cancelled jobs leave no run behind. Their `result()` then fails with `RUN_NOT_FOUND`, and their keys can start new jobs.',
+  ],
+  examples: [['Stop a newsletter', 'skein queue cancel newsletter --reason "wrong link"']],
+  options: { '--reason <text>': 'Record a reason for the cancel', ...writeOptions },
+  async run({ write, flags, print }, task) {
+    if (task === '')
+      throw usageError('the name of the task is empty', 'Run `skein queue` to list the tasks.');
+    const body = { reason: flags.reason };
+    const answer = await write('POST /api/v1/queue/tasks/{task}:cancel', { task, body });
+    const jobs = formatCount(answer.cancelled, 'waiting job');
+    print(answer, String(answer.cancelled), `cancelled ${jobs} of ${subjectOf(task)}`);
+  },
+});
+
 const placement = defineCommand({
   usage: 'placement [policy]',
   summary: 'Show or set how the cluster chooses a node for each module',
@@ -135,7 +156,7 @@ export const queueCommand = defineCommand({
   usage: 'queue',
   summary: 'Inspect, pause and resume the cluster-wide queue',
   details: ['Without a subcommand, this runs `skein queue stats`.'],
-  subcommands: [stats, pause, resume, placement],
+  subcommands: [stats, pause, resume, cancel, placement],
 });
 
 function subjectOf(task: string | undefined): string {
@@ -210,7 +231,7 @@ const HEAD_WIDTH = 9;
 function describe(
   queue: QueueJson,
   active: ActiveRunsJson | undefined,
-  tasks: readonly TaskCountsJson[],
+  { tasks, warnings }: TaskListJson,
   now: number,
   paint: Paint,
 ): string {
@@ -240,7 +261,7 @@ function describe(
       `${oneLine(oldest.title ?? oldest.module)} of run ${oldest.shortId} has been ready for ${shortSpan(now - timeOf(oldest.since))}: skein module explain ${oldest.shortId} ${shellQuote(oneLine(oldest.module))}`,
     ]);
   if (active !== undefined) rows.push(...waitingRows(active, paint), ...drainedRows(active, paint));
-  rows.push(...pausedTaskRows(tasks, now, paint));
+  rows.push(...pausedTaskRows(tasks, now, paint), ...backlogRows(warnings, paint));
   const blocks = [formatRows(rows, HEAD_WIDTH)];
   if (tasks.length > 0) blocks.push(taskTable(tasks));
   const named = new Set(active?.waiting.map(({ runs }) => runs[0]!.runId));

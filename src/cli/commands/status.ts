@@ -1,6 +1,6 @@
 /** `skein status`: shows what is running, what waits and why, and what needs attention. */
 import type { StatusJson } from '../../http/views/cluster.ts';
-import { askActiveRuns, askTasks } from '../client/waits/active-runs.ts';
+import { askActiveRuns, askTasks, NO_TASKS } from '../client/waits/active-runs.ts';
 import type { Client } from '../../client/client.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
@@ -35,16 +35,16 @@ export const statusCommand = defineCommand({
     const status = await client.call('GET /api/v1/status');
     const isForPeople = isHumanReadable(flags.output);
     const checksBlocked = flags.checkBlocked === true;
-    const [active, tasks, lists] = await Promise.all([
+    const [active, jobs, lists] = await Promise.all([
       isForPeople || checksBlocked ? askActiveRuns(client) : undefined,
-      isForPeople && status.quorum ? askTasks(client) : [],
+      isForPeople && status.quorum ? askTasks(client) : NO_TASKS,
       isForPeople && status.quorum ? askLists(client) : { workers: [], triggers: [] },
     ]);
     const isVerbose = flags.verbose === true || flags.output === 'wide';
     const paint = painter(hasColour(io, io.stdout));
     const shown = { ...status, httpUrl: client.origin ?? status.httpUrl };
     print(status, status.node.name, () =>
-      describeStatus({ status: shown, active, tasks, ...lists }, isVerbose, io.now(), paint),
+      describeStatus({ status: shown, active, ...jobs, ...lists }, isVerbose, io.now(), paint),
     );
     if (checksBlocked) {
       if (active === undefined) line(io.stderr, UNCHECKED);

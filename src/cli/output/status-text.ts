@@ -7,18 +7,19 @@ import { shortSize, sizeText } from '../../core/text/size.ts';
 import { failingText } from '../../core/text/waits.ts';
 import type { Answer } from '../../http/operations.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
-import type { ActiveRunsJson, TaskCountsJson } from '../../http/views/queue.ts';
+import type { ActiveRunsJson, TaskCountsJson, TaskListJson } from '../../http/views/queue.ts';
 import { nodeLabel, oneLine, pausedText, nodeConditionText } from './format.ts';
 import type { Paint } from './render.ts';
 import { drainedRows, formatRows, runningRow, waitingRows, type Row } from './work-rows.ts';
 import { updateTriggerCommand } from '../../core/text/trigger-command.ts';
-import { busyTaskRows, pausedTaskRows } from './task-table.ts';
+import { backlogRows, busyTaskRows, pausedTaskRows } from './task-table.ts';
 
 export interface StatusReport {
   readonly status: StatusJson;
   /** Undefined if the node did not say what its runs are doing. */
   readonly active: ActiveRunsJson | undefined;
   readonly tasks: readonly TaskCountsJson[];
+  readonly warnings?: TaskListJson['warnings'];
   readonly workers: Answer<'GET /api/v1/workers'>['workers'];
   readonly triggers: Answer<'GET /api/v1/triggers'>['triggers'];
 }
@@ -79,7 +80,8 @@ function obstacleText({ drained, waiting }: ActiveRunsJson, online: number): str
   return waiting.some(({ blocked }) => blocked) ? 'some work is blocked' : '';
 }
 
-function attentionRows({ status, active, tasks }: StatusReport, now: number, paint: Paint): Row[] {
+function attentionRows(report: StatusReport, now: number, paint: Paint): Row[] {
+  const { status, active, tasks, warnings = [] } = report;
   const rows = active === undefined ? [] : drainedRows(active, paint);
   const warn = (head: string, text: string, advice = ''): void => {
     rows.push([head, paint('yellow', oneLine(text)), oneLine(advice)]);
@@ -89,7 +91,7 @@ function attentionRows({ status, active, tasks }: StatusReport, now: number, pai
   for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
   if (status.queuePaused !== null)
     warn('Queue', `paused ${pausedText(status.queuePaused, now)}`, 'Resume it: skein queue resume');
-  rows.push(...pausedTaskRows(tasks, now, paint));
+  rows.push(...pausedTaskRows(tasks, now, paint), ...backlogRows(warnings, paint));
   for (const { name, nodeId, ...condition } of status.troubles ?? [])
     warn(
       'Condition',

@@ -1,7 +1,7 @@
 /** Formats the jobs of each task, and the tasks that are paused. */
 import { formatCount, grouped } from '../../core/text/count.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
-import type { TaskCountsJson } from '../../http/views/queue.ts';
+import type { TaskCountsJson, TaskListJson } from '../../http/views/queue.ts';
 import { oneLine, pausedText } from './format.ts';
 import type { Paint } from './render.ts';
 import { table, type Column } from './table.ts';
@@ -33,6 +33,12 @@ export function busyTaskRows(tasks: readonly TaskCountsJson[]): Row[] {
 
 function jobsOf({ executing, ready, delayed, failed }: TaskCountsJson): number {
   return executing + ready + delayed + failed;
+}
+
+export function backlogRows(warnings: TaskListJson['warnings'], paint: Paint): Row[] {
+  return warnings
+    .slice(0, TASKS_SHOWN_MAX)
+    .map(({ text, advice }) => ['Backlog', paint('yellow', oneLine(text)), oneLine(advice)]);
 }
 
 export function pausedTaskRows(tasks: readonly TaskCountsJson[], now: number, paint: Paint): Row[] {

@@ -49,6 +49,7 @@ import { repositoryRules } from '../../features/repositories/core/rules.ts';
 import { triggerRules } from '../../features/triggers/core/rules.ts';
 import { streamRules } from './rules/streams/commands.ts';
 import { applyPromoted, backlogRules } from './backlog/promote.ts';
+import { cancelJobs } from './backlog/cancel.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -148,6 +149,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...runRules,
   ...pauseRules,
   ...backlogRules,
+  cancelJobs,
   ...rowRules,
   ...uploadRules,
   ...streamRules,

@@ -46,6 +46,7 @@ const phrases = {
   'queue.pause': ['pause', 'paused', 'the queue'],
   'queue.placement.put': ['set', 'set', 'the placement policy'],
   'queue.resume': ['resume', 'resumed', 'the queue'],
+  'queue.tasks.cancel': ['cancel', 'cancelled', 'the waiting jobs of task {target}'],
   'queue.tasks.pause': ['pause', 'paused', 'task {target}'],
   'queue.tasks.resume': ['resume', 'resumed', 'task {target}'],
   'receivers.add': ['save', 'saved', 'receiver {target}'],

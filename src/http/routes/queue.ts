@@ -5,6 +5,7 @@ import {
   queueExplanationSchema,
   queuePausedSchema,
   queueSchema,
+  jobsCancelledSchema,
   taskListSchema,
   taskPausedSchema,
 } from '../views/queue.ts';
@@ -99,8 +100,8 @@ export const queueOperations = [
     answer: taskListSchema,
     async handle({ api }, { query: { consistency = 'strong' } }) {
       if (api.queueCounts === undefined) throw notImplemented('this node does not count jobs');
-      const { tasks } = await api.queueCounts({ consistency });
-      return { tasks };
+      const { tasks, warnings = [] } = await api.queueCounts({ consistency });
+      return { tasks, warnings };
     },
   }),
   operation('POST /api/v1/queue/tasks/{task}:pause', {
@@ -118,5 +119,15 @@ export const queueOperations = [
     isWrite: true,
     answer: taskPausedSchema,
     handle: ({ api }, { params, write }) => api.resumeTask!(params.task, write),
+  }),
+  operation('POST /api/v1/queue/tasks/{task}:cancel', {
+    summary: 'Cancel all waiting jobs of one task',
+    role: 'admin',
+    description:
+      'Executing jobs continue. In a large backlog, most cancelled jobs leave no run behind.',
+    isWrite: true,
+    body: reasonBodySchema,
+    answer: jobsCancelledSchema,
+    handle: ({ api }, { params, body, write }) => api.cancelJobs!(params.task, body?.reason, write),
   }),
 ];

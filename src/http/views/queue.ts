@@ -297,11 +297,26 @@ const taskCountsSchema = z
   })
   .meta({ id: 'TaskCounts' });
 export const taskListSchema = z
-  .strictObject({ tasks: z.array(taskCountsSchema) })
+  .strictObject({
+    tasks: z.array(taskCountsSchema),
+    warnings: z
+      .array(
+        z.strictObject({
+          code: z.enum(['backlog-full', 'runs-full', 'failures-dropped']),
+          text: z.string(),
+          advice: z.string(),
+        }),
+      )
+      .meta({ description: 'Problems of the backlog that need an operator' }),
+  })
   .meta({ id: 'TaskList' });
 export const taskPausedSchema = z
   .strictObject({ ...taskShape, changed, ...warningShape })
   .meta({ id: 'TaskPaused' });
+
+export const jobsCancelledSchema = z
+  .strictObject({ name: taskShape.name, cancelled: count, ...warningShape })
+  .meta({ id: 'JobsCancelled' });
 
 export const runPausedSchema = z
   .strictObject({ ...runSummaryShape, changed, ...warningShape })
@@ -312,6 +327,7 @@ export type ActiveRunsJson = z.infer<typeof activeRunsSchema>;
 export type WaitingGroupJson = ActiveRunsJson['waiting'][number];
 export type QueueJson = z.infer<typeof queueSchema>;
 export type TaskCountsJson = z.infer<typeof taskCountsSchema>;
+export type TaskListJson = z.infer<typeof taskListSchema>;
 export type ModuleExplanationJson = z.infer<typeof moduleExplanationSchema>;
 export type RunExplanationJson = z.infer<typeof runExplanationSchema>;
 

@@ -287,7 +287,12 @@ export class NodeMetrics {
         [{ phase: 'ready' }, modules.ready],
         [{ phase: 'running' }, modules.claimed],
       ]);
-      const { pipelines, tasks } = await readCounts(api, signal);
+      const { pipelines, tasks, load = 0 } = await readCounts(api, signal);
+      this.#set(
+        'skein_backlog_ratio',
+        'How full the backlog of jobs is. At 1, new jobs are refused',
+        [[{}, load]],
+      );
       this.#set(
         'cicd_pipeline_run_active',
         'Unfinished runs in the cluster, by pipeline and state. Ready and delayed jobs are `pending`',

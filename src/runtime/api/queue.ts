@@ -254,4 +254,22 @@ export interface QueueCounts {
   /** The tasks that are deployed, are paused or have unfinished jobs, sorted by name. */
   readonly tasks: readonly TaskCounts[];
   readonly pipelines: readonly PipelineCounts[];
+  /** How full the backlog is. It is 1 when `trigger` begins to refuse jobs. */
+  readonly load?: number;
+  readonly warnings?: readonly JobWarning[];
+}
+
+/** A problem of the backlog that needs an operator. */
+export interface JobWarning {
+  readonly code: 'backlog-full' | 'runs-full' | 'failures-dropped';
+  readonly text: string;
+  /** What to do next. */
+  readonly advice: string;
+}
+
+export interface CancelledJobs {
+  /** The name of the task. */
+  readonly name: string;
+  /** The jobs that were waiting. One that started before its cancel counts too. */
+  readonly cancelled: number;
 }

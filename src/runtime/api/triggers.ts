@@ -100,6 +100,8 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec' | 'waiting'> {
   };
   /** The unfinished runs, oldest first, except those of backfills. */
   readonly liveRuns: readonly RunId[];
+  /** Their number. `liveRuns` is incomplete while more than 10,000 jobs wait in the cluster. */
+  readonly liveRunsCount?: number;
   readonly watch?: WatchView;
   readonly repository?: RepositoryView;
   /** @default none */

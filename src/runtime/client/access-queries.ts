@@ -1,12 +1,12 @@
 /** Answers the queries for tokens and for the audit log. */
 import { hasRunId, targetName } from '../../core/cell/state/names/audit-details.ts';
 import { execCommandOf } from '../../core/cell/state/names/exec-names.ts';
-import { findRun } from '../../core/cell/state/accessors.ts';
 import { auditEntries, type AuditEntry } from '../../core/cell/state/audit.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { tokenValueOf } from '../../core/cell/tokens/rows.ts';
 import type { AuditDetails, TokenValue } from '../../records/access.ts';
 import { withoutSuperseded } from '../audit/attempts.ts';
+import { findRunOrJob } from '../../core/cell/backlog/job-run.ts';
 
 export interface Token extends TokenValue {
   readonly name: string;
@@ -99,7 +99,7 @@ function auditView(
   runs: AuditedRuns,
 ): AuditView {
   const name = details?.name || targetName(state, entry) || runs.names.get(entry.target);
-  const run = hasRunId(entry) ? findRun(state, entry.target) : undefined;
+  const run = hasRunId(entry) ? findRunOrJob(state, entry.target) : undefined;
   const command = run && execCommandOf(run.spec);
   const isDeleted = run === undefined && runs.deleted.has(entry.target);
   return {

@@ -58,6 +58,7 @@ import { LazyAnswer } from './views/lazy-answer.ts';
 import { activeRuns } from './views/active-runs.ts';
 import { queueCounts } from './views/task-counts.ts';
 import { pauseOfTask } from '../../core/cell/state/scheduling/task-queues.ts';
+import { countWaitingJobs, hasWaitingJobs } from '../../core/cell/backlog/cancel.ts';
 
 const internal = { isInternal: true } as const;
 
@@ -82,9 +83,24 @@ const queries = {
     }),
     { since: 'fenceTimeout' },
   ),
-  queue: query(nothing, (state, _, { context }) => queueView(state, context().now ?? 0)),
-  queueCounts: query(nothing, (state, _, { context }) =>
-    queueCounts(state, context().now ?? state.now),
+  queue: query(nothing, (state, _, { context }) => {
+    const { now = 0, wall } = context();
+    return queueView(state, now, wall);
+  }),
+  queueCounts: query(nothing, (state, _, { context }) => {
+    const { now = state.now, wall } = context();
+    return queueCounts(state, now, wall);
+  }),
+  /** Without `acceptedBy`, it is about all jobs, and returns the log time that selects them. */
+  waitingJobs: query(
+    fields<{ task: string; acceptedBy?: number }>({ task: text }),
+    (state, { task, acceptedBy: given }) => {
+      const selection = { task, acceptedBy: typeof given === 'number' ? given : state.now };
+      const count =
+        hasWaitingJobs(state, selection) && Math.max(1, countWaitingJobs(state, selection));
+      return { acceptedBy: selection.acceptedBy, count: count || 0 };
+    },
+    { since: 'storedJobs' },
   ),
   taskPause: query(text, pauseOfTask, { since: 'taskPauses' }),
   explainQueue: query(nothing, (state, _, { context, slice }) =>

@@ -7,15 +7,21 @@ import { write } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { Link } from '../ui/components.tsx';
 import { ago } from '../ui/format.ts';
-import { Card } from '../ui/layout.tsx';
+import { Banner, Card } from '../ui/layout.tsx';
 
 const POLL_MS = 3000;
 
 export function Tasks() {
-  const tasks = useQuery('queue/tasks', {}, { everyMs: POLL_MS }).value?.tasks ?? [];
+  const { tasks = [], warnings = [] } =
+    useQuery('queue/tasks', {}, { everyMs: POLL_MS }).value ?? {};
   if (tasks.length === 0) return null;
   return (
     <Card title="Jobs by task">
+      {warnings.map(({ text, advice }) => (
+        <Banner key={text} state="warning" title={text.charAt(0).toUpperCase() + text.slice(1)}>
+          {advice}
+        </Banner>
+      ))}
       <table class="table task-counts" aria-label="Jobs by task">
         <thead>
           <tr>

@@ -167,7 +167,8 @@ function Cause({ kind, trigger }: CellProps) {
   );
 }
 
-function Next({ kind, trigger: { paused, next, watch, repository, liveRuns } }: CellProps) {
+function Next({ kind, trigger }: CellProps) {
+  const { paused, next, watch, repository, liveRuns, liveRunsCount = liveRuns.length } = trigger;
   if (paused !== null)
     return (
       <>
@@ -199,9 +200,7 @@ function Next({ kind, trigger: { paused, next, watch, repository, liveRuns } }: 
         </span>
       </>
     );
-  return (
-    <>{liveRuns.length === 0 ? 'Ready' : `${groupedCount(liveRuns.length, 'run')} in progress`}</>
-  );
+  return <>{liveRunsCount === 0 ? 'Ready' : `${groupedCount(liveRunsCount, 'run')} in progress`}</>;
 }
 
 function Last({ outcome }: { outcome: Outcome | undefined }) {

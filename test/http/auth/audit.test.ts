@@ -135,7 +135,7 @@ test('every audited route commits its entry together with its write [full]', asy
     await check(`POST /api/distributed/queue/${verb}`, `queue.${verb}`);
   }
   await within(cluster, createNodeApi(second.runtime!).submit(jobSpec({ delay: '1d' })));
-  for (const verb of ['pause', 'resume'])
+  for (const verb of ['pause', 'resume', 'cancel'])
     await check(`POST /api/v1/queue/tasks/{task=job}:${verb}`, `queue.tasks.${verb} job`);
   await check('PUT /api/v1/queue/placement', 'queue.placement.put', { policy: 'packed' });
   await check('PUT /api/v1/cluster/fence-timeout', 'cluster.fence-timeout.put', {

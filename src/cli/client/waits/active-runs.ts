@@ -1,10 +1,6 @@
 /** Asks what is running and why runs wait, for commands that also work without the answer. */
 import { RUNS_ASKED_MAX, waitsByRun } from '../../../core/text/waits.ts';
-import type {
-  ActiveRunsJson,
-  TaskCountsJson,
-  WaitingGroupJson,
-} from '../../../http/views/queue.ts';
+import type { ActiveRunsJson, TaskListJson, WaitingGroupJson } from '../../../http/views/queue.ts';
 import type { Client } from '../../../client/client.ts';
 
 /** The answer needs the leader, which may just have failed. */
@@ -26,12 +22,9 @@ export function askActiveRuns(
 }
 
 /** Returns the jobs of each task. The list is empty if the node is too old, or too slow. */
-export function askTasks(client: Client): Promise<readonly TaskCountsJson[]> {
+export function askTasks(client: Client): Promise<TaskListJson> {
   const signal = AbortSignal.timeout(ANSWER_WAIT_MS);
-  return client.call('GET /api/v1/queue/tasks', { signal, isOptional: true }).then(
-    ({ tasks }) => tasks,
-    () => [],
-  );
+  return client.call('GET /api/v1/queue/tasks', { signal, isOptional: true }).catch(() => NO_TASKS);
 }
 
 /** Returns why each of these runs waits, by its ID. It omits runs that are about to start. */
@@ -47,3 +40,5 @@ export async function askWaits(
   }
   return waitsByRun(groups);
 }
+
+export const NO_TASKS: TaskListJson = { tasks: [], warnings: [] };

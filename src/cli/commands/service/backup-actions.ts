@@ -136,6 +136,11 @@ function printHeld(io: CliIo, { held, unwatched }: Restored): void {
       io.stdout,
       `Run ${id} was paused because its effectful modules may have run after the backup. To continue it: skein runs resume ${id}`,
     );
+  for (const task of held.tasks ?? [])
+    line(
+      io.stdout,
+      `Task ${task} was paused because its waiting jobs may have run after the backup. To continue them: skein queue resume ${task}. To drop them: skein queue cancel ${task}`,
+    );
   for (const trigger of held.triggers)
     line(
       io.stdout,

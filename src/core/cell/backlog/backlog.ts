@@ -26,7 +26,7 @@ export class Backlog {
   readonly jobs = new SortedBlocks<StoredJob>((a, b) => a.number - b.number);
   /** The lanes by ID, oldest first. None is empty between entries. */
   readonly lanes = new Map<number, Lane>();
-  /** Derived: increases whenever a lane is added or removed. */
+  /** Derived: increases whenever a lane is added or removed, or gets other code. */
   laneChanges = 0;
   /** Derived: the size of the jobs and their templates. */
   bytes = 0;
@@ -103,11 +103,21 @@ export class Backlog {
     return lane;
   }
 
+  /** Gives a lane other code. Its trigger is being removed, so it takes no further jobs. */
+  setTemplate(lane: Lane, template: Template): void {
+    if (lane.source === undefined) this.#forgetName(lane);
+    this.bytes += utf8Length(template.spec) - utf8Length(lane.template.spec);
+    lane.template = template;
+    lane.version = {};
+    this.laneChanges++;
+  }
+
   /** Marks all lanes as shared, when this cell becomes the successor of another. */
   share(): void {
     for (const lane of this.lanes.values()) {
       this.#forgetName(lane);
       lane.isShared = true;
+      lane.version = {};
       if (lane.source !== undefined) this.#lanesByName.set(sourceName(lane.source), lane);
     }
   }

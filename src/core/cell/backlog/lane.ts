@@ -81,7 +81,9 @@ export function jobBytes(job: Pick<StoredJob, 'occasion' | 'input' | 'extras'>):
 export class Lane {
   /** The number of the job that opened the lane. */
   readonly id: number;
-  readonly template: Template;
+  /** Only `Backlog` changes this and `isShared`. It then replaces `version`. */
+  template: Template;
+  version: object = {};
   readonly source: LaneSource | undefined;
   /** Whether another cell may have these jobs too. Such a lane takes no new jobs from clients. */
   isShared: boolean;

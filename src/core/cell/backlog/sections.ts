@@ -36,8 +36,7 @@ export function backlogSections(backlog: Backlog): BacklogSection[] {
   return [
     { version: {}, freeze: () => constant(['backlog', revision, size, encodeSeen(seen)]) },
     ...Array.from(lanes.values(), (lane) => ({
-      // Becoming shared is the only change to a lane, and it happens at most once.
-      version: lane.isShared ? lane : lane.template,
+      version: lane.version,
       freeze: () => constant(encodeLane(lane)),
     })),
     ...jobs.blocks.map((page) => ({

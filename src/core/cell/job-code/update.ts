@@ -17,6 +17,8 @@ import { raiseMemory } from '../state/scheduling/raised-memory.ts';
 import { countOf, type CellState, type RunRecord } from '../state/state.ts';
 import { isFired } from '../state/trigger-runs.ts';
 import { hasSameSourceFiles, servingRun, withCode } from './new-code.ts';
+import { specOfJob, taskRunOf } from '../backlog/job-run.ts';
+import { encodeStoredRun } from '../occasions/stored-run.ts';
 
 /**
  * Whether a run has its code from its trigger. Any submitted spec may name a trigger, and a resumed
@@ -45,6 +47,25 @@ export function updateJob(state: CellState, run: RunRecord): void {
     editModule(state, module).requirement = requirements[module.template]!;
     if (module.memoryRaised > 0) raiseMemory(module, module.memoryRaised);
     if (hasNewInputs) editModule(state, module).inputsHash = '';
+  }
+}
+
+/** Updates the stored jobs of a trigger at once. Otherwise each is updated as a run, when it is claimed. */
+export function updateStoredJobs(state: CellState, trigger: string): void {
+  if (mutant(state.hooks, 'waiting-job-not-updated')) return;
+  for (const lane of state.backlog.lanesOf(trigger)) {
+    const { template } = lane;
+    const { trigger: started, occasion } = specOfJob(state.level, lane.jobs.first!);
+    const task = { ...taskRunOf(template), trigger: started!, occasion: occasion! };
+    const updated = withNewCode(state, task, fenceAt(state, state.appliedIndex, 0));
+    if (updated === undefined) continue;
+    const { code, trustedVersion } = updated.occasion!;
+    state.backlog.setTemplate(lane, {
+      ...template,
+      spec: encodeStoredRun(updated),
+      version: { id: code!.versions.at(-1)!.id, count: code!.edit },
+      isTrusted: trustedVersion !== undefined,
+    });
   }
 }
 

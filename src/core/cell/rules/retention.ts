@@ -18,12 +18,15 @@ import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
 import { deleteSummaryOf } from '../../../features/history/core/deletions.ts';
 import { weightOf } from '../retention/load.ts';
 import { recordExpiry } from '../retention/expired-results.ts';
+import { noteDroppedFailure } from '../retention/dropped-failures.ts';
 
 /** Removes finished runs. Live and unknown runs are ignored, and so are those kept in the meantime. */
 export function retire(state: CellState, numbers: readonly RunNumber[], events: CellEvent[]): void {
   for (const number of numbers) {
     const run = state.finished.get(number);
-    if (run !== undefined && !isKept(state, run)) events.push(forgetRun(state, run, false));
+    if (run === undefined || isKept(state, run)) continue;
+    noteDroppedFailure(state, run);
+    events.push(forgetRun(state, run, false));
   }
 }
 

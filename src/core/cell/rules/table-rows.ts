@@ -225,6 +225,7 @@ const REDUCER_TABLES = [
   'burstSummaries',
   'expiredResults',
   'repairedRuns',
+  'droppedFailures',
 ];
 
 /** No command writes a table that some member may not know, or that only the reducer writes. */

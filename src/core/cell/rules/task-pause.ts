@@ -11,7 +11,8 @@ import { deployedTaskOf } from '../occasions/deployed-task.ts';
 
 export function taskPause(state: CellState, command: CommandOf<'taskPause'>): Applied {
   const { task, on, reason } = command;
-  if (!isKnownTask(state, task)) return rejected('REQUEST_INVALID', whyUnknown(state, task, on));
+  const problem = unknownTask(state, task, `skein trigger ${on ? 'pause' : 'resume'}`);
+  if (problem !== undefined) return rejected('REQUEST_INVALID', problem);
   const row = { table: 'taskPauses', key: task, row: '', write: writeOf(state, command) };
   if (!on) return remove(state, row);
   const value = encodeValue('taskPauses', { reason: clip(reason, REASON_LENGTH_MAX) });
@@ -28,8 +29,14 @@ function isKnownTask(state: CellState, task: string): boolean {
   return false;
 }
 
-function whyUnknown(state: CellState, name: string, on: boolean): string {
+/** @param forPipelines The command that does the same for a pipeline. */
+export function unknownTask(
+  state: CellState,
+  name: string,
+  forPipelines: string,
+): string | undefined {
+  if (isKnownTask(state, name)) return undefined;
   return state.tables.triggers.rows.has(name)
-    ? `the trigger ${name} starts a pipeline, not a task; use \`skein trigger ${on ? 'pause' : 'resume'}\``
+    ? `the trigger ${name} starts a pipeline, not a task; use \`${forPipelines}\``
     : `no task named ${JSON.stringify(name)} is deployed or has unfinished jobs; \`skein queue\` lists the tasks`;
 }

@@ -1014,6 +1014,14 @@ export const commands = {
     recognisedBy: 'target',
     fields: { now, jobs: values(run, ITEMS_PER_ENTRY_MAX) },
   },
+  /** Cancels some of the waiting jobs of a task that were accepted up to this log time. */
+  cancelJobs: {
+    since: 10,
+    ...newWork,
+    recognisedBy: 'writeId',
+    fields: { now, task: name, acceptedBy: count, reason, write, audit },
+    request: { position: 30 },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

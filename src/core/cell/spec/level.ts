@@ -175,8 +175,9 @@
  *    - The command `taskPause`, and the table `taskPauses`.
  *    - Runs have `repairs`, `rerun` has `skipRepaired`, and there is the table `repairedRuns`.
  *    - Triggers have `waiting`, an occasion has `code`, and a claim has `codeEdit`.
- *    - Jobs are stored as records: `job` and `storeFrom` in `fire`, the command `promote`, sections of
- *      snapshots, merge chunks, and `wasStored` in runs.
+ *    - Jobs are stored as records: `job` and `storeFrom` in `fire`, the commands `promote` and
+ *      `cancelJobs`, sections of snapshots, merge chunks, `wasStored` in runs, and the table
+ *      `droppedFailures`.
  */
 export const LEVEL = 10;
 

@@ -96,6 +96,34 @@ export function runNumberOfShort(cell: CellId, short: string): RunNumber | undef
   return digitsFor(run) === short.length ? run : undefined;
 }
 
+/**
+ * Yields the run numbers up to `highest` whose short ids begin with `prefix`. Each digit that the
+ * prefix lacks makes that 32 times as many, and `completionsOf` counts them.
+ */
+export function* runNumbersOfPrefix(
+  cell: CellId,
+  prefix: string,
+  highest: RunNumber,
+): Generator<RunNumber> {
+  const number = runNumberOfShort(cell, prefix);
+  if (number !== undefined && number <= highest) yield number;
+  if (prefix.length < digitsFor(highest))
+    for (const digit of alphabet) yield* runNumbersOfPrefix(cell, prefix + digit, highest);
+}
+
+export function completionsOf(prefix: string, highest: RunNumber): number {
+  return alphabet.length ** Math.max(0, digitsFor(highest) - prefix.length);
+}
+
+/** Whether a text consists of the digits of short ids. */
+export function mayBeShortId(text: string): boolean {
+  return (
+    text !== '' &&
+    text.length <= DIGITS_MAX &&
+    Array.from(text).every((one) => alphabet.includes(one))
+  );
+}
+
 /** Splits a run id into its parts. The cell part may be abbreviated, and is not validated here. */
 export function parseRunId(text: string): { readonly short: string; readonly cell: string } {
   const dash = text.indexOf('-');

@@ -1,7 +1,13 @@
 /** Read-only helpers for views, the planner and the leader's timers. */
-import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
-import { namesOf, numberOf } from './lineage/lineage.ts';
-import { parseRunId, runNumberOfShort } from '../spec/run-id.ts';
+import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
+import { namesOf, numberOf, publicIdOf } from './lineage/lineage.ts';
+import {
+  completionsOf,
+  mayBeShortId,
+  parseRunId,
+  runNumberOfShort,
+  runNumbersOfPrefix,
+} from '../spec/run-id.ts';
 import {
   countOf,
   type CellState,
@@ -72,6 +78,34 @@ export function findStoredJob(state: CellState, text: string): StoredJob | undef
   const numbers = numbersOfId(state, short, cell);
   const [job, another] = numbers.flatMap((number) => state.backlog.get(number) ?? []);
   return another !== undefined || numbers.some((one) => state.runs.has(one)) ? undefined : job;
+}
+
+/** Returns some of the stored jobs whose IDs begin with a text, by the cheaper of two searches. */
+export function storedJobsWithPrefix(
+  state: CellState,
+  text: string,
+  countMax: number,
+): StoredJob[] {
+  const { backlog } = state;
+  const { short, cell } = parseRunId(text);
+  if (backlog.size === 0 || !mayBeShortId(short)) return [];
+  const found = new Set<StoredJob>();
+  const add = (job: StoredJob | undefined): boolean => {
+    if (job !== undefined && publicIdOf(state, job.number).startsWith(text)) found.add(job);
+    return found.size === countMax;
+  };
+  const highest = backlog.jobs.last!.number;
+  if (cell !== '') add(findStoredJob(state, text));
+  else if (completionsOf(short, highest) * (1 + state.lineage.former.length) > backlog.size) {
+    for (const job of backlog.jobs.from()) if (add(job)) break;
+  } else {
+    for (const name of [state.cellId as CellId, ...state.lineage.former.map(({ id }) => id)])
+      for (const number of runNumbersOfPrefix(name, short, highest))
+        if (add(backlog.get(number))) return [...found];
+    for (const jobs of backlog.byOrigin.values())
+      for (const job of jobs.values()) if (add(job)) return [...found];
+  }
+  return [...found];
 }
 
 /** Returns the local numbers that a short ID may stand for. Nothing need have them. */

@@ -3,7 +3,11 @@ import { DEMANDS_SENT_MAX, type BacklogFacts } from '../../../records/automation
 import type { Json } from '../../../records/json.ts';
 import { isOwnTool } from '../../../core/cell/spec/builtin-tools.ts';
 import { MILLI, type Requirement } from '../../../core/cell/spec/matching.ts';
-import { admissionProblem, runProblem } from '../../../core/cell/state/scheduling/admission.ts';
+import {
+  admissionProblem,
+  queueIsPaused,
+  runProblem,
+} from '../../../core/cell/state/scheduling/admission.ts';
 import { limitIsFull, limitsOf } from '../../../core/cell/state/scheduling/permits.ts';
 import {
   countOf,
@@ -14,6 +18,10 @@ import {
 import { addMilliCpu, chargeOf, isOverSlotLimit } from '../../../core/cell/state/users/slots.ts';
 import { waitsForInputs } from '../../../core/plan/absent-inputs.ts';
 import { mustRunAlone } from '../../../core/cell/state/scheduling/suspects.ts';
+import { taskRunOf } from '../../../core/cell/backlog/job-run.ts';
+import { jobSamples } from '../../../core/cell/backlog/samples.ts';
+import { modulePolicy } from '../../../core/cell/spec/policy.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 
 /** The most ready modules that one count examines. Beyond it, the counts are lower bounds. */
 const MODULES_EXAMINED_MAX = 200_000;
@@ -58,7 +66,22 @@ export function demandsOf(state: CellState, now: number): Demand[] {
       if (runProblem(state, run, ++counted) !== '') break;
     }
   }
-  return [...demands.values()];
+  for (const { run, count, lane, isDue } of jobSamples(state, now)) {
+    // The runs of a task with a limit, or of a token with one, already ask for all that it allows.
+    const [task] = taskRunOf(lane.template).modules;
+    if (!isDue || run.slotsMax > 0 || modulePolicy(task!).limits.length > 0) continue;
+    const chained = lane.jobs.size - lane.free.size - lane.heads.size;
+    for (const module of run.modules) {
+      if (module.phase !== 'ready' || runProblem(state, run) !== '' || queueIsPaused(state))
+        continue;
+      const { requirement } = module;
+      getOrCreate(demands, requirement.key, () => ({ requirement, count: 0 })).count += Math.max(
+        0,
+        count - chained,
+      );
+    }
+  }
+  return [...demands.values()].filter(({ count }) => count > 0);
 }
 
 /** Describes a backlog for the `--on-backlog` command, with the largest groups first. */

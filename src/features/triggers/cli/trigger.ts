@@ -206,7 +206,7 @@ const pause = defineCommand({
     );
     print(paused, paused.name, undone ?? `Paused the trigger ${paused.name}`);
     if (!isHumanReadable(flags.output) || undone !== undefined) return;
-    const task = (await askTasks(client)).find(({ name }) => name === paused.name);
+    const task = (await askTasks(client)).tasks.find(({ name }) => name === paused.name);
     if (task?.paused === null)
       line(
         io.stderr,

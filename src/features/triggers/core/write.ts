@@ -26,7 +26,7 @@ import { dismiss } from './marks.ts';
 import { advance, settleProgress } from './progress.ts';
 import { isTriggerPaused, triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
-import { updateJob } from '../../../core/cell/job-code/update.ts';
+import { updateJob, updateStoredJobs } from '../../../core/cell/job-code/update.ts';
 import { liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { nextWaiting, servesMoreJobs, waitingProblem } from './waiting.ts';
 import { fileTriggers } from './watchers.ts';
@@ -87,6 +87,7 @@ function perform(state: CellState, command: Write): Reply {
     case 'remove':
       // The jobs outlive their trigger, and could not get its code later.
       for (const run of liveRunsWith(state, `trigger ${id}`)) updateJob(state, run);
+      updateStoredJobs(state, id);
       deleteRows(triggers, name, id);
       withdrawFrom(state, id, wall, 'removal', String(wall));
       if (mutant(state.hooks, 'removed-trigger-returns')) triggers.tombstones.clear();

@@ -101,6 +101,10 @@ const summaryShape = {
   liveRuns: z
     .array(z.string())
     .meta({ description: 'The IDs of its unfinished runs, except those of backfills' }),
+  liveRunsCount: z.number().exactOptional().meta({
+    description:
+      'Their number. `liveRuns` is incomplete while more than 10,000 jobs wait in the cluster',
+  }),
   conflicts: z
     .array(z.strictObject({ version: z.string(), by: z.string() }))
     .meta({ description: 'Updates that lost a merge. The next update clears them' }),

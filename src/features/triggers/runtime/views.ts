@@ -21,7 +21,14 @@ import { problemView } from './problem-views.ts';
 import { watchView } from './watch-queries.ts';
 import { countOlderJobs } from '../core/waiting.ts';
 import { hasOtherFiles } from './other-files.ts';
-import { JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
+import {
+  BACKLOG_BYTES_MAX,
+  BACKLOG_JOBS_MAX,
+  JOB_BACKLOG_MAX,
+} from '../../../records/automation/trigger-limits.ts';
+import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { LIVE_RUNS_MAX } from '../../../core/cell/spec/limits.ts';
+import { publicIdOf } from '../../../core/cell/state/lineage/lineage.ts';
 
 /**
  * Says why an occasion started no run.
@@ -40,9 +47,7 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
     case 'duplicate':
       return 'left to an equal trigger with the same name';
     case 'full':
-      return detail === String(JOB_BACKLOG_MAX)
-        ? `the cluster had ${detail} unfinished runs; try again when some have finished`
-        : `the trigger had reached its limit of ${detail} unfinished runs`;
+      return fullMessage(detail);
     case 'refused':
       return `the run was refused: ${detail}`;
     case 'fetching':
@@ -55,6 +60,14 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
     case 'removed':
       return 'the trigger was removed';
   }
+}
+
+function fullMessage(limit: string): string {
+  if (limit === String(BACKLOG_JOBS_MAX))
+    return `the backlog had reached its limit of ${limit} waiting jobs or ${BACKLOG_BYTES_MAX / 2 ** 20} MiB of inputs; try again when some have finished`;
+  return limit === String(JOB_BACKLOG_MAX)
+    ? `the cluster had ${limit} unfinished runs; try again when some have finished`
+    : `the trigger had reached its limit of ${limit} unfinished runs`;
 }
 
 export function listTriggers(state: CellState): TriggerSummary[] {
@@ -129,12 +142,27 @@ function summaryOf(state: CellState, name: string, row: Row): TriggerSummary {
     last: view(history[0]),
     ...(succeededAt !== undefined && { succeededAt }),
     ...(value.on.schedule.length > 0 && pause === undefined && failingView(state, row, history)),
-    liveRuns: liveRunsWith(state, `trigger ${row.id}`)
-      .filter((run) => !isBackfilled(run))
-      .map(({ runId }) => runId),
+    ...liveRunsOf(state, row.id),
     ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
     ...(value.on.repository && { repository: repositoryView(state, row) }),
     ...problemView(state, row.id),
+  };
+}
+
+/** Beyond the limit of runs, the first stored job of each lane stands for the others. */
+function liveRunsOf(
+  state: CellState,
+  id: string,
+): Pick<TriggerSummary, 'liveRuns' | 'liveRunsCount'> {
+  const { backlog } = state;
+  const runs = liveRunsWith(state, `trigger ${id}`).filter((run) => !isBackfilled(run));
+  const stored = [...backlog.lanesOf(id)].flatMap(({ jobs }) =>
+    backlog.size <= LIVE_RUNS_MAX ? [...jobs.from()] : jobs.first!,
+  );
+  const numbers = [...runs, ...stored].map(({ number }) => number).sort((a, b) => a - b);
+  return {
+    liveRuns: numbers.map((number) => state.runs.get(number)?.runId ?? publicIdOf(state, number)),
+    liveRunsCount: runs.length + backlog.countOf(id),
   };
 }
 
@@ -175,7 +203,7 @@ function occasionView(state: CellState, row: Row, entry: Occasion): TriggerOccas
   // If two cells made duplicate runs, the request key points to the one that continued.
   const kept = state.requests.get(occasionKey(row.id, kind, id));
   const runId = kept?.runId ?? run;
-  const found = findRun(state, runId);
+  const found = findRunOrJob(state, runId);
   // A recorded result also says that a run was replaced, and covers its duplicates.
   const result =
     found === undefined || isRunFinal(found.phase) ? (ending?.result ?? found?.phase) : found.phase;

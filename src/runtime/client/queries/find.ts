@@ -1,6 +1,11 @@
 /** Finds the run or module that a query names. A user typed the names, so they may be prefixes. */
 import type { Json } from '../../../core/cell/spec/types.ts';
-import { isLatest, moduleName, runsNewestFirst } from '../../../core/cell/state/accessors.ts';
+import {
+  isLatest,
+  moduleName,
+  runsNewestFirst,
+  storedJobsWithPrefix,
+} from '../../../core/cell/state/accessors.ts';
 import { itemByLongerPath, moduleTitle } from '../../../core/cell/state/names/item-names.ts';
 import { legacyNamesIn } from '../../../core/cell/state/names/legacy-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
@@ -9,7 +14,7 @@ import { SkeinError } from '../../../errors.ts';
 import { NAMES_LISTED_MAX } from '../../limits.ts';
 import { moduleByName } from '../../../core/cell/state/names/module-index.ts';
 import { type Query, fields, query, text, unchecked } from './query.ts';
-import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { findRunOrJob, viewOfJob } from '../../../core/cell/backlog/job-run.ts';
 
 /** Declares a query whose argument is a run. */
 export function runQuery<Result>(answer: Query<RunRecord, Result>['answer']) {
@@ -59,19 +64,23 @@ function unknownRun(state: CellState, argument: Json): SkeinError {
   // applied them yet.
   const begun =
     typeof argument === 'string' && argument !== '' && !argument.includes('-')
-      ? [...runsNewestFirst(state)].filter(({ shortId }) =>
-          shortId.startsWith(argument.toLowerCase()),
-        )
+      ? runsWithPrefix(state, argument.toLowerCase())
       : [];
   const asked = JSON.stringify(argument).slice(0, 200);
   if (begun.length < 2) return new SkeinError('RUN_NOT_FOUND', `no run has the id ${asked}`);
   return new SkeinError(
     'RUN_NOT_FOUND',
-    `${begun.length} runs have an id that begins with ${asked}: ${commaList(
+    `${state.backlog.size > 0 ? 'at least ' : ''}${begun.length} runs have an id that begins with ${asked}: ${commaList(
       begun.map(({ shortId, spec }) => `${shortId} (${spec.name})`),
       NAMES_LISTED_MAX,
     )}`,
   );
+}
+
+function runsWithPrefix(state: CellState, prefix: string): RunRecord[] {
+  const jobs = storedJobsWithPrefix(state, prefix, NAMES_LISTED_MAX);
+  const runs = [...runsNewestFirst(state)].filter(({ shortId }) => shortId.startsWith(prefix));
+  return [...runs, ...jobs.map((job) => viewOfJob(state, job))];
 }
 
 /** Finds a module by its name, display name or legacy name, or by a unique prefix of one. */

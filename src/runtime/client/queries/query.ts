@@ -21,6 +21,8 @@ export type QueryContext = () => Omit<ExplainInit, 'progress'> & {
   readonly progress?: (fence: Fence) => Progress | undefined;
   /** Returns the age in milliseconds of a run that finished at `finishedAt` on the log's clock. */
   readonly ageOf?: (finishedAt: number) => number;
+  /** The time by the wall clock, which delays follow. It can differ from `now`. */
+  readonly wall?: number;
   /** The leadership history observed by the responding node. */
   readonly leaders?: Leaders;
   /** How many milliseconds the log's clock has recently jumped ahead of real time. */

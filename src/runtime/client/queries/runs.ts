@@ -2,7 +2,6 @@
 import { supports } from '../../../core/cell/spec/level.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import type { RunPhase, RunSpec } from '../../../core/cell/spec/types.ts';
-import { runsNewestFirst } from '../../../core/cell/state/accessors.ts';
 import {
   type CellState,
   type ModuleRecord,
@@ -25,7 +24,7 @@ import { moduleExecutions, startTimesOf } from '../views/executions.ts';
 import { moduleExplanation, runExplanation } from '../views/explanations.ts';
 import { adviceField } from '../views/usage.ts';
 import { lazyRunResults } from '../views/results.ts';
-import { listOfRuns } from '../views/run-list.ts';
+import { listWithJobs, newestWithJobs } from '../views/listed-jobs.ts';
 import { runTable } from '../views/run-table.ts';
 import { lazyRunView, listRuns, moduleView, runSummary } from '../views/views.ts';
 import { modulePositions, moduleQuery, runQuery } from './find.ts';
@@ -196,10 +195,12 @@ function runsListed(state: CellState, { limit, phase, list }: RunFilter) {
       gitOf: ({ spec }: RunRecord) => spec.git,
       summaryOf: (run: RunRecord) => runSummary(state, run),
     };
-    return listOfRuns(runsNewestFirst(state), reader, list);
+    return listWithJobs(state, reader, list);
   }
   const bound =
     typeof limit === 'number' && limit > 0 ? Math.min(limit, RUNS_LISTED_MAX) : RUNS_LISTED_MAX;
+  if (state.backlog.size > 0)
+    return newestWithJobs(state, bound, phase || undefined).map((run) => runSummary(state, run));
   return listRuns(state, {
     limit: bound,
     ...(phase === undefined || phase === '' ? {} : { phase }),

@@ -1,5 +1,6 @@
 /** Lists the runs that are running, and groups those that wait by their reason. */
-import { findRun } from '../../../core/cell/state/accessors.ts';
+import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { jobSamples } from '../../../core/cell/backlog/samples.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
@@ -17,6 +18,8 @@ const LISTED_MAX = 5;
 interface Group {
   wait: RunWait;
   readonly runs: RunRecord[];
+  /** It exceeds the length of `runs` if one of them stands for the stored jobs of a lane. */
+  count: number;
   /** Set for the delayed jobs of one task. It is when the first of `runs`, the earliest, is due. */
   dueAt?: number;
 }
@@ -28,14 +31,18 @@ interface Group {
 export function* activeRuns(
   state: CellState,
   wanted: readonly string[],
-  known: ExplainInit,
+  known: ExplainInit & { readonly wall?: number },
   slice: Slice,
 ): Generator<undefined, ActiveRuns> {
   const explainer = new Explainer(state, known);
   const now = Math.max(known.now ?? 0, state.now);
-  const runs = new Set(
-    wanted.length === 0 ? state.runs.values() : wanted.flatMap((id) => findRun(state, id) ?? []),
-  );
+  const stored = wanted.length === 0 ? jobSamples(state, known.wall ?? now) : [];
+  const weights = new Map(stored.map(({ run, count }) => [run, count]));
+  const named = wanted.flatMap((id) => findRunOrJob(state, id) ?? []);
+  const runs =
+    wanted.length === 0
+      ? [...state.runs.values(), ...weights.keys()]
+      : new Map(named.map((run) => [run.number, run])).values();
   const running: RunRecord[] = [];
   const groups = new Map<string, Group>();
   let waitingCount = 0;
@@ -44,13 +51,11 @@ export function* activeRuns(
     const { isRunning, wait } = yield* runActivity(state, run, explainer, now, slice);
     if (isRunning) running.push(run);
     if (wait === undefined) continue;
-    waitingCount += 1;
+    const count = weights.get(run) ?? 1;
+    waitingCount += count;
     // A caller that names runs shows each of them with its own time.
-    if (wanted.length === 0 && isDelayedJob(run, wait, now)) addDelayed(groups, run, wait);
-    else
-      getOrCreate(groups, `${wait.blocked} ${wait.text}`, () => ({ wait, runs: [] })).runs.push(
-        run,
-      );
+    const add = wanted.length === 0 && isDelayedJob(run, wait, now) ? addDelayed : addWaiting;
+    add(groups, run, wait).count += count;
   }
 
   const listedMax = wanted.length || LISTED_MAX;
@@ -67,7 +72,7 @@ export function* activeRuns(
     waiting.push({
       ...group.wait,
       text: textOf(group),
-      count: group.runs.length,
+      count: group.count,
       runs: yield* summaries(group.runs),
     });
   return {
@@ -84,27 +89,35 @@ function isDelayedJob(run: RunRecord, { code, blocked }: RunWait, now: number): 
   return isTimed && taskOfJob(run) !== undefined && stateOfJob(run, now) === 'delayed';
 }
 
+function addWaiting(groups: Map<string, Group>, run: RunRecord, wait: RunWait): Group {
+  const key = `${wait.blocked} ${wait.text}`;
+  const group = getOrCreate(groups, key, (): Group => ({ wait, runs: [], count: 0 }));
+  group.runs.push(run);
+  return group;
+}
+
 /** Groups delayed jobs by their task, because their times would make one group of each. */
-function addDelayed(groups: Map<string, Group>, run: RunRecord, wait: RunWait): void {
+function addDelayed(groups: Map<string, Group>, run: RunRecord, wait: RunWait): Group {
   const key = `delayed ${wait.code} ${taskOfJob(run)}`;
-  const group = getOrCreate(groups, key, (): Group => ({ wait, runs: [] }));
+  const group = getOrCreate(groups, key, (): Group => ({ wait, runs: [], count: 0 }));
   const dueAt = delayedUntil(run);
   const { runs } = group;
   runs.push(run);
-  if (dueAt >= (group.dueAt ?? Infinity)) return;
+  if (dueAt >= (group.dueAt ?? Infinity)) return group;
   [runs[0], runs[runs.length - 1]] = [run, runs[0]!];
   group.wait = wait;
   group.dueAt = dueAt;
+  return group;
 }
 
-function textOf({ wait: { code, text }, runs, dueAt }: Group): string {
-  if (dueAt === undefined || runs.length === 1) return text;
+function textOf({ wait: { code, text }, count, dueAt }: Group): string {
+  if (dueAt === undefined || count === 1) return text;
   return code === 'retry' ? `waiting to retry; the earliest: ${text}` : `${text} or later`;
 }
 
 /** Puts blocked runs first, then those that wait for a person, and then the largest groups. */
 function byUrgency(a: Group, b: Group): number {
-  return urgencyOf(b) - urgencyOf(a) || b.runs.length - a.runs.length;
+  return urgencyOf(b) - urgencyOf(a) || b.count - a.count;
 }
 
 function urgencyOf({ wait: { blocked, code }, dueAt }: Group): number {

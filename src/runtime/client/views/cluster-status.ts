@@ -78,7 +78,7 @@ export function clusterStatus(runtime: NodeRuntime): ClusterStatus {
       shown === undefined
         ? told.runs(cell)
         : {
-            live: shown.state.runs.size - shown.state.finished.size,
+            live: shown.state.runs.size - shown.state.finished.size + shown.state.backlog.size,
             finished: shown.state.finished.size,
           },
     queuePaused: shown?.state.queuePaused ?? null,

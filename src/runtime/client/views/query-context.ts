@@ -38,6 +38,7 @@ export function queryContext(
       ? {}
       : {
           now: replica.logNow,
+          wall: replica.wall,
           leaders,
           isRejectedBy: context.ports.isRejectedBy,
           evaluateCondition: context.ports.evaluateCondition,

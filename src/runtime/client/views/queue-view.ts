@@ -36,24 +36,28 @@ import { describeUser } from '../../../core/cell/state/users/user.ts';
 import { isQueued, startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { commandField } from '../../../core/cell/state/names/exec-names.ts';
 import { hasPausedTask } from '../../../core/cell/state/scheduling/task-queues.ts';
+import { jobSamples, type Counted } from '../../../core/cell/backlog/samples.ts';
 
 /**
  * Returns the queue summary.
- * @param now The current wall time in milliseconds.
+ * @param now The current log time in milliseconds.
+ * @param wall The same by the wall clock.
  */
-export function queueView(state: CellState, now: number): QueueView {
+export function queueView(state: CellState, now: number, wall = now): QueueView {
   const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
+  const stored = jobSamples(state, wall);
+  const all: Counted[] = [...runs.map((run) => ({ run, count: 1 })), ...stored];
   const total = (phase: 'waiting' | 'ready' | 'claimed'): number =>
-    runs.reduce((sum, run) => sum + shownCount(run, phase), 0);
+    sumOf(all, (run) => shownCount(run, phase));
   const retained = (phase: 'succeeded' | 'failed'): number =>
     [...state.runs.values()].reduce((sum, run) => sum + shownCount(run, phase), 0);
   const pausedRuns = runs.filter((run) => run.paused !== null);
-  const waitingRuns = runs.filter(
-    (run) => openWaitsOf(run).length > 0 || groupReason(state, run).length > 0,
+  const waitingRuns = all.filter(
+    ({ run }) => openWaitsOf(run).length > 0 || groupReason(state, run).length > 0,
   );
   return {
     paused: state.queuePaused,
-    runs: runs.length,
+    runs: sumOf(all),
     pausedRunsCount: pausedRuns.length,
     pausedRuns: pausedRuns
       .slice(0, RUNS_IN_QUEUE_SHOWN_MAX)
@@ -64,8 +68,10 @@ export function queueView(state: CellState, now: number): QueueView {
         ...commandField(spec),
         paused: paused!,
       })),
-    waitingRunsCount: waitingRuns.length,
-    waitingRuns: waitingRuns.slice(0, RUNS_IN_QUEUE_SHOWN_MAX).map((run) => waitingRun(state, run)),
+    waitingRunsCount: sumOf(waitingRuns),
+    waitingRuns: waitingRuns
+      .slice(0, RUNS_IN_QUEUE_SHOWN_MAX)
+      .map(({ run }) => waitingRun(state, run)),
     modules: {
       waiting: total('waiting'),
       ready: total('ready'),
@@ -74,24 +80,28 @@ export function queueView(state: CellState, now: number): QueueView {
       completed: retained('succeeded'),
       failed: retained('failed'),
     },
-    priorities: priorities(runs),
+    priorities: priorities(all),
     // A task that is paused on purpose must not raise the alert for a slow queue.
-    oldest: oldestReady(runs.filter((run) => !hasPausedTask(state, run))),
+    oldest: oldestReady(all.map(({ run }) => run).filter((run) => !hasPausedTask(state, run))),
     slots: slots(state),
     ...limits(state, Math.max(now, state.now)),
-    ...users(state, runs),
+    ...users(state, all),
   };
 }
 
-function users(state: CellState, runs: readonly RunRecord[]): Pick<QueueView, 'users'> {
-  const byUser = Map.groupBy(runs, ({ user }) => user);
-  if (byUser.size < 2 && !runs[0]?.slotsMax) return {};
+function sumOf(runs: readonly Counted[], valueOf: (run: RunRecord) => number = () => 1): number {
+  return runs.reduce((sum, { run, count }) => sum + count * valueOf(run), 0);
+}
+
+function users(state: CellState, runs: readonly Counted[]): Pick<QueueView, 'users'> {
+  const byUser = Map.groupBy(runs, ({ run }) => run.user);
+  if (byUser.size < 2 && !runs[0]?.run.slotsMax) return {};
   const all = Array.from(byUser, ([user, own]) => {
-    const first = own[0]!;
+    const first = own[0]!.run;
     return {
       ...describeUser(first),
-      runs: own.length,
-      ready: own.reduce((sum, run) => sum + shownCount(run, 'ready'), 0),
+      runs: sumOf(own),
+      ready: sumOf(own, (run) => shownCount(run, 'ready')),
       slots: (state.milliCpuByUser.get(user) ?? 0) / MILLI,
       ...(first.slotsMax > 0 && { slotsMax: first.slotsMax }),
     };
@@ -143,7 +153,7 @@ function delayed(runs: readonly RunRecord[], now: number): number {
   return count;
 }
 
-function priorities(runs: readonly RunRecord[]): PriorityView[] {
+function priorities(runs: readonly Counted[]): PriorityView[] {
   const rows = new Map<
     number,
     { priority: number; waiting: number; ready: number; claimed: number }
@@ -154,14 +164,18 @@ function priorities(runs: readonly RunRecord[]): PriorityView[] {
     rows.set(priority, row);
     row[phase] += count;
   };
-  for (const run of runs) {
+  for (const { run, count } of runs) {
     if (!hasOwnPriorities(run.spec))
       for (const phase of ['waiting', 'ready', 'claimed'] as const)
-        add(runPolicy(run.spec).priority, phase, shownCount(run, phase));
+        add(runPolicy(run.spec).priority, phase, count * shownCount(run, phase));
     else
       for (const module of run.modules)
         if (module.phase === 'waiting' || module.phase === 'ready' || module.phase === 'claimed')
-          add(priorityOf(run.spec, specOf(module)), isQueued(module) ? 'ready' : module.phase, 1);
+          add(
+            priorityOf(run.spec, specOf(module)),
+            isQueued(module) ? 'ready' : module.phase,
+            count,
+          );
   }
   return [...rows.values()].sort((a, b) => b.priority - a.priority);
 }

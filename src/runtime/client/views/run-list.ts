@@ -17,7 +17,7 @@ type Listed = Pick<
 
 type GitNames = Readonly<Record<'branch' | 'tag' | 'commit', string>>;
 
-interface Reader<R> {
+export interface Reader<R> {
   readonly nameOf: (run: R) => string;
   readonly commandOf: (run: R) => string | undefined;
   readonly isJob: (run: R) => boolean;
@@ -30,11 +30,13 @@ interface Reader<R> {
 /**
  * Filters runs, and returns one page of them or their groups by pipeline name.
  * @param runs All runs, newest first.
+ * @param isChosen Whether a run has passed the filters already, apart from its phase.
  */
 export function listOfRuns<R extends Listed>(
   runs: Iterable<R>,
   reader: Reader<R>,
   options: Omit<RunListOptions, 'consistency' | 'signal'>,
+  isChosen?: (run: R) => boolean,
 ): RunList | SkeinError {
   const { phase, status, after = '', limit, byName = false, jobsOnly = false } = options;
   const { nameOf, isJob, summaryOf } = reader;
@@ -47,7 +49,7 @@ export function listOfRuns<R extends Listed>(
   let hasMore = false;
   for (const run of runs) {
     const name = nameOf(run);
-    if (!fits(run, name) || (jobsOnly && !isJob(run))) continue;
+    if (isChosen?.(run) !== true && (!fits(run, name) || (jobsOnly && !isJob(run)))) continue;
     phases[run.phase] += 1;
     if (phase !== undefined && run.phase !== phase) continue;
     if (status !== undefined && statusOfRun(run.phase) !== status) continue;
@@ -88,7 +90,7 @@ export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions)
   return found;
 }
 
-function filterOf<R extends Listed>(
+export function filterOf<R extends Listed>(
   {
     name = '*',
     find = '',

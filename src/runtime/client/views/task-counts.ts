@@ -24,13 +24,16 @@ import type { PipelineCounts, QueueCounts, TaskCounts } from '../../api.ts';
 import { shownCount } from './views.ts';
 import { deployedTaskOf } from '../../../core/cell/occasions/deployed-task.ts';
 import { failureIdOf, repairOf } from '../../../core/cell/state/requests/repairs.ts';
+import { jobSamples } from '../../../core/cell/backlog/samples.ts';
+import { jobWarnings, queueLoad } from './job-warnings.ts';
 
 /**
  * Counts the jobs of the tasks that are deployed, are paused or have unfinished jobs, and the
  * unfinished runs of all pipelines and tasks.
- * @param now The current time in Unix milliseconds.
+ * @param now The current log time in Unix milliseconds.
+ * @param wall The same by the wall clock.
  */
-export function queueCounts(state: CellState, now: number): QueueCounts {
+export function queueCounts(state: CellState, now: number, wall = now): QueueCounts {
   const tasks = new Map<string, Writable<TaskCounts>>();
   const pipelines = new Map<string, Writable<PipelineCounts>>();
   const taskNamed = (name: string, pipeline = deployedTaskOf(state, name)): Writable<TaskCounts> =>
@@ -50,6 +53,7 @@ export function queueCounts(state: CellState, now: number): QueueCounts {
     if (deployedTaskOf(state, name) !== undefined) taskNamed(name);
   for (const name of state.tables.taskPauses.rows.keys()) taskNamed(name);
   const failed: RunRecord[] = [];
+  const retrying = new Map<string, number>();
   for (const run of state.runs.values()) {
     if (run.phase === 'failed') failed.push(run);
     if (isRunFinal(run.phase)) continue;
@@ -59,8 +63,16 @@ export function queueCounts(state: CellState, now: number): QueueCounts {
       const jobState = stateOfJob(run, now);
       taskNamed(task, run.spec.name)[jobState] += 1;
       isExecuting = jobState === 'executing';
+      if (jobState === 'delayed' && !isDelayed(run))
+        retrying.set(task, (retrying.get(task) ?? 0) + 1);
     }
     pipelineNamed(run.spec.name)[isExecuting ? 'executing' : 'pending'] += 1;
+  }
+  let due = 0;
+  for (const { run, count, isDue } of jobSamples(state, wall)) {
+    taskNamed(queueNameOf(run.spec), run.spec.name)[isDue ? 'ready' : 'delayed'] += count;
+    pipelineNamed(run.spec.name).pending += count;
+    if (isDue) due += count;
   }
   // A job whose reruns have failed too counts once.
   const counted = new Set<string>();
@@ -71,9 +83,12 @@ export function queueCounts(state: CellState, now: number): QueueCounts {
     if (!counted.has(id)) task.failed += 1;
     counted.add(id);
   }
+  const sorted = [...tasks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   return {
-    tasks: [...tasks.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
+    tasks: sorted,
     pipelines: [...pipelines.values()],
+    load: queueLoad(state),
+    warnings: jobWarnings(state, { tasks: sorted, retrying, due }, now),
   };
 }
 

@@ -110,8 +110,13 @@ test('stored jobs keep their code and outlast their trigger, unless --waiting up
   assert.deepEqual(older(), { updated: 1, executing: 0, kept: 0 });
   assert.equal(codeOf(b), 'third');
   const c = cell.start().run;
+  cell.deploy(taskRun('mail', {}, 'fourth'), '--waiting');
+  cell.deploy(taskRun('mail', {}, 'fifth'));
+  const d = cell.start().run;
+  isWhole(cell);
   cell.apply({ type: 'trigger', action: 'remove', name: 'mail', row: '', value: '', wall: 1 });
-  assert.equal(codeOf(c), 'third');
+  isWhole(cell);
+  assert.deepEqual([codeOf(c), codeOf(d)], ['fourth', 'fifth']);
 });
 
 test('a stored job that has missed its deadline fails, although its window is full', () => {

@@ -172,6 +172,7 @@ function compare(
     case 'outOfSpace':
     case 'taskPause':
     case 'promote':
+    case 'cancelJobs':
     case 'expire':
     case 'backfill':
     case 'backfillCancel':

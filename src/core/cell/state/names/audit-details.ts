@@ -67,6 +67,7 @@ function reasonOf(command: Command): string | undefined {
     case 'queuePause':
     case 'runPause':
     case 'taskPause':
+    case 'cancelJobs':
       return command.reason;
     case 'trigger':
       return command.action === 'pause'

@@ -1,0 +1,74 @@
+/** The command `cancelJobs`, which cancels the waiting jobs of a task, some thousands at a time. */
+import { runRules } from '../rules/requests/runs.ts';
+import { unknownTask } from '../rules/task-pause.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import { ok, rejected, type Applied } from '../spec/reply.ts';
+import type { CellEvent } from '../spec/types.ts';
+import { isWanted } from '../state/requests/duplicates.ts';
+import { queuedCount } from '../state/scheduling/queued-ahead.ts';
+import { taskOfJob } from '../state/scheduling/task-queues.ts';
+import { countOf, type CellState, type RunRecord } from '../state/state.ts';
+import type { StoredJob } from './lane.ts';
+import { dropJob } from './merge.ts';
+
+/** Each of these takes about 10 ms to apply. */
+const STORED_PER_ENTRY = 4096;
+const RUNS_PER_ENTRY = 128;
+
+/** The jobs of a task that were accepted up to a log time. */
+export type JobSelection = Pick<CommandOf<'cancelJobs'>, 'task' | 'acceptedBy'>;
+
+export function cancelJobs(state: CellState, command: CommandOf<'cancelJobs'>): Applied {
+  const { task, reason, now } = command;
+  // The task of a removed trigger is no longer known once its last job has gone.
+  const problem = command.audit && unknownTask(state, task, 'skein runs cancel');
+  if (problem !== undefined) return rejected('REQUEST_INVALID', problem);
+  const events: CellEvent[] = [];
+  if (command.acceptedBy === 0) return { reply: ok, events };
+  const stored = storedJobsOf(state, command, STORED_PER_ENTRY);
+  for (const job of stored) dropJob(state, job, 'cancelled', events);
+  // The runs go last, because the leader would refill their window from the stored jobs.
+  if (stored.length < STORED_PER_ENTRY)
+    for (const { number: run } of waitingRunsOf(state, command).slice(0, RUNS_PER_ENTRY))
+      events.push(...runRules.cancel(state, { type: 'cancel', now, run, reason }).events);
+  return { reply: ok, events };
+}
+
+/** Counts what `cancelJobs` has left to cancel. It visits only the stored jobs that are too new. */
+export function countWaitingJobs(state: CellState, selection: JobSelection): number {
+  let count = waitingRunsOf(state, selection).length;
+  for (const { jobs, template } of state.backlog.lanes.values())
+    if (template.name === selection.task) count += jobs.size;
+  // An imported job may be out of order. It is then counted, and `hasWaitingJobs` has the last word.
+  for (const { at, lane } of state.backlog.jobs.backwards()) {
+    if (at <= selection.acceptedBy) break;
+    if (lane.template.name === selection.task) count--;
+  }
+  return count;
+}
+
+export function hasWaitingJobs(state: CellState, selection: JobSelection): boolean {
+  return storedJobsOf(state, selection, 1).length + waitingRunsOf(state, selection).length > 0;
+}
+
+function storedJobsOf(
+  { backlog }: CellState,
+  { task, acceptedBy }: JobSelection,
+  countMax: number,
+): StoredJob[] {
+  const found: StoredJob[] = [];
+  for (const { jobs, template } of backlog.lanes.values())
+    for (const job of template.name === task ? jobs.from() : [])
+      if (job.at <= acceptedBy && found.push(job) === countMax) return found;
+  return found;
+}
+
+function waitingRunsOf({ runs }: CellState, { task, acceptedBy }: JobSelection): RunRecord[] {
+  return [...runs.values()].filter(
+    (run) =>
+      isWanted(run) &&
+      run.submittedAt <= acceptedBy &&
+      countOf(run, 'claimed') === queuedCount(run) &&
+      taskOfJob(run) === task,
+  );
+}

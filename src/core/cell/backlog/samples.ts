@@ -1,0 +1,49 @@
+/** Lets a view count the stored jobs by lane, with one run that stands for each group of them. */
+import type { CellState, RunRecord } from '../state/state.ts';
+import { viewOfJob } from './job-run.ts';
+import type { Lane, StoredJob } from './lane.ts';
+
+/** A run, and the number of unfinished runs and stored jobs that it stands for. */
+export interface Counted {
+  readonly run: RunRecord;
+  readonly count: number;
+}
+
+export interface JobSample extends Counted {
+  readonly lane: Lane;
+  readonly isDue: boolean;
+}
+
+const views = new WeakMap<
+  StoredJob,
+  Pick<JobSample, 'run' | 'isDue'> & { readonly version: object }
+>();
+
+/**
+ * Returns the earliest due job and the earliest delayed job of each lane.
+ * @param wall The time by the wall clock, in ms since 1970.
+ */
+export function jobSamples(state: CellState, wall: number): JobSample[] {
+  return [...state.backlog.lanes.values()].flatMap((lane) => {
+    const { jobs } = lane;
+    const due = lane.countDue(wall);
+    const sample = (job: StoredJob, count: number, isDue: boolean): JobSample => ({
+      run: cachedView(state, job, isDue),
+      count,
+      lane,
+      isDue,
+    });
+    const samples = due === 0 ? [] : [sample(jobs.first!, due, true)];
+    if (due === jobs.size) return samples;
+    const next = jobs.firstFrom(({ dueAt }) => dueAt <= wall)!;
+    return [...samples, sample(next, jobs.size - due, false)];
+  });
+}
+
+function cachedView(state: CellState, job: StoredJob, isDue: boolean): RunRecord {
+  const known = views.get(job);
+  if (known?.isDue === isDue && known.version === job.lane.version) return known.run;
+  const run = viewOfJob(state, job, isDue);
+  views.set(job, { run, isDue, version: job.lane.version });
+  return run;
+}

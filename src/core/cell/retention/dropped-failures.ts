@@ -1,0 +1,46 @@
+/** The table `droppedFailures`, which counts the failed jobs that were removed before anyone repaired them. */
+import { TRIGGERS_MAX } from '../../../records/automation/trigger-limits.ts';
+import { trimOldest } from '../../lib/collections/trim-oldest.ts';
+import { deployedTaskOf } from '../occasions/deployed-task.ts';
+import { supports } from '../spec/level.ts';
+import { repairOf } from '../state/requests/repairs.ts';
+import { queueNameOf } from '../state/scheduling/task-queues.ts';
+import type { CellState, RunRecord } from '../state/state.ts';
+import { copiesAt, storeCombined } from '../tables/combined.ts';
+import { retentionAgeOf } from './settings.ts';
+
+export interface DroppedFailures {
+  readonly task: string;
+  readonly count: number;
+  /** The log time of the latest removal. */
+  readonly at: number;
+}
+
+/** A count is shown, and continued, for this long after its latest removal. */
+const SHOWN_MS = 24 * 3_600_000;
+
+/** Counts a run that retention is about to remove, if it is a failed job that is not old yet. */
+export function noteDroppedFailure(state: CellState, run: RunRecord): void {
+  if (run.phase !== 'failed' || !supports(state.level, 'storedJobs')) return;
+  const task = queueNameOf(run.spec);
+  if (deployedTaskOf(state, task) === undefined || repairOf(state, run) !== undefined) return;
+  if (state.now - run.finishedAt >= retentionAgeOf(state, run)) return;
+  const { rows } = state.tables.droppedFailures;
+  const count = (recentOf(state, task, state.now)?.count ?? 0) + 1;
+  rows.delete(task);
+  storeCombined(state, 'droppedFailures', task, { count, at: Math.floor(state.now) });
+  trimOldest(rows, TRIGGERS_MAX);
+}
+
+export function recentlyDropped(state: CellState, now: number): DroppedFailures[] {
+  const tasks = [...state.tables.droppedFailures.rows.keys()];
+  return tasks.flatMap((task) => recentOf(state, task, now) ?? []);
+}
+
+/** Both sides of a partition may have counted the same jobs, so the higher count stands. */
+function recentOf(state: CellState, task: string, now: number): DroppedFailures | undefined {
+  const [highest] = copiesAt(state, 'droppedFailures', task)
+    .filter(({ at }) => now - at < SHOWN_MS)
+    .sort((a, b) => b.count - a.count);
+  return highest && { task, ...highest };
+}

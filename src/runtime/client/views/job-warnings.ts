@@ -1,0 +1,73 @@
+/** What an operator must know about the backlog, for `skein status` and the web UI. */
+import { backlogLoad } from '../../../core/cell/backlog/accept.ts';
+import { PARKED_RUNS_MAX } from '../../../core/cell/backlog/window.ts';
+import { recentlyDropped } from '../../../core/cell/retention/dropped-failures.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
+import { liveRunCount, type CellState } from '../../../core/cell/state/state.ts';
+import { formatCount, grouped } from '../../../core/text/count.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
+import {
+  BACKLOG_BYTES_MAX,
+  BACKLOG_JOBS_MAX,
+  JOB_BACKLOG_MAX,
+} from '../../../records/automation/trigger-limits.ts';
+import type { JobWarning, TaskCounts } from '../../api.ts';
+
+/** The share of a limit from which Skein warns. */
+const WARNING_LOAD = 0.8;
+const MIB = 2 ** 20;
+
+export interface WaitingJobs {
+  readonly tasks: readonly TaskCounts[];
+  /** The jobs of each task that wait for a retry. */
+  readonly retrying: ReadonlyMap<string, number>;
+  /** The stored jobs that are due. */
+  readonly due: number;
+}
+
+export function jobWarnings(state: CellState, jobs: WaitingJobs, now: number): JobWarning[] {
+  const dropped = recentlyDropped(state, now).map(({ task, count }): JobWarning => {
+    const text = `retention has removed ${formatCount(count, 'failed job')} of ${task} early, which can no longer be rerun`;
+    const advice = `While its jobs keep failing, hold them: skein queue pause ${shellQuote(task)}`;
+    return { code: 'failures-dropped', text, advice };
+  });
+  return [...limitWarning(state, jobs), ...retryWarning(state, jobs), ...dropped];
+}
+
+/** Returns how full the queue of jobs is. It is 1 when `trigger` begins to refuse them. */
+export function queueLoad(state: CellState): number {
+  if (supports(state.level, 'storedJobs')) return backlogLoad(state.backlog);
+  return liveRunCount(state) / JOB_BACKLOG_MAX;
+}
+
+function limitWarning(state: CellState, { tasks }: WaitingJobs): JobWarning[] {
+  const load = queueLoad(state);
+  if (load < WARNING_LOAD || tasks.length === 0) return [];
+  const outlook = load < 1 ? 'new jobs will soon be refused' : 'new jobs are refused';
+  if (!supports(state.level, 'storedJobs')) {
+    const text = `${grouped(liveRunCount(state))} of ${grouped(JOB_BACKLOG_MAX)} runs are unfinished, so ${outlook}`;
+    const advice = `Upgrade all nodes, which raises the limit to ${grouped(BACKLOG_JOBS_MAX)} waiting jobs`;
+    return [{ code: 'backlog-full', text, advice }];
+  }
+  const { size, bytes } = state.backlog;
+  const used =
+    size / BACKLOG_JOBS_MAX === load
+      ? `the backlog has ${grouped(size)} of ${grouped(BACKLOG_JOBS_MAX)} jobs`
+      : `the inputs of waiting jobs take ${Math.floor(bytes / MIB)} of ${BACKLOG_BYTES_MAX / MIB} MiB`;
+  const largest = tasks.reduce((a, b) => (a.ready + a.delayed >= b.ready + b.delayed ? a : b));
+  const advice = `Add nodes, or cancel the jobs of the largest task: skein queue cancel ${shellQuote(largest.name)}`;
+  return [{ code: 'backlog-full', text: `${used}, so ${outlook}`, advice }];
+}
+
+function retryWarning(state: CellState, { retrying, due }: WaitingJobs): JobWarning[] {
+  if (due === 0 || liveRunCount(state) < PARKED_RUNS_MAX) return [];
+  const [task, count = 0] = [...retrying].sort(([, a], [, b]) => b - a)[0] ?? [];
+  const held = `${formatCount(due, 'due job')} must wait until some have ended`;
+  if (task === undefined) {
+    const text = `the cluster has ${grouped(liveRunCount(state))} unfinished runs, so ${held}`;
+    return [{ code: 'runs-full', text, advice: 'See why they wait: skein queue' }];
+  }
+  const text = `${formatCount(count, 'job')} of ${task} wait for a retry, and the cluster is near its limit of unfinished runs, so ${held}`;
+  const advice = `See why they fail: skein runs list --name ${shellQuote(task)} --phase running`;
+  return [{ code: 'runs-full', text, advice }];
+}
