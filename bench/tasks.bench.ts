@@ -40,7 +40,12 @@ export interface TasksFigures {
 /** @throws PeerMissing */
 export async function measureTasks(calls: number, rounds: number): Promise<TasksFigures> {
   const importCpuMs = spread(Array.from({ length: rounds }, measureImport));
-  const steadyAlone = await withSides([2], (sides) => measureAllSteadily(sides, calls, rounds));
+  const steadyAlone = await withSides([2], async (sides) => {
+    // On three nodes, the bursts have warmed up each side by then.
+    for (const side of [sides.ours, sides.triggered, sides.theirs])
+      for (let burst = 0; burst < 10; burst++) await timed(side, calls / 10, atOnce);
+    return measureAllSteadily(sides, calls, rounds);
+  });
   const figures = await withSides(SLOTS, (sides) => measureCluster(sides, calls, rounds));
   return { calls, ...figures, steadyAlone, importCpuMs };
 }
