@@ -380,6 +380,8 @@ export interface TriggersDefinition {
   readonly 'catch-up'?: Duration;
   /** The longest time without a successful run, after which the trigger is reported as overdue. */
   readonly expect?: Duration;
+  /** How long a key that a caller gives starts no second run, even after the first has expired. */
+  readonly 'keep-keys'?: Duration;
 }
 
 /**

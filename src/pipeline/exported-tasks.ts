@@ -31,19 +31,29 @@ export async function exportedTasks(file: string): Promise<ExportedTask[]> {
   const byName = new Map<string, ExportedTask>();
   for (const [task, exportNames] of Map.groupBy(Object.keys(exports), (key) => exports[key])) {
     if (!isTask(task)) continue;
-    const { on, ...definition } = task.definition;
+    const { on, ...rest } = task.definition;
+    const [events, keys] = splitOn(on);
+    const definition = { ...rest, ...(keys && { on: keys }) };
     const { name } = definition;
     if (byName.has(name)) refuseFile(file, `it exports two tasks named "${name}"; rename one`);
     byName.set(name, {
       name,
       exportNames,
       pipeline: task === main ? task : { [definitionMark]: true, file: task.file, definition },
-      losesEvents: on !== undefined && !isDeepStrictEqual(on, main?.definition.on),
+      losesEvents:
+        events !== undefined && !isDeepStrictEqual(events, splitOn(main?.definition.on)[0]),
     });
   }
   if (byName.size === 0)
     refuseFile(file, 'it exports no task; in TypeScript, write `export const NAME = task(…)`');
   return [...byName.values()];
+}
+
+/** Separates `keep-keys`, which every task keeps, from the rest of `on`. */
+function splitOn(on: unknown): [events: unknown, keys?: object] {
+  if (typeof on !== 'object' || on === null || !('keep-keys' in on)) return [on];
+  const { 'keep-keys': time, ...events } = on;
+  return [Object.keys(events).length === 0 ? undefined : events, { 'keep-keys': time }];
 }
 
 /** Splits `jobs.ts#charge`. Returns undefined for any other path. */

@@ -34,6 +34,7 @@ export interface TaskDefinition {
   readonly inputs: readonly (readonly [key: string, from: string | ProducedFiles])[];
   /** For `task.each`, the task whose result has the elements. */
   readonly list: TaskDefinition | undefined;
+  readonly keepKeys: Options['keep-keys'];
   /** The options that become keys of the module unchanged. */
   readonly module: ModuleOptions & Pick<ModuleDefinition, 'outputs' | 'continue-on-error'>;
 }
@@ -91,7 +92,8 @@ function readOptions(
   const where = `task "${name}":`;
   if (typeof options?.fn !== 'function')
     throw new TypeError(`${where} the option \`fn\` must be a function`);
-  const { fn, if: condition, needs = {}, after = [], inputs = {}, ...module } = options;
+  const { fn, if: condition, needs = {}, after = [], inputs = {}, ...rest } = options;
+  const { 'keep-keys': keepKeys, ...module } = rest;
   if (typeof condition !== 'function' && ![undefined, 'always()', 'failure()'].includes(condition))
     throw new TypeError(`${where} \`if\` must be a function, 'always()' or 'failure()'`);
   if (typeof needs !== 'object' || Array.isArray(needs) || DEFINITION in needs)
@@ -99,6 +101,7 @@ function readOptions(
   return {
     fn,
     condition,
+    keepKeys,
     module,
     needs: Object.entries(needs).map(([key, need]) => [
       key,

@@ -33,6 +33,7 @@ const taskKeys = [
   'inputs',
   'outputs',
   'continue-on-error',
+  'keep-keys',
   ...moduleKeys,
 ];
 
@@ -67,8 +68,12 @@ export function pipelineOf(final: TaskDefinition, form: InputForm = 'text'): Def
     taskModule(task, layout),
   ]);
   const params = paramsByForm[form];
+  const { pipeline, keepKeys } = final;
+  const keys = keepKeys !== undefined && {
+    on: { ...(pipeline.on as object), 'keep-keys': keepKeys },
+  };
   return {
-    ...definePipeline({ ...final.pipeline, name: final.name, params, modules }),
+    ...definePipeline({ ...pipeline, ...keys, name: final.name, params, modules }),
     file: final.file,
   };
 }

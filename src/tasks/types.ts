@@ -226,6 +226,11 @@ export interface TaskOptions<
    * `task.each` has only the items that succeeded.
    */
   readonly 'continue-on-error'?: MayFail;
+  /**
+   * How long a `key` that was given to `trigger` starts no second job, such as `'7d'`, even after
+   * the first job has expired. It takes effect with `skein trigger add`.
+   */
+  readonly 'keep-keys'?: NonNullable<ModuleOptions['timeout']>;
 }
 
 /** The result of `defineTasks`, which is usually called `task`. */

@@ -27,6 +27,10 @@ export const BACKLOG_JOBS_MAX = 1_000_000;
 export const BACKLOG_BYTES_MAX = 320 * 1024 * 1024;
 /** Waiting jobs that a task may still have when those limits are reached, until they are exceeded by a tenth. @limit triggers */
 export const BACKLOG_RESERVE_JOBS = 10_000;
+/** Keys that all triggers with `keep-keys` remember together. Those that expire first then go early. @limit triggers */
+export const KEPT_KEYS_MAX = 1_000_000;
+export const KEEP_KEYS_MS_MIN = 60_000;
+export const KEEP_KEYS_MS_MAX = 400 * 86_400_000;
 /** Runs of one trigger that are held after a restore. Beyond it, files wait. @limit triggers */
 export const HELD_RUNS_PER_TRIGGER_MAX = 1000;
 /** Runs, and separately skipped occasions, in the history of a trigger. @limit triggers */

@@ -24,6 +24,8 @@ import {
   CRON_LENGTH_MAX,
   FETCHING_PER_TRIGGER_MAX,
   JOB_VERSIONS_MAX,
+  KEEP_KEYS_MS_MAX,
+  KEEP_KEYS_MS_MIN,
   OCCASION_LENGTH_MAX,
   SCHEDULES_PER_TRIGGER_MAX,
   TRIGGER_HISTORY_MAX,
@@ -81,6 +83,8 @@ export const triggerSettings = struct({
   repository: added(6, repositorySettings),
   /** Runs skip the modules that have these requirements (`--skip-unplaceable`). */
   unplaceable: added(7, list(unmetRequirement, UNMET_REQUIREMENTS_MAX)),
+  /** How long the keys that callers give are remembered at least. */
+  keepKeysMs: added(10, whole(KEEP_KEYS_MS_MIN, KEEP_KEYS_MS_MAX)),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 

@@ -25,6 +25,7 @@ const subjects = {
   cacheAge: 'retention settings for cached results',
   reproductions: 'reproductions of modules',
   taskPauses: 'pauses of single tasks',
+  keptKeys: 'triggers with `keep-keys`',
   storedJobs: 'cancels of all waiting jobs of a task',
 } satisfies Partial<Record<Feature, string>>;
 

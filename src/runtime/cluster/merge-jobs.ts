@@ -1,10 +1,10 @@
 /** Sends the stored jobs of a merge source. See src/core/cell/backlog/DESIGN.md. */
 import type { StoredJob } from '../../core/cell/backlog/lane.ts';
-import { jobChunk, remainingChunks } from '../../core/cell/backlog/merge.ts';
+import { jobChunk, keyChunks, remainingChunks } from '../../core/cell/backlog/merge.ts';
 import { senderOf, type Sender } from '../../core/cell/merge/chunks.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
-import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
+import { runOfEntry, type LogIndex, type RunNumber } from '../../core/lib/ids.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Replica } from '../member/replica.ts';
@@ -27,10 +27,13 @@ export class JobSender {
   #sentUpTo: RunNumber = 0;
   /** The target knows which jobs remained after this entry. */
   #listedAt: LogIndex = -1;
+  /** The target has the keys that were kept up to this entry. */
+  #keysUpTo: LogIndex = 0;
 
-  /** Records that the target has had all jobs up to this number, because it has the same entries. */
-  skipUpTo(number: RunNumber): void {
-    this.#sentUpTo = Math.max(this.#sentUpTo, number);
+  /** Records that the target has the same entries up to this index. */
+  skipUpTo(index: LogIndex): void {
+    this.#sentUpTo = Math.max(this.#sentUpTo, runOfEntry(index));
+    this.#keysUpTo = Math.max(this.#keysUpTo, index);
   }
 
   isBehind({ backlog, sharedRevision }: CellState): boolean {
@@ -49,21 +52,25 @@ export class JobSender {
     );
   }
 
+  /** Sends the kept keys, and the list of the remaining jobs. */
   *#sendRemaining(replica: Replica, send: SendChunk): Flow<boolean> {
-    const { index, chunks } = yield* wait<{ index: LogIndex; chunks: EncodedValue[] }>((done) =>
+    const after = this.#keysUpTo;
+    const [index, chunks] = yield* wait<[LogIndex, (() => EncodedValue)[]]>((done) =>
       replica.betweenEntries(function* (state, at, slice) {
-        done({ index: at, chunks: yield* remainingChunks(state, senderAt(replica), slice) });
+        const keys = yield* keyChunks(state, senderAt(replica), after, slice);
+        const remaining = yield* remainingChunks(state, senderAt(replica), slice);
+        done([at, [...keys, ...remaining.map((chunk) => () => chunk)]]);
       }),
     );
     for (const [at, chunk] of chunks.entries()) {
-      const bytes = encodeSnapshotValue(chunk);
+      const bytes = encodeSnapshotValue(chunk());
       const isAccepted = yield* wait<boolean>((done) => {
         const repeat = (): void => send(`remaining/${index}/${at}`, bytes, done, repeat);
         repeat();
       });
       if (!isAccepted) return false;
     }
-    this.#listedAt = index;
+    this.#listedAt = this.#keysUpTo = index;
     return true;
   }
 

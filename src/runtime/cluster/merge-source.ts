@@ -22,7 +22,7 @@ import { isExclusive, modulePolicy } from '../../core/cell/spec/policy.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { CellId, LogIndex, NodeId, RunNumber, Term } from '../../core/lib/ids.ts';
-import { nodeOfMember, runOfEntry } from '../../core/lib/ids.ts';
+import { nodeOfMember } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
@@ -246,7 +246,7 @@ export class MergeSource {
       ),
     );
     const common = commonIndex(state, target);
-    if (isAccepted === true) jobs.skipUpTo(runOfEntry(common));
+    if (isAccepted === true) jobs.skipUpTo(common);
     if (isAccepted === 'needs all')
       return yield* this.#send(cell, target.id, HEADER_KEYS.allRuns, bytes);
     for (const { number, revision } of state.runs.values())

@@ -4,7 +4,6 @@
  * resent and a transfer resumes after a reconnect.
  */
 import { wholeBytesReader, type Bytes } from '../../core/lib/patched-bytes.ts';
-import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
@@ -35,7 +34,7 @@ type SnapshotSlice = Extract<BulkMessage, { type: 'snapshot' }>;
 interface Sending {
   readonly meta: SnapshotMeta;
   readonly sizes: readonly number[];
-  readonly stream: Uint8Array;
+  readonly stream: SectionStream;
   offset: number;
   sentAt: number;
   progressedAt: number;
@@ -81,7 +80,7 @@ export class SnapshotSender {
   #begin(to: MemberId, { meta, sections }: Snapshot<Bytes>): void {
     const now = this.#context.now();
     const sizes = sections.map((section) => section.length);
-    const stream = join(sections);
+    const stream = new SectionStream(sections);
     const sending: Sending = {
       meta,
       sizes,
@@ -117,7 +116,7 @@ export class SnapshotSender {
   #sendSlice(to: MemberId, sending: Sending): void {
     sending.sentAt = this.#context.now();
     const { cell, self, raft } = this.#replica;
-    const bytes = sending.stream.subarray(sending.offset, sending.offset + SNAPSHOT_CHUNK_BYTES);
+    const bytes = sending.stream.read(sending.offset, SNAPSHOT_CHUNK_BYTES);
     const message: SnapshotSlice = {
       type: 'snapshot',
       cell,
@@ -146,7 +145,8 @@ export class SnapshotSender {
 
 interface Receiving {
   readonly key: string;
-  readonly slices: Uint8Array[];
+  /** It has the size of the whole snapshot. Its memory is taken only as it is filled. */
+  readonly stream: Uint8Array;
   received: number;
 }
 
@@ -178,13 +178,14 @@ export class SnapshotReceiver {
       return undefined;
     }
     const key = `${message.from} ${message.meta.index} ${message.meta.term} ${total}`;
-    if (this.#receiving?.key !== key) this.#receiving = { key, slices: [], received: 0 };
+    if (this.#receiving?.key !== key)
+      this.#receiving = { key, stream: new Uint8Array(total), received: 0 };
     const receiving = this.#receiving;
     if (
       message.offset === receiving.received &&
       receiving.received + message.bytes.length <= total
     ) {
-      receiving.slices.push(message.bytes);
+      receiving.stream.set(message.bytes, receiving.received);
       receiving.received += message.bytes.length;
     }
     this.#reply(from, message, receiving.received);
@@ -192,7 +193,7 @@ export class SnapshotReceiver {
     this.#receiving = undefined;
     return {
       meta: message.meta,
-      sections: split(concatBytes(receiving.slices), message.sections),
+      sections: split(receiving.stream, message.sections),
     };
   }
 
@@ -209,15 +210,33 @@ export class SnapshotReceiver {
   }
 }
 
-function join(sections: readonly Bytes[]): Uint8Array {
-  const stream = new Uint8Array(sections.reduce((sum, { length }) => sum + length, 0));
-  const read = wholeBytesReader();
-  let at = 0;
-  for (const section of sections) {
-    stream.set(read(section), at);
-    at += section.length;
+/** Reads sections as one stream. Joining hundreds of MB at once would cost the leader a heartbeat. */
+class SectionStream {
+  readonly length: number;
+  readonly #sections: readonly Bytes[];
+
+  constructor(sections: readonly Bytes[]) {
+    this.#sections = sections;
+    this.length = sections.reduce((sum, { length }) => sum + length, 0);
   }
-  return stream;
+
+  read(offset: number, lengthMax: number): Uint8Array {
+    const bytes = new Uint8Array(Math.min(lengthMax, this.length - offset));
+    const whole = wholeBytesReader();
+    let start = -offset;
+    for (const section of this.#sections) {
+      if (start >= bytes.length) break;
+      if (start + section.length > 0) {
+        const part = whole(section).subarray(
+          Math.max(0, -start),
+          Math.min(section.length, bytes.length - start),
+        );
+        bytes.set(part, Math.max(0, start));
+      }
+      start += section.length;
+    }
+    return bytes;
+  }
 }
 
 function split(stream: Uint8Array, sizes: readonly number[]): Uint8Array[] {

@@ -7,6 +7,7 @@ import { utf8Length } from '../../lib/json-text.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
 import { occasionKey } from '../occasions/occasion-key.ts';
 import { jobBytes, type Lane, type LaneSource, type StoredJob, type Template } from './lane.ts';
+import { KeptKeys, type KeptKey } from './kept-keys.ts';
 
 /** The hexadecimal digits of a request key's digest that index it. They fit in a small integer. */
 const KEY_DIGITS = 7;
@@ -16,14 +17,15 @@ export function requestKeyOf({ lane, occasion }: StoredJob): string {
 }
 
 export class Backlog {
-  /** Whether this cell, or one that it has merged with, has ever stored a job. */
+  /** Whether this cell, or one that it has merged with, has ever stored a job or kept a key. */
   isUsed = false;
-  /** The index of the last entry that added or removed a job. */
+  /** The index of the last entry that added or removed a job, or kept a key. */
   revision: LogIndex = 0;
   /** The highest number of each other cell up to which this one has had, or lost, every job. */
   readonly seen = new Map<CellId, RunNumber>();
   /** All jobs, by number. Each block is a page of the snapshot. */
   readonly jobs = new SortedBlocks<StoredJob>((a, b) => a.number - b.number);
+  readonly keptKeys = new KeptKeys();
   /** The lanes by ID, oldest first. None is empty between entries. */
   readonly lanes = new Map<number, Lane>();
   /** Derived: increases whenever a lane is added or removed, or gets other code. */
@@ -128,6 +130,12 @@ export class Backlog {
     this.revision = index;
     this.jobs.add(job);
     this.index(job);
+  }
+
+  keep(key: KeptKey): void {
+    this.isUsed = true;
+    this.revision = key.addedAt;
+    this.keptKeys.add(key);
   }
 
   /** Adds a job of `jobs` to its lane and to the indexes. */

@@ -1,6 +1,6 @@
 /** The merge chunks of stored jobs, and their import. See DESIGN.md. */
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
-import { runOfEntry, type CellId, type RunNumber } from '../../lib/ids.ts';
+import { runOfEntry, type CellId, type LogIndex, type RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { readOrigins, senderPlain, type Sender } from '../merge/chunks.ts';
@@ -22,11 +22,21 @@ import { requestKeyOf } from './backlog.ts';
 import { runOfJob } from './job-run.ts';
 import { Lane, type StoredJob } from './lane.ts';
 import { isStillDelayed, promoteRequest, replaceStored } from './promote.ts';
-import { encodeJob, encodeTemplate, newJob, readJob, readTemplate } from './sections.ts';
+import {
+  encodeJob,
+  encodeKeys,
+  encodeTemplate,
+  newJob,
+  readJob,
+  readKeys,
+  readTemplate,
+} from './sections.ts';
 import { allSeen, doubtedCells } from './seen.ts';
+import type { KeptKey } from './kept-keys.ts';
 
 /** The origins in one chunk of `remainingChunks`. */
 const ORIGINS_PER_CHUNK = 16_384;
+const KEYS_PER_CHUNK = 2048;
 /** Dropping this many jobs takes a few ms. The source repeats its chunk until all are gone. */
 const DROPS_PER_ENTRY = 2048;
 /** Two full backlogs would not fit in a snapshot, so a merge waits at this multiple of the limits. */
@@ -77,6 +87,31 @@ export function* remainingChunks(
     }
   }
   return chunks;
+}
+
+/** Encodes the keys that were kept after entry `after`. No entry may be applied until it finishes. */
+export function* keyChunks(
+  { backlog }: CellState,
+  sender: Sender,
+  after: LogIndex,
+  slice: Slice,
+): Generator<undefined, (() => EncodedValue)[]> {
+  const batches: KeptKey[][] = [];
+  for (const { items } of backlog.keptKeys.all.blocks) {
+    const keys = items.filter(({ addedAt }) => addedAt > after);
+    if ((batches.at(-1)?.length ?? Infinity) < KEYS_PER_CHUNK) batches.at(-1)!.push(...keys);
+    else if (keys.length > 0) batches.push(keys);
+    if (slice.spent(items.length / 10)) yield undefined;
+  }
+  return batches.map((keys) => () => ['keys', senderPlain(sender), ...encodeKeys(keys)]);
+}
+
+export function takeKeys(state: CellState, sender: Sender, reader: EncodedReader): Reply {
+  for (const key of readKeys(reader)) {
+    const until = shiftedTime(key.until, state.now - sender.now);
+    state.backlog.keep({ ...key, until, addedAt: state.appliedIndex });
+  }
+  return ok;
 }
 
 /** Drops the jobs in a range of origins that the source has seen and no longer has. */

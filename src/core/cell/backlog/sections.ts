@@ -1,6 +1,6 @@
 /**
- * Encodes the backlog as sections of a snapshot: a summary, the lanes, and the pages of jobs. Each
- * begins with a text, whereas the section of a run begins with a number.
+ * Encodes the backlog as sections of a snapshot: a summary, the lanes, and pages of jobs and of
+ * kept keys. Each begins with a text, whereas the section of a run begins with a number.
  */
 import { limit } from '../../../records/module.ts';
 import { versionOf } from '../../lib/collections/sorted-blocks.ts';
@@ -16,6 +16,7 @@ import type { Limit } from '../spec/types.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
 import { Backlog } from './backlog.ts';
 import { Lane, type JobExtras, type StoredJob, type Template } from './lane.ts';
+import type { KeptKey } from './kept-keys.ts';
 
 /** Reading and indexing one job costs this many `Slice` steps. */
 const JOB_STEPS = 10;
@@ -32,7 +33,7 @@ export interface BacklogSection {
 /** Returns no sections for a cell that has never stored a job. */
 export function backlogSections(backlog: Backlog): BacklogSection[] {
   if (!backlog.isUsed) return [];
-  const { revision, size, seen, lanes, jobs } = backlog;
+  const { revision, size, seen, lanes, jobs, keptKeys } = backlog;
   return [
     { version: {}, freeze: () => constant(['backlog', revision, size, encodeSeen(seen)]) },
     ...Array.from(lanes.values(), (lane) => ({
@@ -43,6 +44,10 @@ export function backlogSections(backlog: Backlog): BacklogSection[] {
       version: versionOf(page),
       freeze: () => encodePage.bind(undefined, page.items.slice()),
     })),
+    ...keptKeys.all.blocks.map((page) => ({
+      version: versionOf(page),
+      freeze: () => encodeKeyPage.bind(undefined, page.items.slice()),
+    })),
   ];
 }
 
@@ -52,6 +57,39 @@ function constant(plain: EncodedValue): () => EncodedValue {
 
 function encodePage(jobs: readonly StoredJob[]): EncodedValue {
   return ['jobs', jobs.map((job) => [job.number, job.lane.id, ...encodeJob(job)])];
+}
+
+function encodeKeyPage(keys: readonly KeptKey[]): EncodedValue {
+  return ['keys', ...encodeKeys(keys)];
+}
+
+/** Returns a table of cells, and the keys, which refer to it. */
+export function encodeKeys(keys: readonly KeptKey[]): EncodedValue[] {
+  const cells = [...new Set(keys.map(({ cell }) => cell))];
+  const rows = keys.map((key) => [
+    key.digest,
+    key.until,
+    key.addedAt,
+    cells.indexOf(key.cell),
+    key.number,
+  ]);
+  return [cells, rows];
+}
+
+/** @throws SkeinError LOG_DAMAGED */
+export function readKeys(reader: EncodedReader): KeptKey[] {
+  const cells = textsOf(reader.list()) as CellId[];
+  return reader.list().map((plain) => {
+    const row = new EncodedReader(plain, 'kept key');
+    const [digest, until, addedAt, cell] = [
+      row.text(),
+      row.count(),
+      row.count(),
+      cells[row.count()],
+    ];
+    if (cell === undefined) throw damaged('a kept key names no cell');
+    return { digest, until, addedAt, cell, number: row.count() };
+  });
 }
 
 /**
@@ -209,6 +247,7 @@ export class BacklogReader {
     if (kind === 'backlog') this.#readSummary(reader);
     else if (kind === 'lane') this.#readLane(reader);
     else if (kind === 'jobs') yield* this.#readPage(reader.list(), slice, mayLackLanes);
+    else if (kind === 'keys') yield* this.#readKeyPage(readKeys(reader), slice);
     else throw damaged(`unknown section ${kind}`);
     this.#backlog.isUsed = true;
   }
@@ -237,6 +276,14 @@ export class BacklogReader {
     this.#backlog.addLane(
       new Lane(id, template, isShared, source && { cell: source.cell, id: source.number }),
     );
+  }
+
+  *#readKeyPage(keys: KeptKey[], slice: Slice): Generator<undefined, void> {
+    const { keptKeys } = this.#backlog;
+    if (keys.length === 0 || keys[0]!.until < (keptKeys.all.last?.until ?? 0))
+      throw damaged('a page of kept keys is empty or out of order');
+    keptKeys.addPage(keys);
+    if (slice.spent(JOB_STEPS * keys.length)) yield undefined;
   }
 
   *#readPage(

@@ -77,7 +77,7 @@ import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { debounceAfterMerge } from './debounce.ts';
 import { migrateRepair, recordRepair } from '../state/requests/repairs.ts';
-import { takeJob, takeRemaining } from '../backlog/merge.ts';
+import { takeJob, takeKeys, takeRemaining } from '../backlog/merge.ts';
 import { promoteRequest } from '../backlog/promote.ts';
 import { readOrigin } from '../backlog/sections.ts';
 import { doubtedCells, noteSeen } from '../backlog/seen.ts';
@@ -135,6 +135,7 @@ function unpack(
     return takeTerms(state, reader, events);
   if (what === 'job' && supports(state.level, 'storedJobs'))
     return takeJob(state, command.cell, sender, reader, events);
+  if (what === 'keys' && supports(state.level, 'keptKeys')) return takeKeys(state, sender, reader);
   if (what === 'remaining' && supports(state.level, 'storedJobs'))
     return takeRemaining(state, reader, events);
   if (what === 'tables' && supports(state.level, 'tables'))

@@ -178,6 +178,7 @@
  *    - Jobs are stored as records: `job` and `storeFrom` in `fire`, the commands `promote` and
  *      `cancelJobs`, sections of snapshots, merge chunks, `wasStored` in runs, and the table
  *      `droppedFailures`.
+ *    - Triggers have `keepKeysMs`, and snapshots and merges carry the kept keys.
  */
 export const LEVEL = 10;
 
@@ -457,6 +458,8 @@ export const featureLevels = {
   jobUpdates: 10,
   /** A job that cannot start soon is stored as a record. */
   storedJobs: 10,
+  /** A trigger can keep the keys of its callers for a stated time. */
+  keptKeys: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -30,7 +30,7 @@ import {
   outcomeText,
   triggerBefore,
 } from './trigger-changes.ts';
-import { nextSentence } from './trigger-text.ts';
+import { causesOf, nextSentence } from './trigger-text.ts';
 
 type AddSession = Session<typeof writeOptions> & {
   readonly flags: AddFlags & { readonly waiting?: boolean | undefined };
@@ -91,7 +91,8 @@ export async function addAllTasks(session: AddSession, file: string): Promise<Tr
       throw error;
     });
     triggers.push(added);
-    const next = pipeline.on === undefined ? '' : ` ${nextSentence(added)}`;
+    const keepsOnlyKeys = added.on.keepKeysMs !== undefined && causesOf(added).join() === 'manual';
+    const next = pipeline.on === undefined || keepsOnlyKeys ? '' : ` ${nextSentence(added)}`;
     lines.push(`${outcomeText(before, added)}.${next}`);
     await copied.save(io, pipeline, added, flags, { file, task: name });
     for (const note of notesOf(session, before, added)) line(io.stderr, `${name}: ${note}`);

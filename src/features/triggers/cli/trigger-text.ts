@@ -16,7 +16,7 @@ const VALUE_WIDTH = 200;
 type Row = readonly [label: string, lines: readonly string[]];
 
 /** Returns one phrase for each thing that starts the trigger. */
-function causesOf({ name, on }: TriggerSummaryJson): string[] {
+export function causesOf({ name, on }: TriggerSummaryJson): string[] {
   const { webhook, files, jobs } = on as {
     webhook?: { provider: string };
     files?: { path: string };
@@ -132,6 +132,7 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
     ['Problem', problemLines(trigger)],
     ['Rejected', rejectedLines(trigger)],
     ['Expect', on.expectMs === undefined ? [] : [`a success every ${formatDuration(on.expectMs)}`]],
+    ['Keys', on.keepKeysMs === undefined ? [] : [`kept for ${formatDuration(on.keepKeysMs)}`]],
     ['Skips', (on.unplaceable ?? []).map(({ lacks }) => `modules that need ${lacks}`)],
     ['Overlap', repository ? [] : [overlap]],
     ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],

@@ -85,6 +85,7 @@ import { firedRun } from '../../../core/cell/occasions/fired-run.ts';
 import { withJobSettings } from '../../../core/cell/spec/job-settings.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { admissionOf, ownRunOf, storedJobOf } from './jobs.ts';
+import { answerForKeptKey, keepKey } from './keep-keys.ts';
 
 const isSeenFile = fitOf(seenFile);
 
@@ -135,7 +136,10 @@ function fireOccasion(state: CellState, command: Fire): Applied {
     return only({ type: 'skipped', reason: 'changed', detail: '' });
   if (kind === 'schedule') return fireScheduled(state, row, command);
   const isPaused = kind !== 'manual' && isTriggerPaused(state, id);
-  return isPaused ? skip(state, command, 'paused') : start(state, row, command);
+  if (isPaused) return skip(state, command, 'paused');
+  const applied = start(state, row, command);
+  keepKey(state, row, command, applied.reply);
+  return applied;
 }
 
 function only(reply: Reply): Applied {
@@ -149,7 +153,8 @@ function timeOf({ kind, occasion, wall }: Fire): number {
 
 /** Returns the reply for an occasion that already has a run. The history outlasts request keys. */
 export function earlierRun(state: CellState, { row, kind, occasion }: Fire): Reply | undefined {
-  const known = answerForKey(state, occasionKey(row, kind, occasion));
+  const key = occasionKey(row, kind, occasion);
+  const known = answerForKey(state, key) ?? answerForKeptKey(state, key);
   if (known !== undefined) return known;
   const fired = firedEntry(state, row, { kind, occasion });
   return fired && { type: 'run', run: 0, runId: fired.run as RunId, duplicate: true };

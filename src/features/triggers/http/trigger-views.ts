@@ -68,6 +68,7 @@ const summaryShape = {
       overlap: z.string(),
       catchUpMs: count,
       expectMs: count.exactOptional(),
+      keepKeysMs: count.exactOptional(),
       unplaceable: z
         .array(z.strictObject({ digest: z.string(), lacks: z.string() }))
         .readonly()

@@ -87,6 +87,8 @@ export class RuntimeTriggerApi implements TriggerApi {
       throw unavailable('unplaceableInTriggers');
     if (waiting && !supports(this.#runtime.cellLevel, 'jobUpdates'))
       throw unavailable('jobUpdates');
+    if (definition.on.keepKeysMs !== undefined && !supports(this.#runtime.cellLevel, 'keptKeys'))
+      throw unavailable('keptKeys');
     await this.#gather(definition.spec);
     // The write ID leaves out the default watcher, because a client may resend to another node.
     const sent = encodeDefinition(name, released, false, waiting);

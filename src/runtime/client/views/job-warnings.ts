@@ -10,6 +10,7 @@ import {
   BACKLOG_BYTES_MAX,
   BACKLOG_JOBS_MAX,
   JOB_BACKLOG_MAX,
+  KEPT_KEYS_MAX,
 } from '../../../records/automation/trigger-limits.ts';
 import type { JobWarning, TaskCounts } from '../../api.ts';
 
@@ -31,7 +32,20 @@ export function jobWarnings(state: CellState, jobs: WaitingJobs, now: number): J
     const advice = `While its jobs keep failing, hold them: skein queue pause ${shellQuote(task)}`;
     return { code: 'failures-dropped', text, advice };
   });
-  return [...limitWarning(state, jobs), ...retryWarning(state, jobs), ...dropped];
+  return [
+    ...limitWarning(state, jobs),
+    ...retryWarning(state, jobs),
+    ...keyWarning(state, now),
+    ...dropped,
+  ];
+}
+
+function keyWarning({ backlog }: CellState, now: number): JobWarning[] {
+  const { all } = backlog.keptKeys;
+  const count = all.size - all.countBefore(({ until }) => until <= now);
+  if (count < WARNING_LOAD * KEPT_KEYS_MAX) return [];
+  const text = `${grouped(count)} of ${grouped(KEPT_KEYS_MAX)} keys are kept, and further ones displace those that expire first`;
+  return [{ code: 'keys-full', text, advice: 'Shorten `keep-keys` of the busiest task' }];
 }
 
 /** Returns how full the queue of jobs is. It is 1 when `trigger` begins to refuse them. */

@@ -1,6 +1,6 @@
 /** A cell with deployed tasks, whose jobs a test can store, promote, run and merge. */
 import assert from 'node:assert/strict';
-import { jobChunk, remainingChunks } from '../../../../src/core/cell/backlog/merge.ts';
+import { jobChunk, keyChunks, remainingChunks } from '../../../../src/core/cell/backlog/merge.ts';
 import {
   chooseJobs,
   countWindows,
@@ -46,9 +46,9 @@ export class BacklogCell extends TestCell {
     this.deploy(first);
   }
 
-  deploy(run: RunSpec, flag?: '--waiting'): void {
+  deploy(run: RunSpec, flag?: '--waiting', keepKeysMs?: number): void {
     const value = encodeValue('triggers', {
-      on: { schedule: [], overlap: 'default', catchUpMs: 0 },
+      on: { schedule: [], overlap: 'default', catchUpMs: 0, ...(keepKeysMs && { keepKeysMs }) },
       spec: encodeStoredRun(run),
       by: '',
       ...(flag && { waiting: { edit: 0 } }),
@@ -129,6 +129,7 @@ export class BacklogCell extends TestCell {
     for (const chunk of [
       header!,
       tables!,
+      ...runToCompletion((slice) => keyChunks(state, sender, 0, slice)).map((encode) => encode()),
       ...runToCompletion((slice) => remainingChunks(state, sender, slice)),
       ...Array.from(state.backlog.jobs.from(), (job) => jobChunk(state, sender, job, true)),
       ...runs,

@@ -39,6 +39,7 @@ function retireRuns(state: CellState, command: CommandOf<'retire'>): Applied {
   const events: CellEvent[] = [];
   retire(state, command.runs, events);
   expireResults(state, command.uncached ?? []);
+  state.backlog.keptKeys.expire(state.now, ITEMS_PER_ENTRY_MAX);
   for (const { name, limit } of command.overrides ?? []) recordOverride(state, name, limit);
   return { reply: ok, events };
 }

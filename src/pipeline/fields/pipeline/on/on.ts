@@ -14,6 +14,7 @@ import { commitEventNames, commitsKind } from './commits.ts';
 import { expectKind } from './expect.ts';
 import { filesKind } from './files.ts';
 import { jobsKind } from './jobs.ts';
+import { keepKeysKind } from './keep-keys.ts';
 import type { TriggerKind } from './kind.ts';
 import { scheduleKind } from './schedule.ts';
 import { webhookKind } from './webhook.ts';
@@ -24,6 +25,7 @@ const triggerKinds = [
   filesKind,
   jobsKind,
   expectKind,
+  keepKeysKind,
   commitsKind,
   // A new kind is one more line here.
 ] as const;
