@@ -230,7 +230,7 @@ export interface TaskOptions<
    * How long a `key` that was given to `trigger` starts no second job, such as `'7d'`, even after
    * the first job has expired. It takes effect with `skein trigger add`.
    */
-  readonly 'keep-keys'?: NonNullable<ModuleOptions['timeout']>;
+  readonly 'keep-keys'?: Exclude<ModuleOptions['timeout'], 0 | undefined>;
 }
 
 /** The result of `defineTasks`, which is usually called `task`. */

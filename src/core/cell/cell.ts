@@ -48,8 +48,8 @@ import { notificationRules } from '../../features/notifications/core/rules.ts';
 import { repositoryRules } from '../../features/repositories/core/rules.ts';
 import { triggerRules } from '../../features/triggers/core/rules.ts';
 import { streamRules } from './rules/streams/commands.ts';
-import { applyPromoted, backlogRules } from './backlog/promote.ts';
-import { cancelJobs } from './backlog/cancel.ts';
+import { applyPromoted, backlogRules } from './rules/backlog/promote.ts';
+import { cancelJobs } from './rules/backlog/cancel.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';

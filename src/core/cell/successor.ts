@@ -22,7 +22,7 @@ import { raiseLevel } from './merge/migration.ts';
 import { addAbsent } from './rules/partitions/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 import { rankDuplicatesAgain } from './rules/requests/duplicates.ts';
-import { doubtedCells, noteSeen } from './backlog/seen.ts';
+import { doubtedCells, noteSeen } from './state/backlog/seen.ts';
 
 export interface Succession {
   readonly cellId: CellId;

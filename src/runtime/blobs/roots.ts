@@ -20,7 +20,7 @@ import {
 import { segmentsOf } from '../../features/history/core/segments.ts';
 import { lastsWithRun } from './retained.ts';
 import { taskRunOf } from '../../core/cell/backlog/job-run.ts';
-import type { Lane, Template } from '../../core/cell/backlog/lane.ts';
+import type { Lane, Template } from '../../core/cell/state/backlog/lane.ts';
 
 /** The pseudo run number that owns the blobs of all triggers. */
 export const TRIGGERS: RunNumber = -1;

@@ -6,7 +6,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import { tokenValueOf } from '../../core/cell/tokens/rows.ts';
 import type { AuditDetails, TokenValue } from '../../records/access.ts';
 import { withoutSuperseded } from '../audit/attempts.ts';
-import { findRunOrJob } from '../../core/cell/backlog/job-run.ts';
+import { findRunOrJob } from '../../core/cell/job-views/view.ts';
 
 export interface Token extends TokenValue {
   readonly name: string;

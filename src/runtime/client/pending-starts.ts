@@ -3,7 +3,7 @@
  * commit. Requests are resent when the leader is slow, and each copy would make it slower.
  */
 import type { Reply } from '../../core/cell/spec/types.ts';
-import { occasionKey } from '../../core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../core/cell/spec/occasion-key.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 
 type Done = (reply: Reply | undefined) => void;

@@ -58,7 +58,7 @@ import { LazyAnswer } from './views/lazy-answer.ts';
 import { activeRuns } from './views/active-runs.ts';
 import { queueCounts } from './views/task-counts.ts';
 import { pauseOfTask } from '../../core/cell/state/scheduling/task-queues.ts';
-import { countWaitingJobs, hasWaitingJobs } from '../../core/cell/backlog/cancel.ts';
+import { countWaitingJobs, hasWaitingJobs } from '../../core/cell/rules/backlog/cancel.ts';
 
 const internal = { isInternal: true } as const;
 

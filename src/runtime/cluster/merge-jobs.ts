@@ -1,6 +1,6 @@
 /** Sends the stored jobs of a merge source. See src/core/cell/backlog/DESIGN.md. */
-import type { StoredJob } from '../../core/cell/backlog/lane.ts';
-import { jobChunk, keyChunks, remainingChunks } from '../../core/cell/backlog/merge.ts';
+import type { StoredJob } from '../../core/cell/state/backlog/lane.ts';
+import { jobChunk, keyChunks, remainingChunks } from '../../core/cell/merge/stored-jobs.ts';
 import { senderOf, type Sender } from '../../core/cell/merge/chunks.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';

@@ -2,7 +2,7 @@
  * Keeps the encoded sections of the backlog. Jobs fall due in any order, so most pages may have
  * changed by the next snapshot. They are therefore only copied while the log is held.
  */
-import type { Backlog } from '../../core/cell/backlog/backlog.ts';
+import type { Backlog } from '../../core/cell/state/backlog/backlog.ts';
 import { backlogSections } from '../../core/cell/backlog/sections.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { encodeSnapshotValueInSlices } from '../../protocol/snapshot-value-codec.ts';

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { NotificationChecker } from '../../../sim/checkers/automation/notifications.ts';
 import type { Arrival } from '../../../sim/ports/notifier.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
-import { occasionKey } from '../../../src/core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../../src/core/cell/spec/occasion-key.ts';
 import { createRow } from '../../../src/core/cell/tables/table.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';

@@ -1,27 +1,23 @@
 /** Builds the run of a stored job, for its promotion and for reads. */
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
-import type { RunNumber } from '../../lib/ids.ts';
 import { firedRun } from '../occasions/fired-run.ts';
 import { decodeStoredRun } from '../occasions/stored-run.ts';
 import { workOfChanges } from '../occasions/subject.ts';
 import { markedTrusted } from '../secrets/trust.ts';
 import { withJobSettings } from '../spec/job-settings.ts';
 import type { RunSpec } from '../spec/types.ts';
-import { findRun, findStoredJob, isLatest, storedJobsWithPrefix } from '../state/accessors.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { originOf } from '../state/lineage/lineage.ts';
 import { newRun } from '../state/run-record.ts';
 import {
-  createCell,
   type CellState,
   type ModuleRecord,
   type RunRecord,
   type Writable,
 } from '../state/state.ts';
 import { isDelay, waitsOf } from '../waits/status.ts';
-import { requestKeyOf } from './backlog.ts';
-import type { StoredJob, Template } from './lane.ts';
-import { advanceWaits } from '../answers/advance.ts';
+import { requestKeyOf } from '../state/backlog/backlog.ts';
+import type { StoredJob, Template } from '../state/backlog/lane.ts';
 
 const decoded = new WeakMap<Template, RunSpec>();
 
@@ -74,42 +70,4 @@ export function runOfJob(state: CellState, job: StoredJob): RunRecord {
   delay.startedAt = run.startedAt = at;
   run.phase = 'running';
   return run;
-}
-
-/** Returns the run of a stored job as users see it. The delay of a job that is due has ended. */
-export function viewOfJob(
-  state: CellState,
-  job: StoredJob,
-  isDue = state.now - job.at >= job.delayMs,
-): RunRecord {
-  const run = runOfJob(state, job);
-  if (!isDue || !job.lane.template.hasDelay) return run;
-  const now = job.at + job.delayMs;
-  const scratch = Object.assign(createCell(state.hooks), { level: state.level, now });
-  scratch.runs.set(run.number, run);
-  advanceWaits(scratch, { type: 'waits', now, runs: [run.number], agreedWall: job.dueAt });
-  return run;
-}
-
-/** Like `state.runs.get`, but also for a stored job. The result must not be changed. */
-export function runOrJob(state: CellState, number: RunNumber): RunRecord | undefined {
-  const run = state.runs.get(number);
-  const job = run === undefined ? state.backlog.get(number) : undefined;
-  return job === undefined ? run : viewOfJob(state, job);
-}
-
-/** Like `findRun`, but also for a stored job. The result must not be changed. */
-export function findRunOrJob(state: CellState, text: string): RunRecord | undefined {
-  const exact = findStoredJob(state, text);
-  if (exact !== undefined) return viewOfJob(state, exact);
-  const run = findRun(state, text);
-  const newest = state.backlog.jobs.last;
-  if (newest === undefined) return run;
-  if (isLatest(text)) return newest.number > (run?.number ?? 0) ? viewOfJob(state, newest) : run;
-  const prefix = text.trim().toLowerCase();
-  if (prefix.includes('-') || run?.shortId === prefix) return run;
-  const [job, another] = storedJobsWithPrefix(state, prefix, 2);
-  if (job === undefined) return run;
-  const isAmbiguous = [...state.runs.values()].some(({ shortId }) => shortId.startsWith(prefix));
-  return isAmbiguous || another !== undefined ? undefined : viewOfJob(state, job);
 }

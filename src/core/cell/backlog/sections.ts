@@ -14,9 +14,9 @@ import { specProblem } from '../spec/run-spec.ts';
 import { submittedTaskOf } from '../spec/submitted-task.ts';
 import type { Limit } from '../spec/types.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
-import { Backlog } from './backlog.ts';
-import { Lane, type JobExtras, type StoredJob, type Template } from './lane.ts';
-import type { KeptKey } from './kept-keys.ts';
+import { Backlog } from '../state/backlog/backlog.ts';
+import { Lane, type JobExtras, type StoredJob, type Template } from '../state/backlog/lane.ts';
+import type { KeptKey } from '../state/backlog/kept-keys.ts';
 
 /** Reading and indexing one job costs this many `Slice` steps. */
 const JOB_STEPS = 10;
@@ -152,7 +152,7 @@ export function readTemplate(plain: readonly EncodedValue[]): Template {
   const spec = decodeStoredRun(template.spec);
   if (spec === undefined || specProblem(spec) !== undefined || submittedTaskOf(spec) === undefined)
     throw damaged(`the stored jobs of ${template.name} have no valid task`);
-  return template;
+  return { ...template, task: spec.name };
 }
 
 /** The fields of a job that are the same in every cell. */

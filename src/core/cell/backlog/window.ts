@@ -8,8 +8,8 @@ import type { Limit } from '../spec/types.ts';
 import { countOf, liveRunCount, type CellState, type RunRecord } from '../state/state.ts';
 import { elapsesAt, clockOf, isDelay, waitsOf, type WaitTimes } from '../waits/status.ts';
 import { taskRunOf } from './job-run.ts';
-import { byDueTime, chainLimitOf, type Lane, type StoredJob } from './lane.ts';
-import { isFrom } from './promote.ts';
+import { byDueTime, chainLimitOf, type Lane, type StoredJob } from '../state/backlog/lane.ts';
+import { isFrom } from '../state/backlog/lane.ts';
 
 /** A delayed job becomes a run this long before it is due, so that it starts on time. */
 export const PROMOTION_LEAD_MS = 2000;

@@ -17,8 +17,6 @@ import { raiseMemory } from '../state/scheduling/raised-memory.ts';
 import { countOf, type CellState, type RunRecord } from '../state/state.ts';
 import { isFired } from '../state/trigger-runs.ts';
 import { hasSameSourceFiles, servingRun, withCode } from './new-code.ts';
-import { specOfJob, taskRunOf } from '../backlog/job-run.ts';
-import { encodeStoredRun } from '../occasions/stored-run.ts';
 
 /**
  * Whether a run has its code from its trigger. Any submitted spec may name a trigger, and a resumed
@@ -50,25 +48,6 @@ export function updateJob(state: CellState, run: RunRecord): void {
   }
 }
 
-/** Updates the stored jobs of a trigger at once. Otherwise each is updated as a run, when it is claimed. */
-export function updateStoredJobs(state: CellState, trigger: string): void {
-  if (mutant(state.hooks, 'waiting-job-not-updated')) return;
-  for (const lane of state.backlog.lanesOf(trigger)) {
-    const { template } = lane;
-    const { trigger: started, occasion } = specOfJob(state.level, lane.jobs.first!);
-    const task = { ...taskRunOf(template), trigger: started!, occasion: occasion! };
-    const updated = withNewCode(state, task, fenceAt(state, state.appliedIndex, 0));
-    if (updated === undefined) continue;
-    const { code, trustedVersion } = updated.occasion!;
-    state.backlog.setTemplate(lane, {
-      ...template,
-      spec: encodeStoredRun(updated),
-      version: { id: code!.versions.at(-1)!.id, count: code!.edit },
-      isTrusted: trustedVersion !== undefined,
-    });
-  }
-}
-
 /** Gives the rerun of a job the code that the job would get now. */
 export function withCodeOfRerun(state: CellState, spec: RunSpec, before: RunRecord): RunSpec {
   const { occasion } = spec;
@@ -81,7 +60,7 @@ export function withCodeOfRerun(state: CellState, spec: RunSpec, before: RunReco
 }
 
 /** @param fence The first fence of the new code, or 0 for a rerun that is being created. */
-function withNewCode(state: CellState, job: RunSpec, fence: Fence): RunSpec | undefined {
+export function withNewCode(state: CellState, job: RunSpec, fence: Fence): RunSpec | undefined {
   if (job.trigger === undefined || job.occasion === undefined) return undefined;
   const current = triggerRow(state, job.trigger.name, job.occasion.trigger)?.versions[0];
   const value = current && triggerValueOf(current);

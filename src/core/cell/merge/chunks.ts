@@ -12,7 +12,7 @@ import type { CellState, Pause } from '../state/state.ts';
 import { encodeWrites } from '../state/requests/writes.ts';
 import { encodeTables } from '../tables/snapshot.ts';
 import { encodeSeen } from '../backlog/sections.ts';
-import { allSeen, doubtedCells } from '../backlog/seen.ts';
+import { allSeen, doubtedCells } from '../state/backlog/seen.ts';
 import { textsOf } from '../spec/encoding/record-encoding.ts';
 
 /** The cluster-wide state of the source cell, which a merge sends before the runs. */

@@ -10,8 +10,8 @@ import { findTombstone } from '../state/lineage/tombstones.ts';
 import { duplicatesOf, isWanted } from '../state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { reopenCancelled } from './runs.ts';
-import { requestKeyOf } from '../backlog/backlog.ts';
-import { promoteRequest } from '../backlog/promote.ts';
+import { requestKeyOf } from '../state/backlog/backlog.ts';
+import { promoteRequest } from '../rules/backlog/promote.ts';
 
 export function debounceAfterMerge(state: CellState, events: CellEvent[]): void {
   // A stored job that may replace a run needs a run to be compared with it.

@@ -62,13 +62,15 @@ import {
 import { migrateForeignKeys } from './released/removed-runs.ts';
 import {
   discardIfRemoved,
-  endIfDuplicateRemoved,
-  guardEffects,
   hasExpiredRunOf,
-  pauseStale,
   pauseUnknownToSource,
   removeObsolete,
 } from './removals.ts';
+import {
+  endIfDuplicateRemoved,
+  guardEffects,
+  pauseStale,
+} from '../rules/partitions/removed-copies.ts';
 import { pauseReruns } from '../rules/requests/reruns.ts';
 import { importRun, mergeRun } from './runs.ts';
 import { importsFrom, trackSource } from './source-cell.ts';
@@ -77,10 +79,10 @@ import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { debounceAfterMerge } from './debounce.ts';
 import { migrateRepair, recordRepair } from '../state/requests/repairs.ts';
-import { takeJob, takeKeys, takeRemaining } from '../backlog/merge.ts';
-import { promoteRequest } from '../backlog/promote.ts';
+import { takeJob, takeKeys, takeRemaining } from './stored-jobs.ts';
+import { promoteRequest } from '../rules/backlog/promote.ts';
 import { readOrigin } from '../backlog/sections.ts';
-import { doubtedCells, noteSeen } from '../backlog/seen.ts';
+import { doubtedCells, noteSeen } from '../state/backlog/seen.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 

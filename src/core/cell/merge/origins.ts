@@ -8,8 +8,8 @@ import { isSameOrigin, numberOf, originOf, originsOf } from '../state/lineage/li
 import { findTombstone, tombstoneHorizon } from '../state/lineage/tombstones.ts';
 import { timeOfKey, type ForeignRequest } from '../state/requests/requests.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { requestKeyOf } from '../backlog/backlog.ts';
-import { hasSeen } from '../backlog/seen.ts';
+import { requestKeyOf } from '../state/backlog/backlog.ts';
+import { hasSeen } from '../state/backlog/seen.ts';
 import type { Sender } from './chunks.ts';
 
 type Origins = readonly [Origin, ...Origin[]];

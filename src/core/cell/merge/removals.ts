@@ -6,48 +6,21 @@
 import { mutant } from '../../lib/mutants.ts';
 import { historyKeysOf, isDeleted } from '../../../features/history/core/deletions.ts';
 import { cancelRun } from '../rules/finish.ts';
-import { pauseOnce } from '../rules/pause.ts';
-import { FAILURE_STAGE } from '../state/requests/facts.ts';
 import { forgetRun, tombstoneOf } from '../rules/retention.ts';
-import { FINISHED_AGE_MAX_MS, FINISHED_RUNS_MAX } from '../spec/limits.ts';
-import { specOf } from '../state/accessors.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
-import { isWanted, runsOfKey } from '../state/requests/duplicates.ts';
+import { runsOfKey } from '../state/requests/duplicates.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
 import { numberOf, originsOf } from '../state/lineage/lineage.ts';
-import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import {
-  addTombstones,
-  findTombstone,
-  hasRemovedDuplicate,
-  type Removal,
-} from '../state/lineage/tombstones.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { addTombstones, findTombstone, type Removal } from '../state/lineage/tombstones.ts';
 import type { MergeHeader } from './chunks.ts';
 import { isKept } from '../retention/kept.ts';
-import { keepLastOf } from '../retention/series.ts';
-import { hasCacheAge, hasLongRetention } from '../retention/settings.ts';
-import { hasCachedResults } from '../retention/cached-results.ts';
-
-/**
- * Whether retention would have removed a run by now, had it finished at its last activity. Whether
- * an unfinished run is stale does not depend on the settings.
- */
-function isPastRetention(state: CellState, run: RunRecord): boolean {
-  const { now, finished } = state;
-  // The leader decides about these once it has all runs of their series.
-  if (isRunFinal(run.phase) && (keepLastOf(state, run) > 0 || hasLongRetention(state, run)))
-    return false;
-  if (isRunFinal(run.phase) && hasCacheAge(state, run) && hasCachedResults(run)) return false;
-  const activeAt = run.modules.reduce(
-    (latest, { startedAt, finishedAt }) => Math.max(latest, startedAt, finishedAt),
-    Math.max(run.submittedAt, run.finishedAt),
-  );
-  if (now - activeAt > FINISHED_AGE_MAX_MS) return true;
-  if (finished.size < FINISHED_RUNS_MAX) return false;
-  for (const { finishedAt } of finished.values()) if (finishedAt < activeAt) return false;
-  return true;
-}
+import {
+  endIfDuplicateRemoved,
+  isPastRetention,
+  pauseStale,
+} from '../rules/partitions/removed-copies.ts';
 
 /** Whether a copy of a removed run has to be removed too. */
 function isObsolete(state: CellState, run: RunRecord, removal: Removal): boolean {
@@ -117,22 +90,6 @@ export function hasExpiredRunOf(state: CellState, { requests }: MergeHeader): bo
   );
 }
 
-/** Keeps a live run from repeating the effects of a removed copy or duplicate. */
-export function guardEffects(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  endIfDuplicateRemoved(state, run, events);
-  if (isRunFinal(run.phase) || mutant(state.hooks, 'expired-effect-repeats')) return;
-  const removal = findTombstone(state, run.requestKey, originsOf(state, run.number));
-  if (!removal || run.modules.every((one) => isFinal(one.phase) || !specOf(one).effectful)) return;
-  if (removal.isConclusive) cancelRun(state, run, sentence('removedElsewhere'), events, false);
-  // Only a user can tell which effects the failed copy reached, or whether they are still wanted.
-  else if (removal.endsDuplicates || isPastRetention(state, run)) pauseStale(state, run, events);
-}
-
-export function endIfDuplicateRemoved(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  if (isWanted(run) && hasRemovedDuplicate(state, run))
-    cancelRun(state, run, sentence('duplicateRemoved'), events, false, 'duplicate');
-}
-
 /**
  * Pauses the local runs that the source cell lacks and may have dropped the tombstones of. It says
  * separately which stored jobs are gone.
@@ -146,9 +103,4 @@ export function pauseUnknownToSource(
   for (const run of state.runs.values())
     if (!run.wasStored && run.submittedAt < tombstoneHorizon && !kept.has(run.requestKey))
       pauseStale(state, run, events);
-}
-
-export function pauseStale(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  if (!mutant(state.hooks, 'stale-run-continues'))
-    pauseOnce(state, run, `stale ${run.runId}`, sentence('mayBeRemoved'), events, FAILURE_STAGE);
 }

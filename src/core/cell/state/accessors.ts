@@ -18,7 +18,7 @@ import {
 } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { WORKER_SESSION } from '../../lib/worker-ids.ts';
-import type { StoredJob } from '../backlog/lane.ts';
+import type { StoredJob } from './backlog/lane.ts';
 
 /** Yields the live and finished runs, newest first. */
 export function* runsNewestFirst(state: CellState): Generator<RunRecord> {

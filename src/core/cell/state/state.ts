@@ -45,7 +45,7 @@ import type { Reply } from '../spec/reply.ts';
 import { holderOf, WORKER_SESSION } from '../../lib/worker-ids.ts';
 import { ResultCache } from './cache/result-cache.ts';
 import { SharedParts } from './finished/shared-parts.ts';
-import { Backlog } from '../backlog/backlog.ts';
+import { Backlog } from './backlog/backlog.ts';
 
 /** The codecs that the reducer depends on. They must be pure and behave the same on every node. */
 export interface CellHooks {

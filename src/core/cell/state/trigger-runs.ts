@@ -1,6 +1,6 @@
 /** Finds the runs of a trigger, and orders them for `overlap: queue`. */
 import { HELD_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
-import { OCCASION_KEY_PREFIX } from '../occasions/occasion-key.ts';
+import { OCCASION_KEY_PREFIX } from '../spec/occasion-key.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';

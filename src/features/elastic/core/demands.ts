@@ -19,7 +19,7 @@ import { addMilliCpu, chargeOf, isOverSlotLimit } from '../../../core/cell/state
 import { waitsForInputs } from '../../../core/plan/absent-inputs.ts';
 import { mustRunAlone } from '../../../core/cell/state/scheduling/suspects.ts';
 import { taskRunOf } from '../../../core/cell/backlog/job-run.ts';
-import { jobSamples } from '../../../core/cell/backlog/samples.ts';
+import { jobSamples } from '../../../core/cell/job-views/samples.ts';
 import { modulePolicy } from '../../../core/cell/spec/policy.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 

@@ -14,7 +14,7 @@ import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
 import { isFired, liveRunsOf, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
-import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../../core/cell/spec/occasion-key.ts';
 import { blockedOccasions } from '../../triggers/core/occasions/blocked.ts';
 import { pipelineNameOf } from '../../triggers/core/occasions/pipeline-name.ts';
 import { progressOf } from '../../triggers/core/occasions/progress.ts';

@@ -14,7 +14,7 @@ import { runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import { isFired } from '../../../core/cell/state/trigger-runs.ts';
-import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../../core/cell/spec/occasion-key.ts';
 import { copiesAt, storeCombined } from '../../../core/cell/tables/combined.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { isPullRef, repositoryOf, settleRefs, sourceOf } from './known-refs.ts';

@@ -52,7 +52,7 @@ import {
   refOf,
   fillsTrigger,
 } from '../../../core/cell/state/trigger-runs.ts';
-import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../../core/cell/spec/occasion-key.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { withDueTime } from '../../../core/cell/waits/due-time.ts';
 import { holdReason, heldUntil } from './holds.ts';
@@ -80,7 +80,7 @@ import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { workOfOccasion } from '../../../core/cell/occasions/subject.ts';
 import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
-import { storeJob } from '../../../core/cell/backlog/accept.ts';
+import { storeJob } from '../../../core/cell/rules/backlog/accept.ts';
 import { firedRun } from '../../../core/cell/occasions/fired-run.ts';
 import { withJobSettings } from '../../../core/cell/spec/job-settings.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';

@@ -1,6 +1,6 @@
 /** Decides whether a job that a trigger starts becomes a run or a record. */
 import { BACKLOG_JOBS_MAX, JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
-import { hasRoomFor } from '../../../core/cell/backlog/accept.ts';
+import { hasRoomFor } from '../../../core/cell/rules/backlog/accept.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';

@@ -1,6 +1,6 @@
 /** The setting `keep-keys` of a trigger. */
-import { keyDigestOf } from '../../../core/cell/backlog/kept-keys.ts';
-import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
+import { keyDigestOf } from '../../../core/cell/state/backlog/kept-keys.ts';
+import { occasionKey } from '../../../core/cell/spec/occasion-key.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import type { Reply } from '../../../core/cell/spec/reply.ts';

@@ -4,9 +4,9 @@ import {
   needsOtherPlatform,
   servingRun,
 } from '../../../core/cell/job-code/new-code.ts';
-import { hasTriggerCode } from '../../../core/cell/job-code/update.ts';
+import { hasTriggerCode, withNewCode } from '../../../core/cell/job-code/update.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
-import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import { decodeStoredRun, encodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
@@ -15,7 +15,9 @@ import { isWanted } from '../../../core/cell/state/requests/duplicates.ts';
 import { countOf, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import type { OlderJobs, TriggerValue } from '../../../records/automation/trigger.ts';
-import { runOfJob } from '../../../core/cell/backlog/job-run.ts';
+import { runOfJob, specOfJob, taskRunOf } from '../../../core/cell/backlog/job-run.ts';
+import { fenceAt } from '../../../core/cell/state/lineage/lineage.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
 
 /** Returns why a version cannot be added with `--waiting`, if there is a reason. */
 export function waitingProblem(
@@ -82,6 +84,25 @@ export function countOlderJobs(state: CellState, row: Row): OlderJobs {
   for (const { jobs } of state.backlog.lanesOf(row.id))
     count(runOfJob(state, jobs.first!), jobs.size);
   return counts;
+}
+
+/** Updates the stored jobs of a trigger at once. Otherwise each is updated as a run, when it is claimed. */
+export function updateStoredJobs(state: CellState, trigger: string): void {
+  if (mutant(state.hooks, 'waiting-job-not-updated')) return;
+  for (const lane of state.backlog.lanesOf(trigger)) {
+    const { template } = lane;
+    const { trigger: started, occasion } = specOfJob(state.level, lane.jobs.first!);
+    const task = { ...taskRunOf(template), trigger: started!, occasion: occasion! };
+    const updated = withNewCode(state, task, fenceAt(state, state.appliedIndex, 0));
+    if (updated === undefined) continue;
+    const { code, trustedVersion } = updated.occasion!;
+    state.backlog.setTemplate(lane, {
+      ...template,
+      spec: encodeStoredRun(updated),
+      version: { id: code!.versions.at(-1)!.id, count: code!.edit },
+      isTrusted: trustedVersion !== undefined,
+    });
+  }
 }
 
 function storedRunOf(row: Row): RunSpec {

@@ -3,7 +3,7 @@ import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { findRun, liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
 import { isBackfilled } from '../../../core/cell/state/trigger-runs.ts';
-import { occasionKey } from '../../../core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../../core/cell/spec/occasion-key.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { decodeValue } from '../../../core/cell/tables/values.ts';
 import { progressOf } from '../core/occasions/progress.ts';
@@ -26,7 +26,7 @@ import {
   BACKLOG_JOBS_MAX,
   JOB_BACKLOG_MAX,
 } from '../../../records/automation/trigger-limits.ts';
-import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { findRunOrJob } from '../../../core/cell/job-views/view.ts';
 import { LIVE_RUNS_MAX } from '../../../core/cell/spec/limits.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage/lineage.ts';
 

@@ -22,7 +22,7 @@ import {
   runEvent,
   type VisibleEvent,
 } from './run-event.ts';
-import { runOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { runOrJob } from '../../../core/cell/job-views/view.ts';
 import { withStoredJobs } from './job-events.ts';
 
 /** The number of events retained for watchers that subscribe late or reconnect. */

@@ -1,7 +1,7 @@
 /** Tells a removed run from one that this state does not have yet. */
 import { parseRunId, runNumberOfShort } from '../../../core/cell/spec/run-id.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
-import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { findRunOrJob } from '../../../core/cell/job-views/view.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';

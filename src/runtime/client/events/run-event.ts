@@ -15,7 +15,7 @@ import { waitsForField } from '../../waits/views.ts';
 import { isQueued, isUnstarted } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { inUserTerms } from '../../../core/cell/state/names/exec-names.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
-import { runOrJob } from '../../../core/cell/backlog/job-run.ts';
+import { runOrJob } from '../../../core/cell/job-views/view.ts';
 
 type EventOfRun = Extract<
   CellEvent,

@@ -14,7 +14,7 @@ import { SkeinError } from '../../../errors.ts';
 import { NAMES_LISTED_MAX } from '../../limits.ts';
 import { moduleByName } from '../../../core/cell/state/names/module-index.ts';
 import { type Query, fields, query, text, unchecked } from './query.ts';
-import { findRunOrJob, viewOfJob } from '../../../core/cell/backlog/job-run.ts';
+import { findRunOrJob, viewOfJob } from '../../../core/cell/job-views/view.ts';
 
 /** Declares a query whose argument is a run. */
 export function runQuery<Result>(answer: Query<RunRecord, Result>['answer']) {

@@ -1,6 +1,6 @@
 /** Lists the runs that are running, and groups those that wait by their reason. */
-import { findRunOrJob } from '../../../core/cell/backlog/job-run.ts';
-import { jobSamples } from '../../../core/cell/backlog/samples.ts';
+import { findRunOrJob } from '../../../core/cell/job-views/view.ts';
+import { jobSamples } from '../../../core/cell/job-views/samples.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';

@@ -1,5 +1,5 @@
 /** What an operator must know about the backlog, for `skein status` and the web UI. */
-import { backlogLoad } from '../../../core/cell/backlog/accept.ts';
+import { backlogLoad } from '../../../core/cell/rules/backlog/accept.ts';
 import { PARKED_RUNS_MAX } from '../../../core/cell/backlog/window.ts';
 import { recentlyDropped } from '../../../core/cell/retention/dropped-failures.ts';
 import { supports } from '../../../core/cell/spec/level.ts';

@@ -1,6 +1,7 @@
 /** Adds the stored jobs to a list of runs. Only those on the page get a run, and the others are counted. */
-import { runOfJob, taskRunOf, viewOfJob } from '../../../core/cell/backlog/job-run.ts';
-import type { Lane, StoredJob } from '../../../core/cell/backlog/lane.ts';
+import { runOfJob, taskRunOf } from '../../../core/cell/backlog/job-run.ts';
+import { viewOfJob } from '../../../core/cell/job-views/view.ts';
+import type { Lane, StoredJob } from '../../../core/cell/state/backlog/lane.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import type { RunPhase } from '../../../core/cell/spec/types.ts';
 import {

@@ -36,7 +36,7 @@ import { describeUser } from '../../../core/cell/state/users/user.ts';
 import { isQueued, startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { commandField } from '../../../core/cell/state/names/exec-names.ts';
 import { hasPausedTask } from '../../../core/cell/state/scheduling/task-queues.ts';
-import { jobSamples, type Counted } from '../../../core/cell/backlog/samples.ts';
+import { jobSamples, type Counted } from '../../../core/cell/job-views/samples.ts';
 
 /**
  * Returns the queue summary.

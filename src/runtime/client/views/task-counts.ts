@@ -24,7 +24,7 @@ import type { PipelineCounts, QueueCounts, TaskCounts } from '../../api.ts';
 import { shownCount } from './views.ts';
 import { deployedTaskOf } from '../../../core/cell/occasions/deployed-task.ts';
 import { failureIdOf, repairOf } from '../../../core/cell/state/requests/repairs.ts';
-import { jobSamples } from '../../../core/cell/backlog/samples.ts';
+import { jobSamples } from '../../../core/cell/job-views/samples.ts';
 import { jobWarnings, queueLoad } from './job-warnings.ts';
 
 /**

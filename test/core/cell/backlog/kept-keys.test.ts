@@ -1,7 +1,7 @@
 /** The setting `keep-keys`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { KeptKeys, keyDigestOf } from '../../../../src/core/cell/backlog/kept-keys.ts';
+import { KeptKeys, keyDigestOf } from '../../../../src/core/cell/state/backlog/kept-keys.ts';
 import type { CellId } from '../../../../src/core/lib/ids.ts';
 import { uuidV7 } from '../../../../src/core/lib/uuid-v7.ts';
 import { BacklogCell, taskRun } from '../support/backlog-cell.ts';

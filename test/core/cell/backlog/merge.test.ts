@@ -1,8 +1,8 @@
 /** Stored jobs through partitions and merges. Each case is merged in both directions. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { findRunOrJob } from '../../../../src/core/cell/backlog/job-run.ts';
-import { dropJob } from '../../../../src/core/cell/backlog/merge.ts';
+import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
+import { dropJob } from '../../../../src/core/cell/rules/backlog/cancel.ts';
 import { isWanted } from '../../../../src/core/cell/state/requests/duplicates.ts';
 import { BacklogCell } from '../support/backlog-cell.ts';
 import { cellId } from '../../../../src/core/lib/ids.ts';

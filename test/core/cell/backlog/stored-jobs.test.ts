@@ -1,7 +1,7 @@
 /** A stored job behaves as its run would. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { findRunOrJob } from '../../../../src/core/cell/backlog/job-run.ts';
+import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
 import { holdEffects } from '../../../../src/core/cell/lost-history.ts';
 import { fromPieces } from '../../../../src/core/cell/snapshot/restore.ts';
 import { encodeBody, sectionOf, toSections } from '../../../../src/core/cell/snapshot/snapshot.ts';

@@ -1,6 +1,10 @@
 /** A cell with deployed tasks, whose jobs a test can store, promote, run and merge. */
 import assert from 'node:assert/strict';
-import { jobChunk, keyChunks, remainingChunks } from '../../../../src/core/cell/backlog/merge.ts';
+import {
+  jobChunk,
+  keyChunks,
+  remainingChunks,
+} from '../../../../src/core/cell/merge/stored-jobs.ts';
 import {
   chooseJobs,
   countWindows,

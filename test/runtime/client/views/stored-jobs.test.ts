@@ -1,8 +1,11 @@
 /** Every view says the same about stored jobs as about the same jobs as runs. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { countWaitingJobs, hasWaitingJobs } from '../../../../src/core/cell/backlog/cancel.ts';
-import { findRunOrJob } from '../../../../src/core/cell/backlog/job-run.ts';
+import {
+  countWaitingJobs,
+  hasWaitingJobs,
+} from '../../../../src/core/cell/rules/backlog/cancel.ts';
+import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { demandsOf } from '../../../../src/features/elastic/core/demands.ts';
 import { listTriggers } from '../../../../src/features/triggers/runtime/views.ts';

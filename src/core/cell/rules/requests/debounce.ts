@@ -8,9 +8,9 @@ import { liveRunsWith } from '../../state/accessors.ts';
 import type { CellState, RunRecord } from '../../state/state.ts';
 import { isDelayed } from '../../waits/status.ts';
 import { cancelRun } from '../finish.ts';
-import { requestKeyOf } from '../../backlog/backlog.ts';
+import { requestKeyOf } from '../../state/backlog/backlog.ts';
 import { runOfJob } from '../../backlog/job-run.ts';
-import { isStillDelayed, replaceStored } from '../../backlog/promote.ts';
+import { isStillDelayed, replaceStored } from '../backlog/promote.ts';
 
 /** Cancels the older delayed jobs that have the `debounce` key of `newest`. */
 export function replaceDelayed(

@@ -10,7 +10,6 @@ import type { Command } from '../../spec/types.ts';
 import { findRun, findStoredJob } from '../accessors.ts';
 import type { CellState } from '../state.ts';
 import { decodeValue } from '../../tables/values.ts';
-import { taskRunOf } from '../../backlog/job-run.ts';
 
 type Targeted = Pick<Change, 'action' | 'target'>;
 
@@ -34,10 +33,8 @@ export function auditDetails(
 /** Returns the name of the pipeline, node or trigger, if the target is an ID that the cell knows. */
 export function targetName(state: CellState, change: Targeted): string | undefined {
   const { action, target } = change;
-  if (hasRunId(change)) {
-    const job = findStoredJob(state, target);
-    return (job ? taskRunOf(job.lane.template) : findRun(state, target)?.spec)?.name;
-  }
+  if (hasRunId(change))
+    return findRun(state, target)?.spec.name ?? findStoredJob(state, target)?.lane.template.task;
   if (action.startsWith('nodes.')) return state.nodeNames.get(target as NodeId);
   return action.startsWith('triggers.') ? triggerName(state, target) : undefined;
 }

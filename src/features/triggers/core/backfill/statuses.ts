@@ -4,7 +4,7 @@ import { includes } from '../occasions/series.ts';
 import { runsOfKey } from '../../../../core/cell/state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../../core/cell/state/state.ts';
 import { findTombstone } from '../../../../core/cell/state/lineage/tombstones.ts';
-import { occasionKey } from '../../../../core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../../../core/cell/spec/occasion-key.ts';
 import { heldUntil } from '../holds.ts';
 import type { TimeStatus } from './action.ts';
 

@@ -8,7 +8,7 @@ import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 import { runsOfKey } from '../../../../core/cell/state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../../core/cell/state/state.ts';
 import { isApprovalRun, isFired, triggerIdOf } from '../../../../core/cell/state/trigger-runs.ts';
-import { occasionKey } from '../../../../core/cell/occasions/occasion-key.ts';
+import { occasionKey } from '../../../../core/cell/spec/occasion-key.ts';
 import { queueIfApproved } from '../../../repositories/core/build-queue.ts';
 import { recordVerdict } from '../../../repositories/core/verdicts.ts';
 import { addOccasion, progressOf, rankOfResult, recordSuccess } from './progress.ts';

@@ -1,8 +1,8 @@
 /** What a cell has seen of the jobs of other cells. A job that it has seen and lacks is gone for good. */
-import { trimOldest } from '../../lib/collections/trim-oldest.ts';
-import { runOfEntry, type CellId, type RunNumber } from '../../lib/ids.ts';
-import type { Origin } from '../state/lineage/lineage-state.ts';
-import type { CellState } from '../state/state.ts';
+import { trimOldest } from '../../../lib/collections/trim-oldest.ts';
+import { runOfEntry, type CellId, type RunNumber } from '../../../lib/ids.ts';
+import type { Origin } from '../lineage/lineage-state.ts';
+import type { CellState } from '../state.ts';
 
 /** The number of cells that are remembered. Each takeover and each merge adds one. */
 const CELLS_SEEN_MAX = 1000;

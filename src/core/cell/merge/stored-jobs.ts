@@ -1,12 +1,12 @@
-/** The merge chunks of stored jobs, and their import. See DESIGN.md. */
+/** The merge chunks of stored jobs, and their import. See src/core/cell/backlog/DESIGN.md. */
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runOfEntry, type CellId, type LogIndex, type RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { Slice } from '../../lib/slice.ts';
-import { readOrigins, senderPlain, type Sender } from '../merge/chunks.ts';
-import { shiftedTime } from '../merge/clock-offset.ts';
-import { freeOrigins, isGoneForGood, knownAs, withFreeId, withOrigins } from '../merge/origins.ts';
-import { occasionKey } from '../occasions/occasion-key.ts';
+import { readOrigins, senderPlain, type Sender } from './chunks.ts';
+import { shiftedTime } from './clock-offset.ts';
+import { freeOrigins, isGoneForGood, knownAs, withFreeId, withOrigins } from './origins.ts';
+import { occasionKey } from '../spec/occasion-key.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { ok, refuse } from '../spec/reply.ts';
 import { shortIdOf } from '../spec/run-id.ts';
@@ -17,11 +17,11 @@ import { originOf, originsOf, ownOriginOf, publicIdOf } from '../state/lineage/l
 import { findTombstone, hasRemovedDuplicate } from '../state/lineage/tombstones.ts';
 import { duplicatesOf, isWanted, runsOfKey } from '../state/requests/duplicates.ts';
 import type { CellState } from '../state/state.ts';
-import { backlogLoad } from './accept.ts';
-import { requestKeyOf } from './backlog.ts';
-import { runOfJob } from './job-run.ts';
-import { Lane, type StoredJob } from './lane.ts';
-import { isStillDelayed, promoteRequest, replaceStored } from './promote.ts';
+import { backlogLoad } from '../rules/backlog/accept.ts';
+import { requestKeyOf } from '../state/backlog/backlog.ts';
+import { runOfJob } from '../backlog/job-run.ts';
+import { Lane, type StoredJob } from '../state/backlog/lane.ts';
+import { isStillDelayed, promoteRequest, replaceStored } from '../rules/backlog/promote.ts';
 import {
   encodeJob,
   encodeKeys,
@@ -30,9 +30,10 @@ import {
   readJob,
   readKeys,
   readTemplate,
-} from './sections.ts';
-import { allSeen, doubtedCells } from './seen.ts';
-import type { KeptKey } from './kept-keys.ts';
+} from '../backlog/sections.ts';
+import { allSeen, doubtedCells } from '../state/backlog/seen.ts';
+import type { KeptKey } from '../state/backlog/kept-keys.ts';
+import { dropJob } from '../rules/backlog/cancel.ts';
 
 /** The origins in one chunk of `remainingChunks`. */
 const ORIGINS_PER_CHUNK = 16_384;
@@ -156,18 +157,6 @@ function* jobsFrom(
     if (job.number > upTo) return;
     if (job.extras?.homes === undefined) yield job;
   }
-}
-
-/** Removes a stored job without making its run. */
-export function dropJob(
-  state: CellState,
-  job: StoredJob,
-  why: 'cancelled' | 'removed',
-  events: CellEvent[],
-): void {
-  const runId = publicIdOf(state, job.number);
-  state.backlog.delete(job, state.appliedIndex);
-  events.push({ type: 'jobDropped', run: job.number, runId, why, at: state.now });
 }
 
 /** Imports one stored job of the cell `source`, unless this cell has it or has had it. */

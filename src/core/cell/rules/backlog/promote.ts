@@ -1,22 +1,22 @@
 /** Turns stored jobs into runs. Their acceptance has validated them, so nothing here refuses one. */
-import { mutant } from '../../lib/mutants.ts';
-import { guardEffects } from '../merge/removals.ts';
-import { cancelRun, expandFirst } from '../rules/finish.ts';
-import { settleRequest } from '../rules/requests/duplicates.ts';
-import { failIfOverdue } from '../rules/run-deadline.ts';
-import type { CommandOf } from '../spec/commands.ts';
-import { LIVE_RUNS_MAX } from '../spec/limits.ts';
-import { ok, rejected, type Applied } from '../spec/reply.ts';
-import type { CellEvent, Command } from '../spec/types.ts';
-import { setOrigins } from '../state/lineage/lineage.ts';
-import { indexRun } from '../state/requests/duplicates.ts';
-import { hasFacts } from '../state/requests/facts.ts';
-import { rememberKey } from '../state/requests/requests.ts';
-import { indexLiveRun } from '../state/scheduling/live-runs.ts';
-import { isRunFinal, liveRunCount, type CellState, type RunRecord } from '../state/state.ts';
-import { requestKeyOf } from './backlog.ts';
-import { runOfJob } from './job-run.ts';
-import type { Lane, StoredJob } from './lane.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { guardEffects } from '../partitions/removed-copies.ts';
+import { cancelRun, expandFirst } from '../finish.ts';
+import { settleRequest } from '../requests/duplicates.ts';
+import { failIfOverdue } from '../run-deadline.ts';
+import type { CommandOf } from '../../spec/commands.ts';
+import { LIVE_RUNS_MAX } from '../../spec/limits.ts';
+import { ok, rejected, type Applied } from '../../spec/reply.ts';
+import type { CellEvent, Command } from '../../spec/types.ts';
+import { setOrigins } from '../../state/lineage/lineage.ts';
+import { indexRun } from '../../state/requests/duplicates.ts';
+import { hasFacts } from '../../state/requests/facts.ts';
+import { rememberKey } from '../../state/requests/requests.ts';
+import { indexLiveRun } from '../../state/scheduling/live-runs.ts';
+import { isRunFinal, liveRunCount, type CellState, type RunRecord } from '../../state/state.ts';
+import { requestKeyOf } from '../../state/backlog/backlog.ts';
+import { runOfJob } from '../../backlog/job-run.ts';
+import { isFrom, type StoredJob } from '../../state/backlog/lane.ts';
 
 export const backlogRules = { promote: promoteAll };
 
@@ -103,8 +103,4 @@ function admit(state: CellState, job: StoredJob, events: CellEvent[]): RunRecord
   events.push({ type: 'runSubmitted', run: number, runId, at: state.now, wasStored: true });
   expandFirst(state, run, events);
   return run;
-}
-
-export function isFrom({ source }: Lane, cells: ReadonlySet<string>): boolean {
-  return source !== undefined && cells.has(source.cell);
 }

@@ -1,7 +1,7 @@
 /** Lets a view count the stored jobs by lane, with one run that stands for each group of them. */
 import type { CellState, RunRecord } from '../state/state.ts';
-import { viewOfJob } from './job-run.ts';
-import type { Lane, StoredJob } from './lane.ts';
+import { viewOfJob } from './view.ts';
+import type { Lane, StoredJob } from '../state/backlog/lane.ts';
 
 /** A run, and the number of unfinished runs and stored jobs that it stands for. */
 export interface Counted {

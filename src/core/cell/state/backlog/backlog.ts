@@ -1,11 +1,11 @@
-/** The stored jobs of a cell, with their indexes. See DESIGN.md. */
-import { getOrCreate } from '../../lib/collections/get-or-create.ts';
-import { MultiIndex } from '../../lib/collections/multi-index.ts';
-import { SortedBlocks } from '../../lib/collections/sorted-blocks.ts';
-import type { CellId, LogIndex, RunNumber } from '../../lib/ids.ts';
-import { utf8Length } from '../../lib/json-text.ts';
-import type { Origin } from '../state/lineage/lineage-state.ts';
-import { occasionKey } from '../occasions/occasion-key.ts';
+/** The stored jobs of a cell, with their indexes. See src/core/cell/backlog/DESIGN.md. */
+import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
+import { MultiIndex } from '../../../lib/collections/multi-index.ts';
+import { SortedBlocks } from '../../../lib/collections/sorted-blocks.ts';
+import type { CellId, LogIndex, RunNumber } from '../../../lib/ids.ts';
+import { utf8Length } from '../../../lib/json-text.ts';
+import type { Origin } from '../lineage/lineage-state.ts';
+import { occasionKey } from '../../spec/occasion-key.ts';
 import { jobBytes, type Lane, type LaneSource, type StoredJob, type Template } from './lane.ts';
 import { KeptKeys, type KeptKey } from './kept-keys.ts';
 

@@ -1,15 +1,15 @@
 /** The command `cancelJobs`, which cancels the waiting jobs of a task, some thousands at a time. */
-import { runRules } from '../rules/requests/runs.ts';
-import { unknownTask } from '../rules/task-pause.ts';
-import type { CommandOf } from '../spec/commands.ts';
-import { ok, rejected, type Applied } from '../spec/reply.ts';
-import type { CellEvent } from '../spec/types.ts';
-import { isWanted } from '../state/requests/duplicates.ts';
-import { queuedCount } from '../state/scheduling/queued-ahead.ts';
-import { taskOfJob } from '../state/scheduling/task-queues.ts';
-import { countOf, type CellState, type RunRecord } from '../state/state.ts';
-import type { StoredJob } from './lane.ts';
-import { dropJob } from './merge.ts';
+import { runRules } from '../requests/runs.ts';
+import { unknownTask } from '../task-pause.ts';
+import type { CommandOf } from '../../spec/commands.ts';
+import { ok, rejected, type Applied } from '../../spec/reply.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { isWanted } from '../../state/requests/duplicates.ts';
+import { queuedCount } from '../../state/scheduling/queued-ahead.ts';
+import { taskOfJob } from '../../state/scheduling/task-queues.ts';
+import { countOf, type CellState, type RunRecord } from '../../state/state.ts';
+import type { StoredJob } from '../../state/backlog/lane.ts';
+import { publicIdOf } from '../../state/lineage/lineage.ts';
 
 /** Each of these takes about 10 ms to apply. */
 const STORED_PER_ENTRY = 4096;
@@ -32,6 +32,18 @@ export function cancelJobs(state: CellState, command: CommandOf<'cancelJobs'>): 
     for (const { number: run } of waitingRunsOf(state, command).slice(0, RUNS_PER_ENTRY))
       events.push(...runRules.cancel(state, { type: 'cancel', now, run, reason }).events);
   return { reply: ok, events };
+}
+
+/** Removes a stored job without making its run. */
+export function dropJob(
+  state: CellState,
+  job: StoredJob,
+  why: 'cancelled' | 'removed',
+  events: CellEvent[],
+): void {
+  const runId = publicIdOf(state, job.number);
+  state.backlog.delete(job, state.appliedIndex);
+  events.push({ type: 'jobDropped', run: job.number, runId, why, at: state.now });
 }
 
 /** Counts what `cancelJobs` has left to cancel. It visits only the stored jobs that are too new. */

@@ -1,15 +1,17 @@
 /** The stored jobs that share a version of a task and a starter, in the order in which they fall due. */
-import { SortedBlocks } from '../../lib/collections/sorted-blocks.ts';
-import type { CellId, RunNumber } from '../../lib/ids.ts';
-import { utf8Length } from '../../lib/json-text.ts';
-import type { Limit } from '../spec/types.ts';
-import type { Origin } from '../state/lineage/lineage-state.ts';
-import type { Version } from '../tables/table.ts';
+import { SortedBlocks } from '../../../lib/collections/sorted-blocks.ts';
+import type { CellId, RunNumber } from '../../../lib/ids.ts';
+import { utf8Length } from '../../../lib/json-text.ts';
+import type { Limit } from '../../spec/types.ts';
+import type { Origin } from '../lineage/lineage-state.ts';
+import type { Version } from '../../tables/table.ts';
 
 /** What the jobs of a lane have in common. */
 export interface Template {
   /** The name of the trigger. */
   readonly name: string;
+  /** The name of the task, and so of its runs. */
+  readonly task: string;
   /** The ID of the trigger. */
   readonly trigger: string;
   readonly version: Pick<Version, 'id' | 'count'>;
@@ -154,4 +156,9 @@ export class Lane {
     this.#chains.set(key, chain);
     return chain;
   }
+}
+
+/** Whether a lane has come in a merge from one of these cells. */
+export function isFrom({ source }: Lane, cells: ReadonlySet<string>): boolean {
+  return source !== undefined && cells.has(source.cell);
 }

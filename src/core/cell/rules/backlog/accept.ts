@@ -1,29 +1,29 @@
 /** Accepts a job as a record instead of a run. */
-import type { Actor } from '../../../records/access.ts';
-import type { JobSettings } from '../../../records/automation/job-settings.ts';
+import type { Actor } from '../../../../records/access.ts';
+import type { JobSettings } from '../../../../records/automation/job-settings.ts';
 import {
   BACKLOG_BYTES_MAX,
   BACKLOG_JOBS_MAX,
   BACKLOG_RESERVE_JOBS,
-} from '../../../records/automation/trigger-limits.ts';
-import { encodeStoredRun } from '../occasions/stored-run.ts';
-import { audit } from '../rules/audit.ts';
-import { replaceDelayed } from '../rules/requests/debounce.ts';
-import { refusalOf, submissionOf } from '../rules/submit.ts';
-import type { Applied } from '../spec/reply.ts';
-import type { CellEvent, RunSpec } from '../spec/types.ts';
-import { isValidChange } from '../state/audit.ts';
-import { touchPipeline } from '../state/history/duration-history.ts';
-import { reclaimId } from '../state/lineage/lineage.ts';
-import { noteReusedKey } from '../state/lineage/tombstones.ts';
-import { earlierRunsOf } from '../state/requests/facts.ts';
-import type { CellState, RunRecord } from '../state/state.ts';
-import { setStarter } from '../state/users/user.ts';
-import { tokenIdOf } from '../submitter.ts';
-import { isDelay, waitOf, waitsOf } from '../waits/status.ts';
-import type { Backlog } from './backlog.ts';
-import { Lane, type JobExtras, type Template } from './lane.ts';
-import { newJob } from './sections.ts';
+} from '../../../../records/automation/trigger-limits.ts';
+import { encodeStoredRun } from '../../occasions/stored-run.ts';
+import { audit } from '../audit.ts';
+import { replaceDelayed } from '../requests/debounce.ts';
+import { refusalOf, submissionOf } from '../submit.ts';
+import type { Applied } from '../../spec/reply.ts';
+import type { CellEvent, RunSpec } from '../../spec/types.ts';
+import { isValidChange } from '../../state/audit.ts';
+import { touchPipeline } from '../../state/history/duration-history.ts';
+import { reclaimId } from '../../state/lineage/lineage.ts';
+import { noteReusedKey } from '../../state/lineage/tombstones.ts';
+import { earlierRunsOf } from '../../state/requests/facts.ts';
+import type { CellState, RunRecord } from '../../state/state.ts';
+import { setStarter } from '../../state/users/user.ts';
+import { tokenIdOf } from '../../submitter.ts';
+import { isDelay, waitOf, waitsOf } from '../../waits/status.ts';
+import type { Backlog } from '../../state/backlog/backlog.ts';
+import { Lane, type JobExtras, type Template } from '../../state/backlog/lane.ts';
+import { newJob } from '../../backlog/sections.ts';
 
 /** A task with few stored jobs may fill the backlog to this multiple of its limits. */
 const RESERVE_FACTOR = 1.1;
@@ -89,6 +89,7 @@ function laneFor({ backlog }: CellState, run: RunRecord, request: JobRequest): L
   const { base, settings, version, hasLegacyKeys } = request;
   const template = {
     name: spec.trigger!.name,
+    task: spec.name,
     trigger: spec.occasion!.trigger,
     version: { id: version.id, count: version.count },
     isTrusted: spec.occasion!.trustedVersion !== undefined,

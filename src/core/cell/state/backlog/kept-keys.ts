@@ -1,9 +1,9 @@
 /** The request keys that triggers with `keep-keys` remember for longer than `state.requests` does. */
-import { KEPT_KEYS_MAX } from '../../../records/automation/trigger-limits.ts';
-import { SortedBlocks } from '../../lib/collections/sorted-blocks.ts';
-import { Hasher } from '../../lib/hash.ts';
-import type { LogIndex } from '../../lib/ids.ts';
-import type { Origin } from '../state/lineage/lineage-state.ts';
+import { KEPT_KEYS_MAX } from '../../../../records/automation/trigger-limits.ts';
+import { SortedBlocks } from '../../../lib/collections/sorted-blocks.ts';
+import { Hasher } from '../../../lib/hash.ts';
+import type { LogIndex } from '../../../lib/ids.ts';
+import type { Origin } from '../lineage/lineage-state.ts';
 
 /** A key with the origin of the run that answered it. */
 export interface KeptKey extends Origin {
