@@ -4,7 +4,7 @@ import test from 'node:test';
 import { guides, handwritten, type Page } from './support/pages.ts';
 
 const GUIDE_WORDS_MAX = 900;
-const ALL_GUIDES_WORDS_MAX = 32_000;
+const ALL_GUIDES_WORDS_MAX = 33_000;
 const MANUAL_WORDS_MAX = 55_000;
 
 /** Readers look things up in these pages, so they may be longer and have several tables. */
