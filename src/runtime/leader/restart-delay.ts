@@ -66,8 +66,8 @@ function formerMembers(state: CellState): NodeId[] {
 }
 
 /** Whether an effectful module could start without a request from a client. */
-function mayStartEffects({ tables, runs }: CellState): boolean {
-  if (tables.triggers.rows.size > 0) return true;
+function mayStartEffects({ tables, runs, backlog }: CellState): boolean {
+  if (tables.triggers.rows.size > 0 || backlog.size > 0) return true;
   for (const { phase, spec } of runs.values())
     if (!isRunFinal(phase) && spec.modules.some(({ effectful }) => effectful)) return true;
   return false;

@@ -58,6 +58,7 @@ import { commandIfReadable, commandOfEntry } from '../../protocol/logged-command
 import { writeEvidence, type Evidence } from './missed-effects-file.ts';
 import { MissedEffects } from './missed-effects.ts';
 import { inTurns } from '../turns.ts';
+import { hasDeadlines } from '../../core/cell/backlog/job-run.ts';
 import type { Encoding } from './backlog-image.ts';
 
 export interface ReplicaHooks {
@@ -420,11 +421,13 @@ export class Replica {
    * backwards, and keep advancing even after one node's clock was badly wrong.
    */
   stamp(): number {
-    const { now, runs, finished, unfinished } = this.state;
+    const { now, runs, finished, unfinished, backlog } = this.state;
     const isIdle =
       runs.size === finished.size ||
       (this.#logClock.needsCorrection && this.#parked.holds(this.state, this.#context.now()));
-    return this.#logClock.stamp(now, isIdle && unfinished.size === 0);
+    // Log time must not jump past the deadline of a stored job.
+    const mayJump = isIdle && !(this.#logClock.needsCorrection && hasDeadlines(backlog));
+    return this.#logClock.stamp(now, mayJump && unfinished.size === 0);
   }
 
   /**

@@ -94,8 +94,8 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
     const found = replay(disk, base?.state ?? createCell(cellHooks), read.entries, cell, node);
     if (
       best === undefined ||
-      found.state.runs.size > best.state.runs.size ||
-      (found.state.runs.size === best.state.runs.size && found.missing < best.missing)
+      countWork(found.state) > countWork(best.state) ||
+      (countWork(found.state) === countWork(best.state) && found.missing < best.missing)
     )
       best = found;
     if (base?.isIntact === true) break;
@@ -284,4 +284,8 @@ function timeOf(entries: readonly Entry[]): number {
     if (command !== undefined && command.type !== 'genesis') return command.now;
   }
   return 0;
+}
+
+function countWork({ runs, backlog }: CellState): number {
+  return runs.size + backlog.size;
 }

@@ -16,7 +16,7 @@ import {
   type Writable,
 } from '../state/state.ts';
 import { isDelay, waitsOf } from '../waits/status.ts';
-import { requestKeyOf } from '../state/backlog/backlog.ts';
+import { requestKeyOf, type Backlog } from '../state/backlog/backlog.ts';
 import type { StoredJob, Template } from '../state/backlog/lane.ts';
 
 const decoded = new WeakMap<Template, RunSpec>();
@@ -24,6 +24,12 @@ const decoded = new WeakMap<Template, RunSpec>();
 /** Returns the run of a template's task, without what a job adds. */
 export function taskRunOf(template: Template): RunSpec {
   return getOrCreate(decoded, template, () => decodeStoredRun(template.spec)!);
+}
+
+export function hasDeadlines({ lanes }: Backlog): boolean {
+  for (const { template } of lanes.values())
+    if (taskRunOf(template).deadlineMs !== undefined) return true;
+  return false;
 }
 
 /** Returns the spec that the job's run was given when the job was accepted. */

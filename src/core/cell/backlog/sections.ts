@@ -117,7 +117,7 @@ function encodeLane({ id, template, isShared, source }: Lane): EncodedValue {
 }
 
 export function encodeTemplate(template: Template): EncodedValue {
-  const { name, trigger, version, spec, isTrusted, hasLegacyKeys, hasDelay } = template;
+  const { name, trigger, version, spec, isTrusted, hasLegacyKeys, hasDelay, isTimed } = template;
   const starter = [template.startedBy, template.tokenId, template.slotsMax, template.user];
   return [
     name,
@@ -128,6 +128,7 @@ export function encodeTemplate(template: Template): EncodedValue {
     isTrusted,
     hasLegacyKeys,
     hasDelay,
+    isTimed,
     ...starter,
   ];
 }
@@ -143,6 +144,7 @@ export function readTemplate(plain: readonly EncodedValue[]): Template {
     isTrusted: reader.flag(),
     hasLegacyKeys: reader.flag(),
     hasDelay: reader.flag(),
+    isTimed: reader.flag(),
     startedBy: reader.text(),
     tokenId: reader.text(),
     slotsMax: reader.count(),

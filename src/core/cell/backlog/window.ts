@@ -4,7 +4,13 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { LIVE_MODULES_MAX } from '../spec/limits.ts';
-import type { Limit } from '../spec/types.ts';
+import type { Limit, RunSpec } from '../spec/types.ts';
+import { Hasher } from '../../lib/hash.ts';
+import { modulePolicy, runPolicy } from '../spec/policy.ts';
+import { yieldProblem } from '../state/lineage/remote-executions.ts';
+import { JOB_UPDATES_TOOL } from '../spec/builtin-tools.ts';
+import { requirementOf } from '../spec/matching.ts';
+import { withTools } from '../spec/python-number-types.ts';
 import { countOf, liveRunCount, type CellState, type RunRecord } from '../state/state.ts';
 import { elapsesAt, clockOf, isDelay, waitsOf, type WaitTimes } from '../waits/status.ts';
 import { taskRunOf } from './job-run.ts';
@@ -72,8 +78,29 @@ export class Window {
   }
 }
 
-export function windowName(trigger: string, user: string, isShared: boolean): string {
-  return `${trigger} ${Number(isShared)} ${user}`;
+export function windowName(
+  trigger: string,
+  task: RunSpec,
+  user: string,
+  isShared: boolean,
+): string {
+  return `${trigger} ${placementOf(task)} ${Number(isShared)} ${user}`;
+}
+
+const placements = new WeakMap<RunSpec, string>();
+
+/**
+ * Returns what decides where and how soon the jobs of a task's version start. Versions that differ
+ * in this have separate windows, or jobs that no node can run would hold up those of the fix.
+ */
+function placementOf(spec: RunSpec): string {
+  return getOrCreate(placements, spec, () => {
+    const modules = spec.modules
+      .filter(({ wait }) => wait === undefined)
+      .map((one) => withTools(one, ({ [JOB_UPDATES_TOOL]: _added, ...tools }) => tools))
+      .map((one) => [requirementOf(one).key, modulePolicy(one).priority]);
+    return new Hasher().text(JSON.stringify([modules, runPolicy(spec).priority])).hex();
+  });
 }
 
 /** Counts the unfinished jobs by window. It takes time in proportion to the runs and the lanes. */
@@ -91,17 +118,18 @@ export function countWindows(
       const run = state.runs.get(number)!;
       const { trigger, occasion, jobLimits } = run.spec;
       if (trigger?.kind !== 'manual' || occasion === undefined) continue;
-      const window = windowOf(windowName(occasion.trigger, run.user, run.shared));
+      const window = windowOf(windowName(occasion.trigger, run.spec, run.user, run.shared));
       const isRetrying = waitsForRetry(run, now.log);
       if (isRetrying) window.retrying++;
-      if (isRetrying || run.paused !== null || isDueLater(run, now)) window.runs++;
+      const isHeld = run.paused !== null || yieldProblem(state, run) !== '';
+      if (isRetrying || isHeld || isDueLater(run, now)) window.runs++;
       else window.take(jobLimits?.[0]);
     }
   }
   for (const lane of state.backlog.lanes.values()) {
     if (!isDue(lane.jobs.first!, now) || isLeftToOthers(state, lane)) continue;
     const { trigger, user } = lane.template;
-    const window = windowOf(windowName(trigger, user, lane.isShared));
+    const window = windowOf(windowName(trigger, taskRunOf(lane.template), user, lane.isShared));
     window.lanes.push(lane);
     window.hasDueJobs = true;
     const first = lane.free.first;
@@ -146,7 +174,7 @@ export function nextPromotionAt({ backlog }: CellState, wall: number): number {
   let next = Infinity;
   for (const { jobs, template } of backlog.lanes.values()) {
     const job = jobs.firstFrom(({ dueAt }) => dueAt <= wall + PROMOTION_LEAD_MS);
-    if (template.hasDelay && job !== undefined) next = Math.min(next, job.dueAt);
+    if (template.isTimed && job !== undefined) next = Math.min(next, job.dueAt);
   }
   return next - PROMOTION_LEAD_MS;
 }
@@ -184,7 +212,7 @@ function* openChains(window: Window, lane: Lane, now: WaitTimes): Generator<Limi
 }
 
 function isDue({ lane, dueAt }: StoredJob, { wall }: WaitTimes): boolean {
-  return !lane.template.hasDelay || dueAt <= wall + PROMOTION_LEAD_MS;
+  return !lane.template.isTimed || dueAt <= wall + PROMOTION_LEAD_MS;
 }
 
 /** A job that has missed its `deadline` fails as soon as it is a run, so it needs no place. */

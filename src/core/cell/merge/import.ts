@@ -79,7 +79,7 @@ import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { debounceAfterMerge } from './debounce.ts';
 import { migrateRepair, recordRepair } from '../state/requests/repairs.ts';
-import { takeJob, takeKeys, takeRemaining } from './stored-jobs.ts';
+import { cancelGoneRun, takeJob, takeKeys, takeRemaining } from './stored-jobs.ts';
 import { promoteRequest } from '../rules/backlog/promote.ts';
 import { readOrigin } from '../backlog/sections.ts';
 import { doubtedCells, noteSeen } from '../state/backlog/seen.ts';
@@ -273,7 +273,8 @@ function takeRun(
     Object.assign(run, { earlierRuns: own?.earlierRuns ?? earlierInLog(state, run, homes[0]) });
   }
   pauseReruns(state, run, events);
-  const wasHere = known !== undefined || isGone;
+  // A job that was cancelled here as a record has left no tombstone, and its run may have succeeded.
+  const wasHere = isGone ? submittedAt < tombstoneHorizon(state) : known !== undefined;
   if (own === undefined && discardIfRemoved(state, homes, run, wasHere, events)) return;
   const free = freeOrigins(state, homes, known);
   if (own === undefined) importRun(state, free, run, events);
@@ -285,6 +286,7 @@ function takeRun(
     mergeRun(state, withOrigins(state, own.number, free), own, fate, events);
   }
   const merged = state.runs.get(own?.number ?? number)!;
+  if (isGone) cancelGoneRun(state, merged, events);
   noteMovedRun(state, merged, [submittedAt, own?.submittedAt ?? submittedAt]);
   if (own === undefined) noteReturnedRun(state, merged);
   // The old ID remains as an alias unless another run has it.

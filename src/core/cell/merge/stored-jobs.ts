@@ -1,6 +1,8 @@
 /** The merge chunks of stored jobs, and their import. See src/core/cell/backlog/DESIGN.md. */
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runOfEntry, type CellId, type LogIndex, type RunNumber } from '../../lib/ids.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { readOrigins, senderPlain, type Sender } from './chunks.ts';
@@ -13,14 +15,20 @@ import { shortIdOf } from '../spec/run-id.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent, Reply } from '../spec/types.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
-import { originOf, originsOf, ownOriginOf, publicIdOf } from '../state/lineage/lineage.ts';
+import {
+  originOf,
+  originsOf,
+  ownOriginOf,
+  publicIdOf,
+  setOrigins,
+} from '../state/lineage/lineage.ts';
 import { findTombstone, hasRemovedDuplicate } from '../state/lineage/tombstones.ts';
 import { duplicatesOf, isWanted, runsOfKey } from '../state/requests/duplicates.ts';
-import type { CellState } from '../state/state.ts';
+import type { CellState, RunRecord } from '../state/state.ts';
 import { backlogLoad } from '../rules/backlog/accept.ts';
 import { requestKeyOf } from '../state/backlog/backlog.ts';
 import { runOfJob } from '../backlog/job-run.ts';
-import { Lane, type StoredJob } from '../state/backlog/lane.ts';
+import { Lane, type StoredJob, type Template } from '../state/backlog/lane.ts';
 import { isStillDelayed, promoteRequest, replaceStored } from '../rules/backlog/promote.ts';
 import {
   encodeJob,
@@ -33,11 +41,13 @@ import {
 } from '../backlog/sections.ts';
 import { allSeen, doubtedCells } from '../state/backlog/seen.ts';
 import type { KeptKey } from '../state/backlog/kept-keys.ts';
-import { dropJob } from '../rules/backlog/cancel.ts';
+import { dropJob } from '../rules/backlog/drop.ts';
 
 /** The origins in one chunk of `remainingChunks`. */
 const ORIGINS_PER_CHUNK = 16_384;
 const KEYS_PER_CHUNK = 2048;
+/** This many hexadecimal digits fit in a safe integer. */
+const TEMPLATE_ID_DIGITS = 13;
 /** Dropping this many jobs takes a few ms. The source repeats its chunk until all are gone. */
 const DROPS_PER_ENTRY = 2048;
 /** Two full backlogs would not fit in a snapshot, so a merge waits at this multiple of the limits. */
@@ -50,10 +60,24 @@ export function jobChunk(
   job: StoredJob,
   withTemplate: boolean,
 ): EncodedValue {
-  const { id, template } = job.lane;
+  const { template } = job.lane;
   const homes = homesOfJob(state, job).map(({ cell, number }) => [cell, number]);
-  const lane = [id, template.trigger, withTemplate ? encodeTemplate(template) : null];
+  const lane = [
+    templateIdOf(template),
+    template.trigger,
+    withTemplate ? encodeTemplate(template) : null,
+  ];
   return ['job', senderPlain(sender), homes, ...lane, encodeJob(job)];
+}
+
+const templateIds = new WeakMap<Template, number>();
+
+/** The ID of a lane would not do, because a source that is restored from an image uses it again. */
+function templateIdOf(template: Template): number {
+  return getOrCreate(templateIds, template, () => {
+    const digest = new Hasher().text(JSON.stringify(encodeTemplate(template))).hex();
+    return Number.parseInt(digest.slice(0, TEMPLATE_ID_DIGITS), 16);
+  });
 }
 
 /**
@@ -129,13 +153,17 @@ export function takeRemaining(state: CellState, reader: EncodedReader, events: C
   }
   for (const job of gone) dropJob(state, job, 'removed', events);
   if (gone.length === DROPS_PER_ENTRY) return refuse('RUN_NOT_FOUND', 'there may be more to drop');
-  for (const run of state.runs.values()) {
-    if (!run.wasStored || !isWanted(run) || !isGone(originOf(state, run.number))) continue;
-    // A tombstone says how the job ended, and the rules for runs have acted on that.
-    if (findTombstone(state, run.requestKey, originsOf(state, run.number)) === undefined)
-      cancelRun(state, run, sentence('removedElsewhere'), events, false);
-  }
+  for (const run of state.runs.values())
+    if (run.wasStored && isGone(originOf(state, run.number))) cancelGoneRun(state, run, events);
   return ok;
+}
+
+/** Cancels the run of a job that one of the cells has seen and no longer has. */
+export function cancelGoneRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  if (!isWanted(run)) return;
+  // A tombstone says how the job ended, and the rules for runs act on that.
+  if (findTombstone(state, run.requestKey, originsOf(state, run.number)) === undefined)
+    cancelRun(state, run, sentence('removedElsewhere'), events, false);
 }
 
 /** Like `originsOf`, but it needs no search, and the job need not be stored any more. */
@@ -143,15 +171,17 @@ function homesOfJob(state: CellState, { extras, number }: StoredJob): readonly O
   return extras?.homes ?? [ownOriginOf(state, number)];
 }
 
-/** Yields at least the stored jobs whose first origin is in a range of one cell. */
+/**
+ * Yields at least the stored jobs whose first origin is in a range of one cell. They come by number,
+ * because a member that has read a snapshot has `byOrigin` in another order.
+ */
 function* jobsFrom(
   { backlog, cellId, lineage }: CellState,
   cell: CellId,
   after: RunNumber,
   upTo: RunNumber,
 ): Generator<StoredJob> {
-  for (const [number, job] of backlog.byOrigin.get(cell) ?? [])
-    if (job.extras!.homes![0]!.number === number) yield job;
+  if (backlog.byOrigin.has(cell)) return yield* backlog.jobs.from();
   if (cell !== cellId && lineage.former.every(({ id }) => id !== cell)) return;
   for (const job of backlog.jobs.from(({ number }) => number <= after)) {
     if (job.number > upTo) return;
@@ -175,11 +205,7 @@ export function takeJob(
   if (isGoneForGood(state, sender, sent)) return ok;
   const homes = withFreeId(state, sent, { requestKey, submittedAt: fields.at });
   const known = knownAs(state, homes, requestKey);
-  const own = backlog.get(known ?? 0);
-  if (own !== undefined) {
-    const all = withOrigins(state, own.number, freeOrigins(state, homes, known));
-    if (all.length > 1) backlog.setHomes(own, all);
-  }
+  if (known !== undefined) addAliases(state, known, homes);
   if (known !== undefined || findTombstone(state, requestKey, homes)?.isConclusive) return ok;
   if (mutant(state.hooks, 'stored-job-not-merged')) return ok;
   if (backlogLoad(backlog) >= MERGED_LOAD_MAX)
@@ -193,9 +219,11 @@ export function takeJob(
     if (read.trigger !== trigger) throw damaged('a job has the template of another trigger');
     lane = backlog.addLane(new Lane(number, read, true, from));
   }
+  const at = shiftedTime(fields.at, state.now - sender.now);
   const job = newJob(number, lane, {
     ...fields,
-    at: shiftedTime(fields.at, state.now - sender.now),
+    at,
+    dueAt: lane.template.isTimed ? fields.dueAt : at,
     extras: { ...fields.extras, homes: freeOrigins(state, homes) },
   });
   backlog.add(job, state.appliedIndex);
@@ -204,6 +232,15 @@ export function takeJob(
   if (needsRun(state, job)) promoteRequest(state, requestKey, events);
   else debounce(state, job, events);
   return ok;
+}
+
+/** Gives a job the IDs that it has in the source, whether it is a record or a run here. */
+function addAliases(state: CellState, number: RunNumber, homes: readonly Origin[]): void {
+  const job = state.backlog.get(number);
+  const all = withOrigins(state, number, freeOrigins(state, homes, number));
+  if (all.length === originsOf(state, number).length) return;
+  if (job !== undefined) state.backlog.setHomes(job, all);
+  else if (state.runs.has(number)) setOrigins(state, number, all);
 }
 
 /** Whether a job has a duplicate whose outcome could be forgotten before the job's turn. */
@@ -221,8 +258,9 @@ function debounce(state: CellState, job: StoredJob, events: CellEvent[]): void {
   const digest = job.extras?.debounce;
   if (digest === undefined) return;
   const jobs = state.backlog.withDigest('debounce', digest).sort((a, b) => a.at - b.at);
-  const { cell, number } = originOf(state, jobs.pop()!.number);
+  const newest = jobs.pop()!;
+  const { cell, number } = originOf(state, newest.number);
   const reason = sentence('debounced', { run: shortIdOf(cell, number) });
   for (const older of jobs)
-    if (isStillDelayed(state, older)) replaceStored(state, older, reason, events);
+    if (isStillDelayed(state, older, newest.time)) replaceStored(state, older, reason, events);
 }

@@ -131,6 +131,7 @@ export type CellMutant =
   | 'repaired-run-rerun'
   | 'repair-not-recorded'
   | 'promoted-job-stays'
+  | 'promoted-job-lost'
   | 'stored-job-not-merged'
   | 'gone-job-kept'
   | 'gone-job-imported'

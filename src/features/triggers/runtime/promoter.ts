@@ -20,6 +20,8 @@ import type { WaitTimes } from '../../../core/cell/waits/status.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Duty, Holds } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
+import { triggerRow } from '../../../core/cell/occasions/rows.ts';
+import { ownRunOf } from '../core/jobs.ts';
 
 /** A promotion of this many jobs takes a few ms to apply. */
 const JOBS_PER_ENTRY = 128;
@@ -96,7 +98,10 @@ export class Promoter implements Duty {
     const now = this.#leadership.context.now();
     const isStale = now - this.#countedAt >= RECOUNT_MS || this.#hasManyFinished;
     if (isStale && !this.#isProposing) this.#count(now, this.#times());
-    const key = windowName(trigger, userOfCaller(by, name), false);
+    const row = triggerRow(state, name, trigger);
+    const task = row && ownRunOf(state, row);
+    if (task === undefined) return freeRuns;
+    const key = windowName(trigger, task, userOfCaller(by, name), false);
     const window = getOrCreate(this.#windows, key, () => new Window(min));
     const limit = job.limits?.[0];
     if (window.hasQueue) return 0;

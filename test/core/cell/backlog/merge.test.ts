@@ -2,11 +2,17 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
-import { dropJob } from '../../../../src/core/cell/rules/backlog/cancel.ts';
+import { dropJob } from '../../../../src/core/cell/rules/backlog/drop.ts';
 import { isWanted } from '../../../../src/core/cell/state/requests/duplicates.ts';
-import { BacklogCell } from '../support/backlog-cell.ts';
+import { BacklogCell, taskRun } from '../support/backlog-cell.ts';
 import { cellId } from '../../../../src/core/lib/ids.ts';
+import { senderOf } from '../../../../src/core/cell/merge/chunks.ts';
+import { jobChunk, remainingChunks } from '../../../../src/core/cell/merge/stored-jobs.ts';
+import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
+import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { isWhole, successor } from '../support/halves.ts';
+
+const third = cellId('0123456789abcdef0123456789abcdef');
 
 type Merge = (a: BacklogCell, b: BacklogCell) => BacklogCell;
 
@@ -70,7 +76,7 @@ inBothDirections('a third side learns what a cell that has merged had dropped', 
   const a = new BacklogCell();
   const b = a.split(successor);
   const job = b.start();
-  const c = b.split(cellId('0123456789abcdef0123456789abcdef'));
+  const c = b.split(third);
   dropJob(b.state, b.state.backlog.get(job.run)!, 'cancelled', []);
   a.mergeFrom(b);
   assert.equal(phaseOf(merge(a, c), job), 'gone');
@@ -128,4 +134,104 @@ test('a merge drops more jobs than fit in one entry, and importing twice changes
   a.mergeFrom(b);
   a.mergeFrom(b);
   assert.equal(a.state.backlog.size, 11);
+});
+
+inBothDirections('a job that succeeded on one side outlasts its cancel on the other', (merge) => {
+  const a = new BacklogCell();
+  const [done, promoted] = [a.start(), a.start()];
+  const b = a.split(successor);
+  a.finish(done.run);
+  a.promote(promoted.run);
+  b.cancelWaiting();
+  const merged = merge(a, b);
+  assert.deepEqual([phaseOf(merged, done), phaseOf(merged, promoted)], ['succeeded', 'cancelled']);
+});
+
+inBothDirections('a renamed record gives its ID to the run on the other side', (merge) => {
+  const a = new BacklogCell();
+  const job = a.start();
+  const b = a.split(successor, { agreed: job.run - 1 });
+  const renamed = findRunOrJob(b.state, job.runId)!;
+  a.finish(job.run);
+  const merged = merge(a, b);
+  assert.deepEqual([phaseOf(merged, job), phaseOf(merged, renamed)], ['succeeded', 'succeeded']);
+});
+
+inBothDirections('a renamed record stays removed if the other side deleted its run', (merge) => {
+  const a = new BacklogCell();
+  const job = a.start();
+  const b = a.split(successor, { agreed: job.run - 1 });
+  a.finish(job.run);
+  a.apply({ type: 'remove', run: job.run });
+  const merged = merge(a, b);
+  merged.fillWindows(10);
+  assert.equal(phaseOf(merged, job), 'gone');
+});
+
+inBothDirections('the cancel of a renamed record reaches the other side', (merge) => {
+  const a = new BacklogCell();
+  const job = a.start();
+  const b = a.split(successor, { agreed: job.run - 1 });
+  b.cancelWaiting();
+  assert.equal(phaseOf(merge(a, b), job), 'cancelled');
+});
+
+inBothDirections('a stored duplicate does not repeat a success that was deleted', (merge) => {
+  const a = new BacklogCell();
+  const b = a.split(successor);
+  const [done, again] = [b.start({ key: 'k' }), a.start({ key: 'k' })];
+  b.finish(done.run);
+  b.apply({ type: 'remove', run: done.run });
+  const merged = merge(a, b);
+  assert.equal(merged.start({ key: 'k' }).duplicate, true);
+  merged.fillWindows(10);
+  assert.equal(phaseOf(merged, again), 'cancelled');
+});
+
+test('the key of an imported job that the source has removed since survives a snapshot', () => {
+  const a = new BacklogCell();
+  const b = a.split(successor);
+  const job = b.start({ key: 'k' });
+  a.mergeFrom(b);
+  b.finish(job.run);
+  b.apply({ type: 'remove', run: job.run });
+  a.mergeFrom(b);
+  const restored = a.restarted();
+  for (const cell of [a, restored]) assert.equal(cell.start({ key: 'k' }).runId, job.runId);
+});
+
+test('a member that has read a snapshot drops the same jobs in each entry', () => {
+  const a = new BacklogCell();
+  const b = a.split(successor);
+  const { run: first } = b.start();
+  for (let count = 0; count < 2100; count++) b.start();
+  const c = b.split(third);
+  a.mergeFrom(b);
+  // A new alias moves the oldest job to the end of the index.
+  const oldest = a.state.backlog.jobs.first!;
+  a.state.backlog.setHomes(oldest, [
+    ...oldest.extras!.homes!,
+    { cell: cellId('f'.repeat(32)), number: first },
+  ]);
+  c.cancelWaiting();
+  const sender = senderOf(c.state, c.now);
+  const restored = a.restarted();
+  for (const chunk of runToCompletion((slice) => remainingChunks(c.state, sender, slice)))
+    for (const cell of [a, restored]) cell.adopt(third, chunk);
+  assert.ok(a.state.backlog.size < 100);
+  assert.equal(stateHash(restored.state), stateHash(a.state));
+});
+
+test('a source that was restored does not get the lane of another task for its jobs', () => {
+  const a = new BacklogCell();
+  a.deploy(taskRun('resize'));
+  const [b, restored] = [a.split(successor), a.split(successor)];
+  b.start();
+  b.start();
+  restored.start({ task: 'resize', key: 'one' });
+  restored.start({ task: 'resize', key: 'two' });
+  for (const { state } of [b, restored])
+    for (const job of state.backlog.jobs.from())
+      a.adopt(successor, jobChunk(state, senderOf(state, state.now), job, true));
+  assert.equal(a.start({ task: 'resize', key: 'two' }).duplicate, true);
 });

@@ -4,7 +4,8 @@ import test from 'node:test';
 import { nextPromotionAt, PROMOTION_LEAD_MS } from '../../../../src/core/cell/backlog/window.ts';
 import { BacklogCell, taskRun } from '../support/backlog-cell.ts';
 import { failed } from '../support/cells.ts';
-import { successor } from '../support/halves.ts';
+import { cellId, type CellId } from '../../../../src/core/lib/ids.ts';
+import { chunksOf, successor } from '../support/halves.ts';
 
 const times = <T>(length: number, make: () => T): T[] => Array.from({ length }, make);
 
@@ -55,4 +56,47 @@ test('a side that yields promotes only its own jobs', () => {
   const minority = cell.split(successor, { yields: true });
   const own = minority.start().run;
   assert.deepEqual(minority.fillWindows(5), [own]);
+});
+
+test('a job with a delay of 0 is due after the clock is set back', () => {
+  const cell = new BacklogCell();
+  const { run } = cell.start({ delayMs: 0 });
+  cell.now -= 3_600_000;
+  assert.deepEqual(cell.fillWindows(5), [run]);
+});
+
+test('jobs that no node can run do not hold up those of a version with other requirements', () => {
+  const requires = { labels: ['misspelled'] };
+  const cell = new BacklogCell(taskRun('mail', { requires }));
+  times(5, () => cell.start());
+  assert.equal(cell.fillWindows(4).length, 4);
+  cell.deploy(taskRun('mail', { requires }, 'same requirements'));
+  cell.start();
+  assert.deepEqual(cell.fillWindows(4), []);
+  cell.deploy(taskRun('mail'));
+  const { run } = cell.start();
+  assert.deepEqual(cell.fillWindows(4), [run]);
+});
+
+test('the runs of an interrupted merge take no place in the window', () => {
+  const old = new BacklogCell();
+  const own = old.start().run;
+  const cell = old.split(successor);
+  cell.apply({ type: 'rival', cell: old.state.cellId as CellId, to: 'gone' });
+  const source = cell.split(cellId('0123456789abcdef0123456789abcdef'), { yields: true });
+  times(4, () => source.start({ storeFrom: 100 }));
+  for (const chunk of chunksOf(source.state, cell))
+    cell.adopt(source.state.cellId as CellId, chunk);
+  assert.deepEqual(cell.fillWindows(4), [own]);
+});
+
+test('debounce replaces a stored job after log time has jumped ahead', () => {
+  const cell = new BacklogCell();
+  const { now } = cell;
+  const older = cell.start({ delayMs: 60_000, debounce: 'd' });
+  cell.now += 3_600_000;
+  cell.promote();
+  cell.now = now + 1000;
+  cell.start({ delayMs: 60_000, debounce: 'd' });
+  assert.equal(cell.state.runs.get(older.run)?.phase, 'cancelled');
 });

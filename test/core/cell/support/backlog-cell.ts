@@ -91,6 +91,15 @@ export class BacklogCell extends TestCell {
     return reply;
   }
 
+  cancelWaiting(task = 'mail'): void {
+    this.apply({ type: 'cancelJobs', task, acceptedBy: this.state.now, reason: '' });
+  }
+
+  /** Returns a member that has started from a snapshot of this one. */
+  restarted(): this {
+    return Object.assign(Object.create(Object.getPrototypeOf(this)), this, copyOf(this));
+  }
+
   promote(...jobs: RunNumber[]): void {
     this.apply({ type: 'promote', jobs });
   }
@@ -112,7 +121,7 @@ export class BacklogCell extends TestCell {
 
   /** Returns a copy that has taken over, as on the other side of a partition. */
   split(name: CellId, options: { readonly yields?: boolean; readonly agreed?: number } = {}): this {
-    const other = Object.assign(Object.create(Object.getPrototypeOf(this)), this, copyOf(this));
+    const other = this.restarted();
     goOn(other, [], { name, agreed: this.index, ...options });
     return other;
   }
@@ -143,7 +152,7 @@ export class BacklogCell extends TestCell {
     this.apply({ type: 'rival', cell: state.cellId as CellId, to: 'gone' });
   }
 
-  private adopt(cell: CellId, chunk: EncodedValue): 'again' | 'done' {
+  adopt(cell: CellId, chunk: EncodedValue): 'again' | 'done' {
     const bytes = encodeSnapshotValue(chunk);
     const reply = this.apply({ type: 'adopt', cell, key: 'chunk', part: 0, parts: 1, bytes });
     if (reply.type === 'error' && reply.message.includes('more to drop')) return 'again';

@@ -67,7 +67,7 @@ export function storeJob(state: CellState, run: RunRecord, request: JobRequest):
     newJob(number, laneFor(state, run, request), {
       at: state.now,
       time,
-      dueAt: delayMs > 0 ? dueAt : time,
+      dueAt: delayMs > 0 ? dueAt : state.now,
       delayMs,
       occasion: spec.occasion!.id,
       input: settings.input,
@@ -95,6 +95,7 @@ function laneFor({ backlog }: CellState, run: RunRecord, request: JobRequest): L
     isTrusted: spec.occasion!.trustedVersion !== undefined,
     hasLegacyKeys,
     hasDelay: settings.delayMs !== undefined,
+    isTimed: (settings.delayMs ?? 0) > 0,
     startedBy,
     tokenId,
     slotsMax,

@@ -9,7 +9,11 @@ import { queuedCount } from '../../state/scheduling/queued-ahead.ts';
 import { taskOfJob } from '../../state/scheduling/task-queues.ts';
 import { countOf, type CellState, type RunRecord } from '../../state/state.ts';
 import type { StoredJob } from '../../state/backlog/lane.ts';
-import { publicIdOf } from '../../state/lineage/lineage.ts';
+import { requestKeyOf } from '../../state/backlog/backlog.ts';
+import { hasSeen } from '../../state/backlog/seen.ts';
+import { originsOf } from '../../state/lineage/lineage.ts';
+import { dropJob } from './drop.ts';
+import { promoteRequest } from './promote.ts';
 
 /** Each of these takes about 10 ms to apply. */
 const STORED_PER_ENTRY = 4096;
@@ -26,24 +30,23 @@ export function cancelJobs(state: CellState, command: CommandOf<'cancelJobs'>): 
   const events: CellEvent[] = [];
   if (command.acceptedBy === 0) return { reply: ok, events };
   const stored = storedJobsOf(state, command, STORED_PER_ENTRY);
-  for (const job of stored) dropJob(state, job, 'cancelled', events);
+  const { dropped = [], promoted = [] } = Object.groupBy(stored, (job) =>
+    needsCancelledRun(state, job) ? 'promoted' : 'dropped',
+  );
+  for (const job of dropped) dropJob(state, job, 'cancelled', events);
+  for (const job of promoted.slice(0, RUNS_PER_ENTRY))
+    promoteRequest(state, requestKeyOf(job), events);
   // The runs go last, because the leader would refill their window from the stored jobs.
-  if (stored.length < STORED_PER_ENTRY)
+  if (dropped.length < STORED_PER_ENTRY)
     for (const { number: run } of waitingRunsOf(state, command).slice(0, RUNS_PER_ENTRY))
       events.push(...runRules.cancel(state, { type: 'cancel', now, run, reason }).events);
   return { reply: ok, events };
 }
 
-/** Removes a stored job without making its run. */
-export function dropJob(
-  state: CellState,
-  job: StoredJob,
-  why: 'cancelled' | 'removed',
-  events: CellEvent[],
-): void {
-  const runId = publicIdOf(state, job.number);
-  state.backlog.delete(job, state.appliedIndex);
-  events.push({ type: 'jobDropped', run: job.number, runId, why, at: state.now });
+/** Whether a merge could bring a job back unless its run says that it was cancelled. */
+function needsCancelledRun(state: CellState, { number }: StoredJob): boolean {
+  if (state.lineage.divergedCells.size === 0) return false;
+  return originsOf(state, number).some((home) => !hasSeen(state, home));
 }
 
 /** Counts what `cancelJobs` has left to cancel. It visits only the stored jobs that are too new. */

@@ -8,10 +8,12 @@ import type { CommandOf } from '../../spec/commands.ts';
 import { LIVE_RUNS_MAX } from '../../spec/limits.ts';
 import { ok, rejected, type Applied } from '../../spec/reply.ts';
 import type { CellEvent, Command } from '../../spec/types.ts';
-import { setOrigins } from '../../state/lineage/lineage.ts';
+import { originsOf, setOrigins } from '../../state/lineage/lineage.ts';
+import { findTombstone } from '../../state/lineage/tombstones.ts';
+import { dropJob } from './drop.ts';
 import { indexRun } from '../../state/requests/duplicates.ts';
 import { hasFacts } from '../../state/requests/facts.ts';
-import { rememberKey } from '../../state/requests/requests.ts';
+import { answeredRun, rememberKey, rememberRunOf } from '../../state/requests/requests.ts';
 import { indexLiveRun } from '../../state/scheduling/live-runs.ts';
 import { isRunFinal, liveRunCount, type CellState, type RunRecord } from '../../state/state.ts';
 import { requestKeyOf } from '../../state/backlog/backlog.ts';
@@ -33,7 +35,10 @@ function promoteAll(state: CellState, { jobs }: CommandOf<'promote'>): Applied {
   const events: CellEvent[] = [];
   for (const number of jobs) {
     const job = state.backlog.get(number);
-    if (job !== undefined) promoteRequest(state, requestKeyOf(job), events);
+    if (job === undefined) continue;
+    if (mutant(state.hooks, 'promoted-job-lost') && jobs.length > 1 && number === jobs.at(-1))
+      state.backlog.delete(job, state.appliedIndex);
+    promoteRequest(state, requestKeyOf(job), events);
   }
   return { reply: ok, events };
 }
@@ -62,18 +67,26 @@ export function applyPromoted(state: CellState, command: Command, apply: () => A
  * run and been forgotten.
  */
 export function promoteRequest(state: CellState, requestKey: string, events: CellEvent[]): void {
-  const runs = state.backlog.withKey(requestKey).map((job) => admit(state, job, events));
+  const runs: RunRecord[] = [];
+  // The tables of a merge do not visit the records, so their tombstones take effect here.
+  for (const job of state.backlog.withKey(requestKey))
+    if (findTombstone(state, requestKey, originsOf(state, job.number))?.isConclusive)
+      dropJob(state, job, 'removed', events);
+    else runs.push(admit(state, job, events));
   for (const run of runs) {
-    if (run.shared) guardEffects(state, run, events);
+    guardEffects(state, run, events);
     if (run.shared || runs.length > 1 || hasFacts(state, requestKey))
       settleRequest(state, run, events);
     failIfOverdue(state, run, events);
   }
 }
 
-/** Whether a job's delay is still running. One that only waits for its turn cannot be replaced. */
-export function isStillDelayed({ now }: CellState, { at, delayMs }: StoredJob): boolean {
-  return now - at < delayMs;
+/**
+ * Whether a job's delay is still running. One that only waits for its turn cannot be replaced.
+ * @param wall When the newer job was accepted. Log time may have jumped ahead with a wrong clock.
+ */
+export function isStillDelayed({ now }: CellState, job: StoredJob, wall = Infinity): boolean {
+  return job.delayMs > 0 && (now - job.at < job.delayMs || wall < job.dueAt);
 }
 
 /** Cancels a stored job for a newer one. It becomes a run first, which says what has happened. */
@@ -84,8 +97,9 @@ export function replaceStored(
   events: CellEvent[],
 ): void {
   promoteRequest(state, requestKeyOf(job), events);
-  const run = state.runs.get(job.number)!;
-  if (!isRunFinal(run.phase)) cancelRun(state, run, reason, events, false, 'debounced');
+  const run = state.runs.get(job.number);
+  if (run !== undefined && !isRunFinal(run.phase))
+    cancelRun(state, run, reason, events, false, 'debounced');
 }
 
 function admit(state: CellState, job: StoredJob, events: CellEvent[]): RunRecord {
@@ -98,6 +112,7 @@ function admit(state: CellState, job: StoredJob, events: CellEvent[]): RunRecord
   indexLiveRun(state, run);
   state.liveModules += run.modules.length;
   if (!state.requests.has(requestKey)) rememberKey(state, requestKey, number);
+  else if (answeredRun(state, requestKey) === undefined) rememberRunOf(state, run);
   for (const { imports } of state.lineage.divergedCells.values())
     if (imports !== undefined && isFrom(job.lane, imports.sources)) imports.runs.add(number);
   events.push({ type: 'runSubmitted', run: number, runId, at: state.now, wasStored: true });

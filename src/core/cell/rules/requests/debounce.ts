@@ -26,7 +26,8 @@ export function replaceDelayed(
     if (run.requestKey !== newest.requestKey && isDelayed(run) && isOlder?.(run) !== false)
       cancelRun(state, run, reason, events, false, 'debounced');
   for (const job of state.backlog.withDigest('debounce', debounce)) {
-    if (requestKeyOf(job) === newest.requestKey || !isStillDelayed(state, job)) continue;
+    if (requestKeyOf(job) === newest.requestKey) continue;
+    if (!isStillDelayed(state, job, newest.spec.trigger?.time)) continue;
     if (isOlder === undefined || isOlder(runOfJob(state, job)))
       replaceStored(state, job, reason, events);
   }

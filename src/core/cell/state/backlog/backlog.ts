@@ -224,7 +224,15 @@ function sourceName({ cell, id }: LaneSource): string {
 }
 
 function templateName(template: Omit<Template, 'spec'>): string {
-  const { trigger, version, isTrusted, hasLegacyKeys, hasDelay } = template;
+  const { trigger, version, isTrusted, hasLegacyKeys, hasDelay, isTimed } = template;
   const starter = [template.startedBy, template.tokenId, template.slotsMax];
-  return JSON.stringify([trigger, version.id, isTrusted, hasLegacyKeys, hasDelay, ...starter]);
+  return JSON.stringify([
+    trigger,
+    version.id,
+    isTrusted,
+    hasLegacyKeys,
+    hasDelay,
+    isTimed,
+    ...starter,
+  ]);
 }

@@ -21,6 +21,8 @@ export interface Template {
   readonly isTrusted: boolean;
   readonly hasLegacyKeys: boolean;
   readonly hasDelay: boolean;
+  /** Whether that delay is longer than 0. Otherwise the jobs are due whatever the clocks say. */
+  readonly isTimed: boolean;
   /** This and the following fields are those of `RunRecord`. */
   readonly startedBy: string;
   readonly tokenId: string;
@@ -48,7 +50,7 @@ export interface StoredJob {
   readonly at: number;
   /** The same by the wall clock. */
   readonly time: number;
-  /** When its delay ends by the wall clock. Without a delay it equals `time`, and only orders the job. */
+  /** When its delay ends by the wall clock. Without a delay it equals `at`, and only orders the job. */
   readonly dueAt: number;
   readonly delayMs: number;
   /** The caller's key. */
@@ -60,7 +62,7 @@ export interface StoredJob {
 /** Where a lane has come from in a merge. */
 export interface LaneSource {
   readonly cell: CellId;
-  /** The lane's `id` in that cell. */
+  /** A digest of the template that the jobs had in that cell. */
   readonly id: number;
 }
 
@@ -106,7 +108,7 @@ export class Lane {
 
   /** Counts the jobs whose delay has ended by this time of the wall clock. */
   countDue(wall: number): number {
-    if (!this.template.hasDelay) return this.jobs.size;
+    if (!this.template.isTimed) return this.jobs.size;
     return this.jobs.countBefore(({ dueAt }) => dueAt <= wall);
   }
 

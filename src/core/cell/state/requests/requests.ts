@@ -43,11 +43,11 @@ export function answerForKey(state: CellState, key: string): Reply | undefined {
     );
   }
   const entry = state.requests.get(key);
-  if (entry !== undefined && !mutant(state.hooks, 'dedupe-off'))
-    return { type: 'run', run: entry.run, runId: entry.runId, duplicate: true };
-  const [job] = entry === undefined ? state.backlog.withKey(key) : [];
+  const [job] = state.runs.has(entry?.run ?? 0) ? [] : state.backlog.withKey(key);
   if (job !== undefined && !mutant(state.hooks, 'dedupe-off'))
     return { type: 'run', run: job.number, runId: publicIdOf(state, job.number), duplicate: true };
+  if (entry !== undefined && !mutant(state.hooks, 'dedupe-off'))
+    return { type: 'run', run: entry.run, runId: entry.runId, duplicate: true };
   const madeAt = uuidV7Time(key);
   if (madeAt !== undefined && madeAt < state.requestHorizon) {
     return refuse(
@@ -107,8 +107,10 @@ export function rememberForeignKeys(
   for (const { key, cell, number, at, isKept, isJoined } of requests) {
     const home = { cell, number };
     if (state.requests.has(key) || key.length > REQUEST_KEY_LENGTH_MAX) continue;
-    const run = isJoined ? undefined : runOfForeignKey(state, key, home);
-    if (run === undefined && isKept) continue;
+    // An entry must not name a record by its number, which has no origins once it is dropped.
+    const isStored = state.backlog.withKey(key).length > 0;
+    const run = isJoined || isStored ? undefined : runOfForeignKey(state, key, home);
+    if (run === undefined && isKept && !isStored) continue;
     const entry = run === undefined ? { key, run: 0, at, home } : { key, run, at };
     state.requests.set(key, { ...requestEntry(state, entry), ...(isJoined && { isJoined }) });
   }
