@@ -27,6 +27,7 @@ Options:
   --http-workers Include HTTP workers in every seed, instead of one in four
   --batches      Include long lists of short items, so that modules are claimed ahead
   --rows         Add stages over a table to every run, with independent rows
+  --stored-jobs  Start jobs of deployed tasks, with small windows
   --triggers     Run only triggers, with drains, hanging jobs and long outages
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds
@@ -47,6 +48,7 @@ interface SweepArguments {
   readonly httpWorkers: boolean;
   readonly batches: boolean;
   readonly rows: boolean;
+  readonly storedJobs: boolean;
   readonly triggers: boolean;
   readonly seed: string;
   readonly seedsMax: number;
@@ -75,6 +77,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       'http-workers': { type: 'boolean' },
       batches: { type: 'boolean' },
       rows: { type: 'boolean' },
+      'stored-jobs': { type: 'boolean' },
       triggers: { type: 'boolean' },
       stop: { type: 'boolean' },
       help: { type: 'boolean' },
@@ -103,6 +106,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     httpWorkers: values['http-workers'] === true,
     batches: values.batches === true,
     rows: values.rows === true,
+    storedJobs: values['stored-jobs'] === true,
     triggers: values.triggers === true,
     seed: values.seed ?? commit(),
     seedsMax: values.seeds === undefined ? Infinity : number('seeds', values.seeds, 1, 1e9, true),
@@ -155,7 +159,8 @@ class Sweep {
   }
 
   take(outcome: Outcome): void {
-    const { nodes, seconds, parting, httpWorkers, batches, rows, triggers } = this.#args;
+    const { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, triggers } =
+      this.#args;
     const { violation } = outcome;
     this.totals.add(outcome);
     if (violation !== undefined) {
@@ -164,7 +169,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${rows ? ' --rows' : ''}${triggers ? ' --triggers' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${rows ? ' --rows' : ''}${storedJobs ? ' --stored-jobs' : ''}${triggers ? ' --triggers' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;
@@ -180,12 +185,22 @@ class Sweep {
 
   /** Starts `jobs` child processes and sends each a new seed whenever it finishes one. */
   async fork(): Promise<void> {
-    const { jobs, nodes, seconds, parting, httpWorkers, batches, rows, triggers } = this.#args;
+    const { jobs, nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, triggers } =
+      this.#args;
     const worker = (): Promise<void> =>
       new Promise((done, failed) => {
         const child = fork(fileURLToPath(import.meta.url), [
           '--worker',
-          JSON.stringify({ nodes, seconds, parting, httpWorkers, batches, rows, triggers }),
+          JSON.stringify({
+            nodes,
+            seconds,
+            parting,
+            httpWorkers,
+            batches,
+            rows,
+            storedJobs,
+            triggers,
+          }),
         ]);
         const feed = (): void => {
           const seed = this.nextSeed();
@@ -210,12 +225,12 @@ class Sweep {
 
 type EachSeed = Pick<
   SweepArguments,
-  'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches' | 'rows' | 'triggers'
+  'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches' | 'rows' | 'storedJobs' | 'triggers'
 >;
 
 function runSeed(
   seed: string,
-  { nodes, seconds, parting, httpWorkers, batches, rows, triggers }: EachSeed,
+  { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, triggers }: EachSeed,
 ): Outcome {
   const { figures, violation } = simulate({
     seed,
@@ -224,6 +239,7 @@ function runSeed(
     httpWorkers,
     batches,
     rows,
+    storedJobs,
     triggers,
     minutes: seconds / 60,
   });

@@ -178,6 +178,18 @@ export const exemptions = {
     'last-copy': 'Only the disk that was restored had the write.',
     'joining-copy': 'The write was lost with the copy of a joining node.',
   },
+  S260: {
+    'last-copy':
+      'The disk that was restored had the job, and no other disk knew it to be committed.',
+    dropped: 'A user cancelled all waiting jobs of the task, which leaves no run of a stored one.',
+  },
+  S261: {
+    'dropped-key':
+      'A user cancelled all waiting jobs of the task, which forgets the keys of the stored ones.',
+    expired: 'A live copy of a run that has expired continues if it has no effects.',
+    'uncertain-entry':
+      'The job was accepted just before a takeover, which gave it an ID that the cell that dropped it never knew.',
+  },
   L1: {
     'membership-change': 'The leader may transfer its role when the membership changes.',
     'slow-leader': 'The leader is a slow node, which is expected to give up its role.',

@@ -86,6 +86,7 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
     cluster.checkers.httpWorkers.finish(state);
     lookForRuns(cluster, state, workload);
     cluster.checkers.merges.finish(state);
+    cluster.checkers.jobs.finish(state);
     if (restores.hasRestored) restores.finish(state);
   }
   const tookMs = kernel.now - start;
@@ -102,9 +103,14 @@ function checkAfterFork(cluster: Cluster, workload: Workload): void {
     workload.resumeAll(state, nodes);
     return [...state.runs.values()].filter(({ phase }) => !isRunFinal(phase));
   };
-  if (!cluster.runUntil(() => liveRuns()?.length === 0 && workload.open === 0, ALL_DONE_MS, 500)) {
+  const stored = (): number | undefined => cluster.leader()?.replica?.state.backlog.size;
+  const isDone = (): boolean => liveRuns()?.length === 0 && stored() === 0 && workload.open === 0;
+  if (!cluster.runUntil(isDone, ALL_DONE_MS, 500)) {
     const live = liveRuns()?.map(({ shortId, phase }) => `${shortId} is ${phase}`);
-    return cluster.report('L2', `${workload.open} requests are open, and ${live?.join(', ')}`);
+    return cluster.report(
+      'L2',
+      `${workload.open} requests are open, ${stored()} jobs are stored, and ${live?.join(', ')}`,
+    );
   }
   const members = nodes.filter(({ runtime }) => runtime?.host.isMember === true);
   const places = (): Set<string> =>
@@ -113,6 +119,7 @@ function checkAfterFork(cluster: Cluster, workload: Workload): void {
     return cluster.report('L6', `the members are at ${[...places()].join(', ')}`);
   cluster.checkers.states.compareAll(members);
   cluster.checkers.restores.finish(members[0]!.replica!.state);
+  cluster.checkers.jobs.finish(members[0]!.replica!.state);
 }
 
 /** Acts as the user whom a merge asks about a run whose other copy has expired. */

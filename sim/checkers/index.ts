@@ -62,6 +62,7 @@ import { WaitChecker } from './automation/waits.ts';
 import { QueueChecker } from './scheduling/queues.ts';
 import { checkPinned } from './scheduling/every-node.ts';
 import { SuspectChecker } from './scheduling/suspects.ts';
+import { JobChecker } from './automation/jobs.ts';
 import { RowChecker } from './scheduling/rows.ts';
 
 export class Checkers {
@@ -97,6 +98,7 @@ export class Checkers {
   readonly stability: StabilityChecker;
   readonly timing: TimingChecker;
   readonly triggers: TriggerChecker;
+  readonly jobs: JobChecker;
   readonly merges: MergeChecker;
   readonly notifications: NotificationChecker;
   readonly tables: TableChecker;
@@ -226,9 +228,11 @@ export class Checkers {
     this.#all.push(this.secrets, new PinChecker(report, ledger), this.httpWorkers);
     this.#all.push(new SecretLimitChecker(report, ledger));
     this.chains = new ChainChecker(report, knowledge);
-    this.#all.push(this.chains, this.restores);
+    this.jobs = new JobChecker(report, knowledge, this.removals);
+    ledger.watchers.push(this.jobs);
+    this.#all.push(this.chains, this.restores, this.jobs);
     const overlaps: Checker = { crashed: (node) => this.claims.crashed(node) };
-    this.#afterFork = [knowledge, confirmations, overlaps, this.restores];
+    this.#afterFork = [knowledge, confirmations, overlaps, this.restores, this.jobs];
     const gpus = new GpuChecker(report);
     ledger.onStarted = (execution, record) => {
       gpus.started(execution, record);

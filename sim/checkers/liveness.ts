@@ -271,9 +271,9 @@ export class LivenessChecker {
   #liveRuns(): string[] {
     const state = this.leader()?.replica?.state;
     if (state === undefined) return ['unknown (no leader)'];
-    return [...state.runs.values()]
-      .filter((run) => !isRunFinal(run.phase))
-      .map((run) => run.shortId);
+    const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
+    const stored = Array.from(state.backlog.jobs.from(), ({ number }) => `stored job ${number}`);
+    return [...runs.map((run) => run.shortId), ...stored];
   }
 
   /** Describes the pending requests, runs and nodes, for a violation message. */

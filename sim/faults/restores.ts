@@ -61,7 +61,9 @@ export function putBack(cluster: Cluster, { node, files, blobs }: DiskImage): vo
   node.disk.platter.restore(files);
   cluster.checkers.logRetention.diskReplaced(node, undefined);
   for (const cid of node.blobs.whole.keys()) if (!blobs.has(cid)) node.blobs.lose(cid);
-  cluster.checkers.restores.restored(cluster.nodes.flatMap(logsOnDisk), hadLastCopy, replaced);
+  const logs = cluster.nodes.flatMap(logsOnDisk);
+  cluster.checkers.restores.restored(logs, hadLastCopy, replaced);
+  cluster.checkers.jobs.restored(logs, replaced);
   cluster.restoredEffects.restored(node);
   if (hadLastCopy) cluster.checkers.forked();
 }

@@ -97,6 +97,8 @@ import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
 import { usersShareSlots } from '../scenarios/scheduling/users-share-slots.ts';
 import { historySurvives } from '../scenarios/history/history-survives.ts';
 import { crashingModule } from '../scenarios/scheduling/crashing-module.ts';
+import { storedJobsFailover } from '../scenarios/stored-jobs/stored-jobs-failover.ts';
+import { storedJobsApart } from '../scenarios/stored-jobs/stored-jobs-apart.ts';
 import { taskPausedApart } from '../scenarios/scheduling/task-paused-apart.ts';
 import { repairedApart } from '../scenarios/merged-runs/requests/repaired-apart.ts';
 
@@ -149,6 +151,8 @@ export const cellDrills = {
   streamStalled,
   fullDiskStubs,
   outOfSpace,
+  storedJobsFailover,
+  storedJobsApart,
   taskPausedApart,
   repairedApart,
   cacheAgeApart,

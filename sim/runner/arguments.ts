@@ -30,6 +30,7 @@ Random simulations:
   --every-node         Include modules that run on every node, and deadlines of runs
   --file-lists         Include long lists of submitted files, whose copies are spread over nodes
   --rows               Add stages over a table to every run, with independent rows
+  --stored-jobs        Start jobs of deployed tasks, with small windows
   --triggers           Run only triggers, with drains, hanging jobs and long outages
   --basic              Omit awkward data and other later additions, as older regression seeds need
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
@@ -106,6 +107,7 @@ export interface MainArguments {
   readonly everyNode: boolean;
   readonly fileLists: boolean;
   readonly rows: boolean;
+  readonly storedJobs: boolean;
   readonly basic: boolean;
   readonly triggers: boolean;
   readonly mutants: readonly string[];
@@ -156,6 +158,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--every-node': { takes: 'nothing', mode: 'seeds' },
   '--basic': { takes: 'nothing', mode: 'seeds' },
   '--rows': { takes: 'nothing', mode: 'seeds' },
+  '--stored-jobs': { takes: 'nothing', mode: 'seeds' },
   '--file-lists': { takes: 'nothing', mode: 'seeds' },
   '--triggers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
@@ -198,6 +201,7 @@ const NOT_WITH_TRIGGERS = [
   '--every-node',
   '--file-lists',
   '--rows',
+  '--stored-jobs',
 ];
 const NODES_MAX = 1000;
 const MINUTES_MAX = 10_000;
@@ -227,6 +231,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     everyNode: given.has('--every-node'),
     basic: given.has('--basic'),
     rows: given.has('--rows'),
+    storedJobs: given.has('--stored-jobs'),
     fileLists: given.has('--file-lists'),
     triggers: given.has('--triggers'),
     mutants: readMutants(one('--mutant')),

@@ -21,6 +21,7 @@ import { drawContainers } from '../workload/containers.ts';
 import { drawGpus } from '../workload/gpus.ts';
 import { drawSecrets } from '../workload/secrets.ts';
 import { CLIENT_ACTIVITY, type WorkloadMix } from '../workload/workload.ts';
+import { drawJobWindows, drawStoredJobs } from '../workload/stored-jobs.ts';
 import { drawBatches } from '../workload/batches.ts';
 import {
   drawUnattended,
@@ -65,6 +66,8 @@ export interface SimArguments {
   readonly fileLists?: boolean;
   /** Whether every run has stages over a table, with independent rows. */
   readonly rows?: boolean;
+  /** Whether clients also start jobs of deployed tasks, most of which wait as records. */
+  readonly storedJobs?: boolean;
   /**
    * Whether triggers and their mishaps take the place of the usual clients and faults.
    * @default false
@@ -118,7 +121,7 @@ export interface SimOptions {
 const SUBMIT_EVERY_MS = [400, 1000, 3000, 3000, 10_000, 10_000, 10_000, 10_000];
 /**
  * `--parting` seeds submit few, long runs, because only runs in progress during a partition or
- * merge matter there. `--batches`, `--file-lists` and `--rows` seeds do the same.
+ * merge matter there. `--batches`, `--file-lists`, `--rows` and `--stored-jobs` seeds do the same.
  */
 const PARTING_SUBMIT_EVERY_MS = [2000, 5000, 5000];
 /** Mean number of modules in a pipeline. */
@@ -167,14 +170,15 @@ function drawCommon(args: SimArguments): SimOptions {
   const checkpointRate = checkpoints.chance(0.3) ? checkpoints.pick([0.1, 0.4]) : 0;
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
   const compatible = parting ? withoutPartingConflicts(all, parting) : all;
-  // Older levels refuse independent rows.
-  const drawn = args.rows === true ? { ...compatible, upgradeEveryMs: 0 } : compatible;
+  // Older levels refuse independent rows and stored jobs.
+  const hasJobs = args.storedJobs === true;
+  const drawn = args.rows === true || hasJobs ? { ...compatible, upgradeEveryMs: 0 } : compatible;
   const isBasic = args.basic === true;
   const oldLevel = isBasic ? 0 : random.fork('old-level').pick(OLD_LEVELS);
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
   const hasLongLists = args.batches === true || args.fileLists === true || args.rows === true;
   const submitEveryMs = Math.max(
-    random.pick(parting || hasLongLists ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
+    random.pick(parting || hasLongLists || hasJobs ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
     (MODULES_MEAN * moduleMs) / slots,
   );
   return {
@@ -184,7 +188,12 @@ function drawCommon(args: SimArguments): SimOptions {
     profile,
     timing: timingProfiles[profile],
     slots,
-    storage: { ...drawStorage(random.fork('storage')), ...drawComparisons(args), ...sweeps },
+    storage: {
+      ...drawStorage(random.fork('storage')),
+      ...drawComparisons(args),
+      ...sweeps,
+      ...(hasJobs && { jobWindows: drawJobWindows(random.fork('job-windows')) }),
+    },
     blobRetentionMs,
     faults: drawn,
     parting,
@@ -218,6 +227,7 @@ function drawCommon(args: SimArguments): SimOptions {
       ...(args.everyNode === true && { everyNode: true }),
       ...(args.fileLists === true && { fileLists: true }),
       ...(args.rows === true && { rows: true }),
+      ...(hasJobs && { storedJobs: drawStoredJobs(random.fork('stored-jobs')) }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -275,7 +285,9 @@ export function describeOptions(options: SimOptions): string {
     `minutes=${faultMs / 60_000}`,
     ...(options.unattended === undefined ? [`profile=${profile}`] : []),
     `slots=${slots}`,
-    ...Object.entries(storage).map(([name, value]) => `${name}=${value}`),
+    ...Object.entries(storage).map(
+      ([name, value]) => `${name}=${typeof value === 'object' ? shortJson(value) : value}`,
+    ),
   ];
   if (options.unattended !== undefined)
     return [...parts, `triggers=${shortJson(options.unattended)}`].join(' ');
@@ -299,6 +311,7 @@ export function describeOptions(options: SimOptions): string {
   if (workload.batches !== undefined) parts.push(`batches=${shortJson(workload.batches)}`);
   if (workload.everyNode === true) parts.push('everyNode=true');
   if (workload.rows === true) parts.push('rows=true');
+  if (workload.storedJobs !== undefined) parts.push(`storedJobs=${shortJson(workload.storedJobs)}`);
   if (workload.fileLists === true) parts.push('fileLists=true');
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);

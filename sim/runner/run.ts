@@ -4,6 +4,7 @@
  *
  * @invariant L5 Nodes that can reach each other form one cell with a full set of voters.
  */
+import { ownTools } from '../../src/core/cell/spec/builtin-tools.ts';
 import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
 import { separateClusterPaths } from '../faults/cell-faults.ts';
 import type { ExemptionCounts } from '../checkers/exemptions.ts';
@@ -167,6 +168,9 @@ export class Simulation {
       const random = this.#cluster.random.fork('devices');
       for (const node of this.#cluster.nodes) node.capabilities = drawNodeGpus(random, slots);
     }
+    if (workload.storedJobs !== undefined)
+      for (const node of this.#cluster.nodes)
+        node.capabilities = { ...node.capabilities, tools: ownTools };
     if (workload.everyNode === true) this.#prepareEveryNode();
     const { extras } = options.parting ?? {};
     // Earlier versions have no `--roaming`.
@@ -378,6 +382,8 @@ export class Simulation {
       cluster.checkers.triggers.finish(state);
     if (state !== undefined && cluster.newCells === this.#cellsFormed)
       cluster.checkers.httpWorkers.finish(state);
+    if (state !== undefined)
+      cluster.checkers.jobs.finish(state, (runId) => runId.endsWith(`-${state.cellId}`));
     this.#tidy();
     for (const run of replicas[0]?.replica?.state.runs.values() ?? []) {
       const open = run.modules.filter((module) => !isFinal(module.phase));
@@ -417,6 +423,7 @@ export class Simulation {
     const { lost, duplicated, reordered, resets, stalls, clogs, overflows, stalledByCut } =
       this.#cluster.network.figures;
     const { unsynced } = this.#cluster;
+    const { jobs } = this.#cluster.checkers;
     return {
       lost,
       duplicated,
@@ -429,6 +436,7 @@ export class Simulation {
       ...this.#injector.figures,
       ...this.#mishaps,
       ...(this.#workload.hangUps > 0 && { hangUps: this.#workload.hangUps }),
+      ...(jobs.stored > 0 && { storedJobs: jobs.stored }),
       unsyncedLost: unsynced.lost,
       torn: unsynced.torn,
     };

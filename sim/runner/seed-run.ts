@@ -11,7 +11,7 @@ export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
   const { nodes, minutes, faults, parting, mutants } = args;
-  const { httpWorkers, batches, everyNode, fileLists, rows, triggers, basic } = args;
+  const { httpWorkers, batches, everyNode, fileLists, rows, storedJobs, triggers, basic } = args;
   return {
     seed,
     nodes,
@@ -23,6 +23,7 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
     everyNode,
     fileLists,
     rows,
+    storedJobs,
     triggers,
     basic,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
@@ -31,7 +32,7 @@ function simArguments(args: MainArguments, seed: string): SimArguments {
 
 export function replayCommand(args: MainArguments, seed: string): string {
   const { nodes, minutes, faults, parting, mutants } = args;
-  const { httpWorkers, batches, everyNode, fileLists, rows, triggers, basic } = args;
+  const { httpWorkers, batches, everyNode, fileLists, rows, storedJobs, triggers, basic } = args;
   const rest = [
     ...(faults ? [] : ['--no-faults']),
     ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
@@ -40,6 +41,7 @@ export function replayCommand(args: MainArguments, seed: string): string {
     ...(everyNode ? ['--every-node'] : []),
     ...(fileLists ? ['--file-lists'] : []),
     ...(rows ? ['--rows'] : []),
+    ...(storedJobs ? ['--stored-jobs'] : []),
     ...(triggers ? ['--triggers'] : []),
     ...(basic ? ['--basic'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),

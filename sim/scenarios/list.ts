@@ -107,6 +107,11 @@ import { jobsCorrectedClock } from './scheduling/jobs-corrected-clock.ts';
 import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
 import { jobsWrongClockApart } from './scheduling/jobs-wrong-clock-apart.ts';
 import { jobsFailover } from './scheduling/jobs-failover.ts';
+import { storedJobsFailover } from './stored-jobs/stored-jobs-failover.ts';
+import { storedJobsApart } from './stored-jobs/stored-jobs-apart.ts';
+import { storedJobsMinority } from './stored-jobs/stored-jobs-minority.ts';
+import { storedJobsMidMerge } from './stored-jobs/stored-jobs-mid-merge.ts';
+import { storedJobsRestored } from './stored-jobs/stored-jobs-restored.ts';
 import { taskPausedApart } from './scheduling/task-paused-apart.ts';
 import { repairedApart } from './merged-runs/requests/repaired-apart.ts';
 import { jobsStartedApart } from './scheduling/jobs-started-apart.ts';
@@ -356,6 +361,11 @@ export const scenarios: readonly Scenario[] = [
   jobsCorrectedClock,
   jobsWrongClock,
   jobsWrongClockApart,
+  storedJobsFailover,
+  storedJobsApart,
+  storedJobsMinority,
+  storedJobsMidMerge,
+  storedJobsRestored,
   taskPausedApart,
   repairedApart,
   overtakenApart,

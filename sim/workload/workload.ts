@@ -38,6 +38,7 @@ import { withFailedValues } from './failed-values.ts';
 import { reuploadLostFiles, uploadFileList, withFileList } from './file-lists.ts';
 import { withBatch, type BatchMix } from './batches.ts';
 import { withRows } from './rows.ts';
+import { StoredJobs, type StoredJobMix } from './stored-jobs.ts';
 
 export interface WorkloadMix {
   /** Mean interval in ms between two new runs, across all clients. */
@@ -79,6 +80,8 @@ export interface WorkloadMix {
   readonly everyNode?: boolean;
   /** Stages over a table, with independent rows. @default false */
   readonly rows?: boolean;
+  /** Jobs of deployed tasks. @default none */
+  readonly storedJobs?: StoredJobMix;
   /** Long lists of submitted files. @default false */
   readonly fileLists?: boolean;
   /** Probability that a run has awkward data. @default 0 */
@@ -179,6 +182,7 @@ export class Workload {
   readonly #partitioned: Prng;
   readonly #fleet: Fleet | undefined;
   readonly #secrets: Secrets | undefined;
+  readonly #jobs: StoredJobs | undefined;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
   /**
@@ -230,6 +234,7 @@ export class Workload {
     this.#partitioned = random.fork('partitioned');
     this.#fleet = mix.httpWorkers && new Fleet(cluster, mix.httpWorkers, random.fork('fleet'));
     this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
+    this.#jobs = mix.storedJobs && new StoredJobs(cluster, mix.storedJobs, random.fork('jobs'));
     this.#pausing =
       (mix.policies ?? mix.repeats ?? mix.partitioned) === undefined
         ? undefined
@@ -252,7 +257,7 @@ export class Workload {
   }
 
   get open(): number {
-    return this.#open.size;
+    return this.#open.size + (this.#jobs?.open ?? 0);
   }
 
   /** The client history so far. */
@@ -264,6 +269,7 @@ export class Workload {
     this.#next();
     this.#secrets?.start();
     this.#containers?.start();
+    this.#jobs?.start();
     this.#pausing?.start();
     this.#repeating?.start(this.#clients, this.#known, () => this.#newKey());
     if (this.#mix.curiosity !== undefined) this.#look(this.#mix.curiosity);
@@ -307,6 +313,7 @@ export class Workload {
     this.#stopped = true;
     this.#secrets?.stop();
     this.#containers?.stop();
+    this.#jobs?.stop();
     this.#pausing?.stop();
     this.#repeating?.stop();
     this.#answering.stop();
@@ -329,6 +336,7 @@ export class Workload {
    */
   resumeAll(state: CellState, nodes: readonly SimNode[]): void {
     this.#pausing?.resumeAll(state, nodes);
+    this.#jobs?.resumeAll(state, nodes);
     this.#answering.answerAll(nodes);
     for (const node of nodes) reuploadBundles(node);
     reuploadLostFiles(state, nodes);

@@ -13,6 +13,7 @@ interface CorpusSeed {
   readonly everyNode?: boolean;
   readonly fileLists?: boolean;
   readonly rows?: boolean;
+  readonly storedJobs?: boolean;
   readonly basic?: boolean;
   readonly found: string;
 }

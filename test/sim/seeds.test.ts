@@ -28,6 +28,19 @@ test('simulated clusters keep their invariants through partitions, merges and ot
   assert.ok(counts.parted > 0 && counts.merges > 0, JSON.stringify(counts));
 });
 
+test('stored jobs run once through faults, merges and restores [full]', () => {
+  for (const parting of [false, true, 'restores'] as const) {
+    let stored = 0;
+    for (const nodes of [2, 3, 5]) {
+      const settings = { seed: `jobs-${nodes}`, nodes, minutes: 0.5, parting, storedJobs: true };
+      const { violation, figures } = simulate(settings);
+      assert.equal(violation, undefined, `${JSON.stringify(settings)}: ${violation?.message}`);
+      stored += figures.faults['storedJobs'] ?? 0;
+    }
+    assert.ok(stored > 0);
+  }
+});
+
 test('no time, delivery or file of an unattended cluster is lost in silence [full]', () => {
   for (const seed of ['28', '75']) {
     const { violation, figures } = simulate({ seed, nodes: 3, minutes: 1, triggers: true });

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import type { SoakCase } from './soak-case.ts';
 
-/** Each case has three sweeps, which stop at whichever of these limits they reach first. */
+/** Each case has four sweeps, which stop at whichever of these limits they reach first. */
 const SEEDS_MAX = 40;
 const MINUTES_MAX = 4;
 
@@ -30,5 +30,6 @@ export const sweepCases: readonly SoakCase[] = ['2', '3', '5'].map((nodes) => ({
     await t.test('with ordinary faults', () => sweep(['--nodes', nodes]));
     await t.test('with takeovers and merges', () => sweep(['--nodes', nodes, '--parting']));
     await t.test('with restored disks', () => sweep(['--nodes', nodes, '--parting=restores']));
+    await t.test('with stored jobs', () => sweep(['--nodes', nodes, '--parting', '--stored-jobs']));
   },
 }));

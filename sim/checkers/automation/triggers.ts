@@ -93,7 +93,7 @@ export class TriggerChecker implements Checker, LogListener {
     if (command.type === 'trigger' || command.type === 'fire') this.#noteClock(command.wall);
     if (command.type === 'trigger' && reply?.type === 'ok') this.#written(state, command);
     if (command.type === 'fire' && reply?.type === 'run' && !reply.duplicate)
-      this.#started(state, command, state.runs.get(reply.run)!);
+      this.#started(state, command, state.runs.get(reply.run));
     for (const event of events) {
       if (event.type !== 'module') continue;
       const module = state.runs.get(event.run)?.modules[event.module];
@@ -138,9 +138,10 @@ export class TriggerChecker implements Checker, LogListener {
       this.#periods.set(id, this.#periods.has(id) ? undefined : periodOf(schedule));
   }
 
-  #started(state: CellState, command: Fire, run: RunRecord): void {
+  /** @param run Is missing for a job that has been stored as a record. */
+  #started(state: CellState, command: Fire, run: RunRecord | undefined): void {
     const { name, row: id, version, kind, occasion } = command;
-    const { time } = run.spec.trigger!;
+    const time = run?.spec.trigger!.time ?? command.wall;
     const { on, spec } = triggerValueOf(triggerRow(state, name, id)!.versions[0]);
     const what = `${kind} ${occasion} of trigger ${name}`;
     this.#fired.push({ id, kind, occasion, time });
@@ -148,6 +149,7 @@ export class TriggerChecker implements Checker, LogListener {
       this.#report('S82', `${what} fired although it was withheld (${command.withheld.reason})`);
     if (kind !== 'manual' && state.tables.triggerPauses.rows.has(id))
       this.#report('S62', `${what} fired during a pause`);
+    if (run === undefined) return;
     const skips = on.overlap === 'skip' || (on.overlap === 'default' && kind === 'schedule');
     const others = othersOf(state, run);
     if (

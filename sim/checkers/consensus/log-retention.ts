@@ -5,7 +5,7 @@
  * @invariant S37 A log with accepted runs is deleted only if another disk has all that were not
  *   removed. After a merge, a node keeps its log until its disk holds the import.
  */
-import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { findRun, findStoredJob } from '../../../src/core/cell/state/accessors.ts';
 import { Hasher } from '../../../src/core/lib/hash.ts';
 import type { CellId, LogIndex, RunId, Term } from '../../../src/core/lib/ids.ts';
 import { PREVIOUS_LOG_KEPT_MS } from '../../../src/runtime/cluster/log-transition.ts';
@@ -47,6 +47,8 @@ export class LogRetentionChecker implements Checker {
   readonly #continued = new Set<CellId>();
   /** The predecessors of each cell: the earlier cells whose log it continues. */
   readonly #ancestors = new Map<CellId | '', readonly CellId[]>();
+  /** The stored jobs that some cell has removed without making their runs. */
+  readonly #dropped = new Set<RunId>();
   readonly #chunks = new Set<string>();
   readonly #conditions: Conditions;
   readonly #isRemoved: (runId: RunId) => boolean;
@@ -83,14 +85,16 @@ export class LogRetentionChecker implements Checker {
       this.#taken.add(command.cell);
     const isMoving = command?.type === 'close' || command?.type === 'move';
     if (isMoving && this.#isTaken(cell)) this.#taken.add(cell);
-    if (events.some(({ type }) => type === 'runSubmitted')) this.#taken.delete(cell);
+    const hasNewRun = events.some(({ type }) => type === 'runSubmitted' || type === 'jobStored');
+    if (hasNewRun) this.#taken.delete(cell);
     const runs = this.#runs.get(cell) ?? new Set();
     this.#runs.set(cell, runs);
     for (const event of events) {
-      if (event.type === 'runSubmitted') runs.add(event.runId);
+      if (event.type === 'runSubmitted' || event.type === 'jobStored') runs.add(event.runId);
       if (event.type === 'runRetired') runs.delete(event.runId);
+      if (event.type === 'jobDropped') this.#dropped.add(event.runId);
     }
-    if (events.some(({ type }) => type === 'runSubmitted')) this.#newest.set(cell, { index, term });
+    if (hasNewRun) this.#newest.set(cell, { index, term });
   }
 
   /**
@@ -189,7 +193,10 @@ export class LogRetentionChecker implements Checker {
     if (replica === undefined || replica.cell === cell) return false;
     const { state } = replica;
     return [...(this.#runs.get(cell) ?? [])].every(
-      (runId) => findRun(state, runId) !== undefined || this.#isRemoved(runId),
+      (runId) =>
+        (findRun(state, runId) ?? findStoredJob(state, runId)) !== undefined ||
+        this.#dropped.has(runId) ||
+        this.#isRemoved(runId),
     );
   }
 }

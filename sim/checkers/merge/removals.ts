@@ -56,6 +56,11 @@ export class RemovalChecker implements Checker, LogListener {
     return (this.#aliases.get(runId) ?? [runId]).some((id) => this.#removedIds.has(id));
   }
 
+  hasExpired(runId: RunId): boolean {
+    const removals = [...this.#removals.values()].flat();
+    return removals.some(({ isDeleted, ids }) => !isDeleted && ids.includes(runId));
+  }
+
   appended(_node: NodeView, { cell }: ReplicaView, _track: LogTrack, entry: Entry): void {
     const { kind, data, index } = entry;
     const type = kind === 'command' && commandType(data);

@@ -32,6 +32,7 @@ const KEPT_AFTER_A_FORK: ReadonlySet<string> = new Set([
   'S222',
   'S225',
   'S226',
+  'S260',
   'L2',
   'L6',
   'L12',

@@ -648,6 +648,31 @@ export const policyMutants = [
     breaks: 'The jobs of a paused task are claimed.',
   },
   {
+    name: 'promoted-job-stays',
+    rule: 'stored jobs: promotion',
+    breaks: 'The record of a job remains after its promotion.',
+  },
+  {
+    name: 'promoted-job-lost',
+    rule: 'stored jobs: promotion',
+    breaks: 'A promotion of several jobs deletes the last record without making its run.',
+  },
+  {
+    name: 'stored-job-not-merged',
+    rule: 'stored jobs: merges',
+    breaks: 'A merge target acknowledges a stored job without importing it.',
+  },
+  {
+    name: 'gone-job-kept',
+    rule: 'stored jobs: merges',
+    breaks: 'A merge target keeps the stored jobs that the source has seen and no longer has.',
+  },
+  {
+    name: 'gone-job-imported',
+    rule: 'stored jobs: merges',
+    breaks: 'A merge target imports a job that it has seen and no longer has.',
+  },
+  {
     name: 'repaired-run-rerun',
     rule: 'reruns: repaired failures',
     breaks: '`--skip-repaired` starts a rerun although another one has succeeded or is unfinished.',

@@ -13,7 +13,7 @@ const ALLOWED = {
   ids: 'holderOf isFired isWorkerHolder nodeOfMember originsOf runIdOf triggerIdOf writeIdOf',
   records: `ancestorsOf cancelledFor countOf findRun findTombstone isBackfilled isFinal isRejected
     isRunFinal moduleName producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf
-    cancelOf`,
+    cancelOf findStoredJob`,
   files: 'blobsOf blobsOfLog bundleBlobs filesOfParam packsOf submittedBlobs',
   configurations: 'isVoter membersOf votersOf',
   levels: 'supports',

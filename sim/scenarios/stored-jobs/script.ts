@@ -1,0 +1,111 @@
+/** Deploys tasks, fills their backlogs, and counts how often each job has run. */
+import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
+import type { RunId } from '../../../src/core/lib/ids.ts';
+import type { JobSettings } from '../../../src/records/automation/job-settings.ts';
+import type { ExecutionRecord } from '../../ledger.ts';
+import type { SimNode } from '../../sim-node.ts';
+import { JobClient, taskRun, type JobRequest } from '../../workload/job-client.ts';
+import type { Scene } from '../scene.ts';
+
+/** All but two jobs of a task are stored, and snapshots are frequent. */
+export const SMALL_WINDOWS = {
+  capabilities: { tools: ownTools },
+  storage: {
+    jobWindows: { freeRuns: 0, min: 2, total: 2 },
+    snapshotEntries: 20,
+    snapshotLogBytesMax: 0,
+    tailEntriesMax: 10,
+  },
+};
+
+export interface StartedJob {
+  readonly request: JobRequest;
+  readonly runId: RunId;
+}
+
+export class Tasks {
+  readonly client: JobClient;
+  readonly #scene: Scene;
+  readonly #executions = new Map<unknown, ExecutionRecord[]>();
+
+  /** Deploys effectful tasks with these names, and pauses them. */
+  constructor(scene: Scene, ...names: readonly string[]) {
+    this.#scene = scene;
+    this.client = new JobClient(scene.cluster);
+    scene.cluster.ledger.watchers.push({
+      opened: (record, { params: { input } }) =>
+        this.#executions.set(input, [...(this.#executions.get(input) ?? []), record]),
+      closed: () => undefined,
+    });
+    const leader = scene.newLeader();
+    for (const name of names)
+      this.client.deploy(
+        leader,
+        taskRun(name, { kind: 'ok', durationMs: 200 }, { effectful: true }),
+      );
+    scene.run(1000);
+    this.setPaused(leader, true, ...names);
+  }
+
+  setPaused(node: SimNode, on: boolean, ...names: readonly string[]): void {
+    for (const name of names) this.client.setPaused(node, name, on);
+    this.#scene.run(100);
+  }
+
+  cancelWaiting(node: SimNode, name: string): void {
+    this.client.cancelWaiting(node, name);
+    this.#scene.run(100);
+  }
+
+  start(node: SimNode, name: string, count: number, options?: JobSettings): StartedJob[] {
+    return Array.from({ length: count }, () =>
+      this.send(node, this.client.newJob(node, name, options)!),
+    );
+  }
+
+  send(node: SimNode, request: JobRequest): StartedJob {
+    let runId: RunId | undefined;
+    this.client.start(node, request, (reply) => {
+      if (reply?.type === 'run') runId = reply.runId;
+    });
+    this.#scene.until('the job is accepted', () => runId !== undefined, 30_000);
+    return { request, runId: runId! };
+  }
+
+  demandStored(node: SimNode, countMin: number): void {
+    const { size } = this.#scene.replica(node).state.backlog;
+    this.#scene.demand('script', size >= countMin, `${node.name} has only ${size} stored jobs`);
+  }
+
+  /** Waits until all jobs have ended, and makes the final checks. */
+  demandDrained(): void {
+    const scene = this.#scene;
+    const { cluster } = scene;
+    const isDrained = (): boolean =>
+      cluster.nodes.every(({ replica }) => {
+        const { runs, finished, backlog, appliedIndex } = replica?.state ?? {};
+        const isCurrent = appliedIndex === cluster.leader()?.replica?.appliedIndex;
+        return backlog?.size === 0 && runs?.size === finished?.size && isCurrent;
+      });
+    scene.demandWithin('L2', 120_000, isDrained, 'some jobs have not ended');
+    cluster.checkers.states.compareAll(cluster.nodes);
+    cluster.checkers.jobs.finish(scene.replica(scene.leader).state);
+  }
+
+  /** Demands that each job has run to its end this many times. */
+  demandRuns(jobs: readonly StartedJob[], expected: number): void {
+    for (const { request, runId } of jobs) {
+      const { length } = this.#executions.get(request.settings.input)?.filter(({ ok }) => ok) ?? [];
+      const message = `job ${runId} has run ${length} times instead of ${expected}`;
+      this.#scene.demand(length < expected ? 'S260' : 'S261', length === expected, message);
+    }
+  }
+
+  /** Demands that sending each job again gives its ID. */
+  demandSameIds(node: SimNode, jobs: readonly StartedJob[]): void {
+    for (const { request, runId } of jobs) {
+      const again = this.send(node, request).runId;
+      this.#scene.demand('S261', again === runId, `job ${runId} was accepted again as ${again}`);
+    }
+  }
+}
