@@ -40,7 +40,8 @@ export const jobsBehindABacklog: Scenario = {
 /** All jobs share a limit, which is lower than the number of slots. */
 function send(scene: Scene, name: string, priority: number): string {
   const job = jobSpec(LIMIT, JOB_MS);
-  return scene.submitRun({ ...job, name, policy: { ...runPolicy(job), priority } });
+  const modules = job.modules.map((task) => ({ ...task, name }));
+  return scene.submitRun({ ...job, name, modules, policy: { ...runPolicy(job), priority } });
 }
 
 function demandOvertaking(scene: Scene): void {

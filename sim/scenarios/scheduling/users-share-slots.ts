@@ -6,10 +6,12 @@
  * @invariant L35 Users who wait at one priority use equal numbers of slots over time, up to their
  *   slot limits, also with claims ahead.
  */
+import { TASK_EXPORT } from '../../../src/core/cell/spec/task-modules.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Actor } from '../../../src/records/access.ts';
 import { UserChecker } from '../../checkers/scheduling/users.ts';
 import { modulesOf } from '../../runner/stage.ts';
+import { commandOf } from '../../workload/behaviour.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
 import { demandOneCell } from '../two-clusters.ts';
@@ -41,13 +43,18 @@ function actor(name: string): Actor {
 function list(length: number, durationMs: number): ModuleSpec[] {
   const values = Array.from({ length }, (_, at) => at);
   const foreach = { source: { type: 'list', values }, failFast: true, parallelMax: 0 } as const;
-  return modulesOf(1, { kind: 'ok', durationMs }, { foreach, timeoutMs: 60_000 });
+  const behaviour = { kind: 'ok', durationMs } as const;
+  const sourceName = commandOf(behaviour);
+  const action = { type: 'bundle', bundle: 'code', export: TASK_EXPORT, sourceName } as const;
+  return modulesOf(1, behaviour, { action, foreach, timeoutMs: 60_000 });
 }
 
-/** Submits runs of different pipelines, and resends each submit through another node. */
+/** Submits runs of different tasks, which age separately, and resends each submit through another node. */
 function submit(scene: Scene, by: Actor, runs: number, modules: ModuleSpec[]): string[] {
   return Array.from({ length: runs }, (_, at) => {
-    const spec = { name: `drill-${at}`, params: {}, env: {}, bundles: {}, modules };
+    const name = `drill-${at}`;
+    const tasks = modules.map((module) => ({ ...module, name }));
+    const spec = { name, params: {}, env: {}, bundles: { code: 'code' }, modules: tasks };
     const key = scene.submitRun(spec, { by });
     return scene.submitRun(spec, { by, key, node: scene.others(scene.leader)[0]! });
   });

@@ -84,8 +84,10 @@ export interface Siblings {
   servedAt: number;
 }
 
-/** The planned runs of one user that have the same name, such as the jobs of a task. */
+/** The planned jobs of one user and task, or all of that user's runs that are not jobs. */
 export interface PlannedPipeline {
+  /** The name of the task's queue, or '' for the other runs. */
+  readonly task: string;
   readonly siblings: Map<string, Siblings>;
   /** The sum of `countedShare` of its runs. */
   share: number;
@@ -136,7 +138,7 @@ export interface PlannedUser {
   readonly share: () => number;
   /** The user's queues, by the key of their bucket. */
   readonly groups: Map<string, UserQueues>;
-  /** The user's pipelines and tasks, by name. */
+  /** The user's pipelines, by their `task`. */
   readonly pipelines: Map<string, PlannedPipeline>;
   /** It is undefined only for a mutant. */
   readonly held: HeldTimes | undefined;

@@ -124,7 +124,7 @@ export class ReadyModules {
     assert(!this.runs.has(record.number), 'the run was already added to the planner');
     const user = this.users.join(state, record);
     const change = this.unapplied.changeOf(record.number);
-    const pipeline = this.pipelines.join(user, record.spec.name);
+    const pipeline = this.pipelines.join(user, record);
     this.runs.set(
       record.number,
       plannedRun(record, user, pipeline, change, remainingMs, averageMs),

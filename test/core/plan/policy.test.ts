@@ -165,9 +165,8 @@ test('priority aging starts a low-priority run in bounded time despite constant 
     const stream = new Stream(cell);
     stream.add(2);
     const run = submit(cell, many(2, 'patient', { durationMs: 1 }), { priority });
-    // At the stream's level, the two pipelines take turns.
-    const boundMs = (10 - priority) * AGING_STEP_MS;
-    const seconds = secondsUntilServed(cell, run, stream, boundMs + AGING_STEP_MS);
+    const boundMs = (10 - priority + 1) * AGING_STEP_MS;
+    const seconds = secondsUntilServed(cell, run, stream, 2 * boundMs);
     assert.ok(seconds >= boundMs / 1_000, `priority ${priority}: strict until then, ${seconds} s`);
     // Levels are looked at once a second, and nobody has waited longer.
     assert.ok(
@@ -177,7 +176,7 @@ test('priority aging starts a low-priority run in bounded time despite constant 
   }
 });
 
-test('starved pipelines are served first, starting with the one that has waited longest', () => {
+test('starved runs are served first, and those of one priority wait as one queue against others', () => {
   const arrivals = fc.array(
     fc.record({
       priority: fc.integer({ min: 1, max: 10 }),
@@ -196,6 +195,7 @@ test('starved pipelines are served first, starting with the one that has waited 
         RunNumber,
         { readonly priority: number; since: number; left: number }
       >();
+      const servedAt = new Map<number, number>();
       const turn = (): void => {
         while (cell.planner.busy) cell.planner.advance();
         const items = cell.claimAll();
@@ -209,26 +209,29 @@ test('starved pipelines are served first, starting with the one that has waited 
         for (const { run } of items) {
           const own = waiting.get(run)!;
           // Levels are looked at once a second.
-          for (const [other, them] of waiting) {
-            if (other !== run && them.left > 0 && risenAt(them) + 1_000 <= cell.now)
+          for (const [other, rival] of waiting) {
+            const [us, them] = [own, rival].map(({ priority, since }) => ({
+              priority,
+              since: Math.max(
+                since,
+                (own.priority !== rival.priority && servedAt.get(priority)) || 0,
+              ),
+            }));
+            if (other !== run && rival.left > 0 && risenAt(them!) + 1_000 <= cell.now)
               assert.ok(
-                risenAt(own) <= cell.now && own.since <= them.since,
+                risenAt(us!) <= cell.now && us!.since <= them!.since,
                 `run ${run} was served before ${other}`,
               );
           }
           own.since = cell.now;
+          servedAt.set(own.priority, cell.now);
           own.left--;
           served.set(run, cell.now);
         }
         finish(cell, items);
       };
       for (const { priority, modules, gapMs, durationMs } of list) {
-        const run = cell.submit(
-          many(modules, 'm', { durationMs }),
-          undefined,
-          `pipeline-${waiting.size}`,
-          { priority },
-        );
+        const run = submit(cell, many(modules, 'm', { durationMs }), { priority });
         waiting.set(run, { priority, since: cell.now, left: modules });
         cell.now += gapMs;
         // One of ten seconds has a slot to give.

@@ -1,9 +1,10 @@
-/** Priorities and turns behind a backlog of many runs of one task or pipeline. */
+/** Priorities and turns behind a backlog of many jobs or runs. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
+import { TASK_EXPORT } from '../../../src/core/cell/spec/task-modules.ts';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
 import { AGING_STEP_MS } from '../../../src/core/plan/aging.ts';
-import { module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
+import { module, spec, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { names, PlannedCell } from './planned-cell.ts';
 
 const OVERDUE_MS = 12 * AGING_STEP_MS;
@@ -21,8 +22,24 @@ class Jobs extends PlannedCell {
   }
 
   add(task: string, priority: number, count = 1, sketch?: (job: number) => ModuleSketch): void {
-    for (let job = 0; job < count; job++)
-      this.submit([module(task, [], sketch?.(job))], undefined, task, { priority });
+    const action = {
+      type: 'bundle',
+      bundle: 'code',
+      export: TASK_EXPORT,
+      sourceName: task,
+    } as const;
+    for (let job = 0; job < count; job++) {
+      const modules = [module(task, [], { action, ...sketch?.(job) })];
+      const run = { ...spec(modules, task, { priority }), bundles: { code: 'code' } };
+      const reply = this.apply({ type: 'submit', requestKey: `job ${this.index}`, spec: run });
+      assert.equal(reply.type, 'run');
+    }
+    while (this.planner.busy) this.planner.advance();
+  }
+
+  /** Submits the run of a pipeline with one module. */
+  run(name: string, priority: number, sketch: ModuleSketch = {}): void {
+    this.submit([module(name, [], sketch)], undefined, name, { priority });
     while (this.planner.busy) this.planner.advance();
   }
 
@@ -82,6 +99,50 @@ test('tasks of one priority take turns, and each starts its oldest job first', (
   assert.deepEqual(jobs.work(2000, 1000), ['thumbnail', 'news']);
   assert.equal(jobs.running[0]!.run, oldest);
   assert.deepEqual(jobs.work(4000, 1000), ['thumbnail', 'news', 'thumbnail', 'news']);
+});
+
+for (const stepMs of [1000, OVERDUE_MS])
+  test(`pipelines of one priority get a mutex in their order, if each holds it for ${stepMs} ms`, () => {
+    const jobs = new Jobs(4);
+    const order = ['migrate', 'migrate', 'migrate', 'deploy', 'report', 'deploy'];
+    for (const name of order) {
+      jobs.run(name, 5, limited('database'));
+      jobs.now += 1;
+    }
+    assert.deepEqual(jobs.work(order.length * stepMs, stepMs), order);
+  });
+
+test('among pipelines of one priority, the longest path starts first', () => {
+  const jobs = new Jobs(1);
+  for (const name of ['encode', 'lint', 'encode'])
+    jobs.run(name, 5, { durationMs: name === 'lint' ? 1000 : 60_000 });
+  assert.deepEqual(jobs.work(3000, 1000), ['encode', 'encode', 'lint']);
+});
+
+test('a higher priority goes next behind an old backlog of different pipelines', () => {
+  const jobs = new Jobs(1);
+  for (let at = 0; at < 60; at++) jobs.run(`film-${at}`, 5);
+  jobs.work(OVERDUE_MS, 10_000);
+  jobs.run('hotfix', 6);
+  assert.deepEqual(jobs.step(1000), ['hotfix']);
+});
+
+test('a task takes turns with the pipelines', () => {
+  const jobs = new Jobs(1);
+  for (const name of ['build', 'lint', 'docs']) jobs.run(name, 5);
+  jobs.add('mail', 5, 3);
+  assert.deepEqual(jobs.work(6000, 1000), ['build', 'mail', 'lint', 'mail', 'docs', 'mail']);
+});
+
+test('a module with a mutex ages while newer runs go first because they hold less', () => {
+  const jobs = new Jobs(2);
+  const run = jobs.submit([
+    module('server', [], { durationMs: 60_000 }),
+    module('tests', [], limited('db')),
+  ]);
+  for (let at = 0; at < 20; at++) jobs.run('lint', 5);
+  for (let times = 0; times < 9; times++) jobs.step(5000, (name) => name === 'lint');
+  assert.equal(jobs.module(run, 1).phase, 'claimed');
 });
 
 test('a task of short jobs keeps its half of the slots beside a backlog of long ones', () => {

@@ -16,7 +16,7 @@ export function newLines(): IndexedHeap<PipelineQueues> {
 
 export function joinLine(group: UserQueues, queue: Queue, now: number): void {
   const { run, priority, hasSuspects } = queue;
-  const key = `${priority} ${run.record.spec.name}`;
+  const key = `${priority} ${run.pipeline.task}`;
   const line = getOrCreate(group.linesByKey, key, (): PipelineQueues => {
     const siblings = getOrCreate(
       run.pipeline.siblings,

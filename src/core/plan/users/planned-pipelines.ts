@@ -1,8 +1,10 @@
 /**
- * Tracks what each pipeline of a user holds, and when it was last served. A task counts as a
- * pipeline, and each of its jobs as a run. Without this, every job of a backlog would age by
+ * Tracks what each task of a user holds, and when it was last served. The user's other runs count
+ * as one pipeline, so that they keep their order. Without this, every run of a backlog would age by
  * itself, until all of them were ahead of every priority.
  */
+import { taskOfJob } from '../../cell/state/scheduling/task-queues.ts';
+import type { RunRecord } from '../../cell/state/state.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import {
   shareOf,
@@ -26,9 +28,11 @@ export class PlannedPipelines {
   }
 
   /** Returns the pipeline of a new run. The caller must release it with `leave`. */
-  join(user: PlannedUser, name: string): PlannedPipeline {
+  join(user: PlannedUser, run: RunRecord): PlannedPipeline {
+    const task = taskOfJob(run) ?? '';
     // A new pipeline goes before the one that was served last, but after any that waits already.
-    const pipeline = getOrCreate(user.pipelines, name, () => ({
+    const pipeline = getOrCreate(user.pipelines, task, () => ({
+      task,
       siblings: new Map(),
       share: 0,
       turn: this.turns - 0.5,
@@ -40,7 +44,7 @@ export class PlannedPipelines {
 
   leave(run: PlannedRun, now: number): void {
     this.count(run, now, 0);
-    if (--run.pipeline.runs === 0) run.user.pipelines.delete(run.record.spec.name);
+    if (--run.pipeline.runs === 0) run.user.pipelines.delete(run.pipeline.task);
   }
 
   /** Updates the CPU that a run adds to the share of its pipeline. */
@@ -55,7 +59,8 @@ export class PlannedPipelines {
 
   /**
    * Records that a queue gets a claim. That also ends the wait of the siblings that could have had
-   * the claim, or jobs with a mutex each would age one by one. Those with a full limit go on aging.
+   * the claim, or jobs with a mutex each would age one by one. Those with a full limit go on aging,
+   * and so do those whose run holds more CPU, because they would lose every time.
    */
   served(queue: Queue, now: number, isFull: (of: Bucket) => boolean): void {
     const { run } = queue;
@@ -63,7 +68,12 @@ export class PlannedPipelines {
     const { siblings } = line;
     if (siblings.servedAt !== now)
       for (const other of siblings.lines)
-        if (other !== line && !isFull(other.group.bucket)) other.servedAt = now;
+        if (
+          other !== line &&
+          other.queues.peek()!.share <= queue.share &&
+          !isFull(other.group.bucket)
+        )
+          other.servedAt = now;
     line.servedAt = now;
     siblings.servedAt = now;
     run.lastClaim = {
