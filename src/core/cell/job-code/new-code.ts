@@ -14,6 +14,7 @@ import type { Json, ModuleSpec, RunSpec } from '../spec/types.ts';
 /** The fields of a module that belong to its code. All others stay the job's. */
 const MODULE_CODE = [
   'action',
+  'invocation',
   'npmPackages',
   'env',
   'secrets',
@@ -47,16 +48,22 @@ export function servingRun(job: RunSpec, value: TriggerValue): RunSpec | undefin
   return shapeOf(job) === shapeOf(code) && !needsOtherPlatform(job, code) ? code : undefined;
 }
 
-/** Describes what the records of a run are built from. A delay is always the last module. */
-function shapeOf({ name, modules }: RunSpec): string {
-  const tasks = modules.filter(({ wait }) => wait?.isDelay !== true);
+/** Leaves out a job's delay. Modules are matched by position, so it counts as one only at the end. */
+function tasksOf({ modules }: RunSpec): readonly ModuleSpec[] {
+  return modules.at(-1)?.wait?.isDelay === true ? modules.slice(0, -1) : modules;
+}
+
+/** Describes what the records of a run are built from. */
+function shapeOf(spec: RunSpec): string {
+  const tasks = tasksOf(spec);
   const shapes = tasks.map((task) => [
     task.name,
+    task.wait?.kind ?? null,
     task.needs.filter((need) => need < tasks.length),
     task.foreach?.source ?? null,
     filesOf(task).inputs,
   ]);
-  return jsonText([name, shapes] as Json);
+  return jsonText([spec.name, shapes] as Json);
 }
 
 /** Whether a module of `code` has native code for a platform that its namesake is not limited to. */
@@ -113,7 +120,6 @@ export function hasSameSourceFiles(one: RunSpec, other: RunSpec): boolean {
 
 /** Returns a text that is equal for two runs if their tasks would run the same code. */
 export function codeTextOf(spec: RunSpec): string {
-  const tasks = spec.modules.filter(({ wait }) => wait?.isDelay !== true);
-  const code = tasks.map((task) => MODULE_CODE.map((field) => task[field] ?? null));
+  const code = tasksOf(spec).map((task) => MODULE_CODE.map((field) => task[field] ?? null));
   return jsonText([code, spec.env, sourceFilesOf(spec)] as Json);
 }

@@ -3,11 +3,13 @@ import {
   codeTextOf,
   needsOtherPlatform,
   servingRun,
+  withCode,
 } from '../../../core/cell/job-code/new-code.ts';
 import { hasTriggerCode, withNewCode } from '../../../core/cell/job-code/update.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun, encodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
+import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { liveRunsWith } from '../../../core/cell/state/accessors.ts';
@@ -17,6 +19,7 @@ import type { Row } from '../../../core/cell/tables/table.ts';
 import type { OlderJobs, TriggerValue } from '../../../records/automation/trigger.ts';
 import { runOfJob, specOfJob, taskRunOf } from '../../../core/cell/backlog/job-run.ts';
 import { fenceAt } from '../../../core/cell/state/lineage/lineage.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 
 /** Returns why a version cannot be added with `--waiting`, if there is a reason. */
@@ -70,10 +73,21 @@ export function countOlderJobs(state: CellState, row: Row): OlderJobs {
   const stored = storedRunOf(row);
   if (submittedTaskOf(stored) === undefined) return counts;
   const current = codeTextOf(stored);
+  // The jobs of one version have the same settings, so they can all take the new code or none can.
+  const nextCodes = new Map<string, string>();
+  const nextCodeOf = ({ spec }: RunRecord, own: string): string =>
+    getOrCreate(
+      nextCodes,
+      `${spec.occasion?.code?.versions[0]?.id} ${spec.occasion?.code?.edit} ${own}`,
+      () => {
+        const serving = servingRun(spec, value);
+        const isValid = serving !== undefined && specProblem(withCode(spec, serving)) === undefined;
+        return isValid ? codeTextOf(serving) : own;
+      },
+    );
   const count = (run: RunRecord, jobs: number): void => {
     const own = codeTextOf(run.spec);
-    const serving = hasTriggerCode(run) ? servingRun(run.spec, value) : undefined;
-    if ((serving === undefined ? own : codeTextOf(serving)) !== current) counts.kept += jobs;
+    if ((hasTriggerCode(run) ? nextCodeOf(run, own) : own) !== current) counts.kept += jobs;
     else if (own !== current) {
       counts.updated += jobs;
       if (countOf(run, 'claimed') > 0) counts.executing++;

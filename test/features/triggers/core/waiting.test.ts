@@ -1,6 +1,7 @@
 /** `trigger add --waiting` in the reducer. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { servingRun } from '../../../../src/core/cell/job-code/new-code.ts';
 import { versionOfExecution } from '../../../../src/core/cell/job-code/versions.ts';
 import { triggerValueOf } from '../../../../src/core/cell/occasions/rows.ts';
 import {
@@ -14,7 +15,7 @@ import type { Outcome, Reply, RunSpec } from '../../../../src/core/cell/spec/typ
 import { idempotencyKeyOf } from '../../../../src/core/cell/state/requests/idempotency.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import type { Row } from '../../../../src/core/cell/tables/table.ts';
-import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
+import { decodeValue, encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
 import { countOlderJobs } from '../../../../src/features/triggers/core/waiting.ts';
 import { CID_EXAMPLE } from '../../../../src/http/server/schemas.ts';
@@ -240,4 +241,32 @@ test('the flag is refused for a pipeline, for another platform and below level 1
     assert.match(JSON.stringify(cell.apply(put(run, '--waiting'))), message);
   assert.equal(supportedAt(9, put(task('fix'), '--waiting')), undefined);
   assert.notEqual(supportedAt(9, put(task('fix'))), undefined);
+});
+
+test('a job is not updated if one of its modules would keep the older code', () => {
+  const { modules } = withJobOptions(task('bug'), { delay: '0s' }, { name, now: 0 });
+  const [mail] = task('bug').modules;
+  const approval = { kind: 'approval', event: '', durationMs: 0, message: '' } as const;
+  const pause = { ...modules[1]!, name: 'check', wait: approval };
+  const check = { ...task('fix').modules[0]!, name: 'check' };
+  for (const [before, after] of [
+    [[modules[1]!, mail!], task('fix').modules],
+    [
+      [mail!, pause],
+      [...task('fix').modules, check],
+    ],
+  ]) {
+    const job = { ...task('bug'), modules: before! };
+    const fix = { ...task('fix'), modules: after! };
+    const value = { ...decodeValue('triggers', put(fix).value)!, waiting: { edit: 2 } };
+    assert.equal(servingRun(job, value), undefined);
+  }
+});
+
+test('a job whose settings do not allow the new code keeps its own, and is counted', () => {
+  const cell = new TaskCell(task('bug', { effectful: true }));
+  const job = cell.start();
+  cell.deploy(task('fix', { cache: true }), '--waiting');
+  assert.equal(cell.assign(job), 'bug');
+  assert.deepEqual(countOlderJobs(cell.state, cell.row), { updated: 0, executing: 0, kept: 1 });
 });
