@@ -32,6 +32,22 @@ test('`runs list` prints a table, newest first, or a message if there are no run
   );
 });
 
+test('`runs list` notes a repair after all other columns', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  const { runId } = await api.submit(fakeSpec());
+  api.play(runId);
+  const before = (await bed.run(['ps'])).stdout.trim().split('\n');
+  const listed = api.runs.bind(api);
+  const repair = { runId, hasSucceeded: true };
+  t.mock.method(api, 'runs', async () => (await listed()).map((run) => ({ ...run, repair })));
+  const after = (await bed.run(['ps'])).stdout.trim().split('\n');
+  assert.deepEqual(
+    after.map((row) => row.split(/ {3,}/)),
+    before.map((row, at) => [...row.split(/ {3,}/), at === 0 ? 'REPAIR' : 'rerun succeeded']),
+  );
+});
+
 test("the -o option prints a command's output in a machine-readable format", async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();

@@ -103,10 +103,7 @@ function runColumns(
   return [
     { head: 'RUN', cell: (run) => run.shortId },
     { head: 'NAME', cell: (run) => oneLine(runTitle(run)) },
-    {
-      head: 'PHASE',
-      cell: ({ phase, repair }) => (repair ? `${phase} (${repairText(repair)})` : phase),
-    },
+    { head: 'PHASE', cell: (run) => run.phase },
     {
       head: 'MODULES',
       cell: ({ modules }) => `${finishedCount(modules)}/${modules.total}`,
@@ -136,7 +133,14 @@ function runColumns(
       cell: (run) => oneLine(waits.get(run.runId)?.text ?? run.paused?.reason ?? run.reason),
       wide: waits.size === 0 && !runs.some(isWaiting),
     },
+    ...repairColumns(runs),
   ];
+}
+
+/** This column comes last, because scripts count the words before the others. */
+function repairColumns(runs: readonly RunSummaryJson[]): Column<RunSummaryJson>[] {
+  if (runs.every(({ repair }) => repair === undefined)) return [];
+  return [{ head: 'REPAIR', cell: ({ repair }) => (repair ? repairText(repair) : '') }];
 }
 
 /** Whether the run is waiting for another run in its concurrency group. Older nodes say only this. */
