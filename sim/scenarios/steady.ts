@@ -1,5 +1,6 @@
 /** Creates formed, healthy clusters for measurements and experiments. */
 import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
+import type { StorageTuning } from '../../src/runtime/init.ts';
 import { Cluster } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from '../runner/formation.ts';
 import { WIRED, type NetworkOptions } from '../ports/network-options.ts';
@@ -16,6 +17,7 @@ export interface SteadyInit {
   readonly network?: Partial<NetworkOptions>;
   readonly print?: (line: string) => void;
   readonly mutants?: ReadonlySet<string>;
+  readonly storage?: StorageTuning;
 }
 
 /** Returns a cluster whose nodes form one idle cell with all its voters. */
@@ -27,6 +29,7 @@ export function steadyCluster({
   level,
   print,
   mutants,
+  storage,
 }: SteadyInit): Cluster {
   const cluster = new Cluster({
     seed,
@@ -38,6 +41,7 @@ export function steadyCluster({
     takeover: 'never',
     ...(print === undefined ? {} : { print }),
     ...(mutants === undefined ? {} : { mutants }),
+    ...(storage === undefined ? {} : { storage }),
   });
   for (const node of cluster.nodes) {
     node.level = level ?? node.level;

@@ -33,7 +33,7 @@ export interface BackupSource {
   readonly blobs: NodeBlobs;
 }
 
-interface CapturedState {
+export interface CapturedState {
   readonly sections: readonly Uint8Array[];
   readonly runs: number;
   /** The blobs that runs, triggers and the history refer to. The value is true for a file list. */
@@ -42,6 +42,8 @@ interface CapturedState {
   readonly expired: Set<Cid>;
   readonly segments: readonly HistorySegment[];
 }
+
+type Contents = Omit<CapturedState, 'sections'>;
 
 /** Removes parts of a copy of the state, and returns the blobs to save, as in `refs`. */
 type Reduce = (state: CellState) => Map<Cid, boolean>;
@@ -75,7 +77,7 @@ async function* recordsOf(
 ): AsyncGenerator<BackupRecord> {
   const { api, blobs, runtime } = source;
   const stale = !(await catchUp(source, signal));
-  const whole = await capture(runtime);
+  const whole = await captureState(runtime);
   const { sections, runs, refs, expired, segments } = reduce ? reduced(whole, reduce) : whole;
   const createdAt = new Date().toISOString();
   for (const section of sections) yield recordOf('section', section);
@@ -145,7 +147,11 @@ async function catchUp({ api, runtime }: BackupSource, signal: AbortSignal): Pro
 }
 
 /** Captures the state, and the blobs that it refers to, between two log entries. */
-function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<CapturedState> {
+export function captureState({
+  current: replica,
+  cutOff,
+  context,
+}: NodeRuntime): Promise<CapturedState> {
   const state = cutOff.known?.state;
   const ageOf = (finishedAt: number): number => replica?.ages.of(finishedAt) ?? 0;
   // A cut-off node has replayed the entries that its replica cannot apply without a quorum.
@@ -154,7 +160,7 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
       inTurns(
         context,
         (slice) => new SnapshotImage().encode(state, slice),
-        (sections) => resolve(captured(state, sections, context, ageOf)),
+        (sections) => resolve({ ...contentsOf(state, context, ageOf), sections }),
         () => reject(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
       ),
     );
@@ -164,21 +170,24 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
       () => reject(new SkeinError('CELL_CLOSED', 'its Raft log was closed; try again')),
       CAPTURE_TIMEOUT_MS,
     ).unref();
-    replica.capture(({ sections }) => {
-      clearTimeout(timer);
-      resolve(captured(replica.state, sections.map(wholeBytes), context, ageOf));
-    });
+    // Later entries are applied while the backlog is encoded, and may drop some of the blobs.
+    let contents: Contents;
+    replica.capture(
+      ({ sections }) => {
+        clearTimeout(timer);
+        resolve({ ...contents, sections: sections.map(wholeBytes) });
+      },
+      () => (contents = contentsOf(replica.state, context, ageOf)),
+    );
   });
 }
 
-function captured(
+function contentsOf(
   state: CellState,
-  sections: readonly Uint8Array[],
   context: NodeRuntime['context'],
   ageOf: (finishedAt: number) => number,
-): CapturedState {
+): Contents {
   return {
-    sections,
     runs: state.runs.size,
     refs: allRoots(state),
     expired: expiredRoots(state, retentionMsOf(context), ageOf),

@@ -4,6 +4,7 @@ import type { Command } from '../../core/cell/spec/types.ts';
 import { decodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import { hasDelay } from '../../core/cell/waits/due-time.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
+import type { JobSettings } from '../../records/automation/job-settings.ts';
 import { requestRow } from '../../protocol/client-request.ts';
 import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
@@ -38,8 +39,10 @@ export function commandsOf(
       const mayBeDelayed =
         request.kind === 'manual' && (request.spec !== '' || request.job?.delayMs !== undefined);
       const clock = mayBeDelayed && agreedWallField(leader);
-      const { row, name, job, by } = request;
+      const { row, name, by } = request;
+      const job = request.job && withAgreedDelay(request.job, leader.agreedClock.now());
       const limit = job && {
+        job,
         storeFrom: leader.duties.named.promoter.storeFrom(row, name, job, by),
       };
       return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader), ...clock, ...limit }];
@@ -72,6 +75,15 @@ export function commandsOf(
     default:
       return [{ ...request, type: requestRow(request).command, now } as Command];
   }
+}
+
+/**
+ * Measures the delay of a job that was given a time again. The node that received the job may have a
+ * clock that is ahead, and a stored job without any delay would be due at once.
+ */
+function withAgreedDelay(job: JobSettings, agreedWall: number | undefined): JobSettings {
+  if (job.dueAt === undefined || agreedWall === undefined) return job;
+  return { ...job, delayMs: Math.max(0, job.dueAt - agreedWall) };
 }
 
 /** Whether a request is a delayed job whose due time the leader cannot tell yet. */

@@ -1,0 +1,66 @@
+/** What a leader does with stored jobs besides running them, on a simulated node. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { steadyCluster } from '../../../sim/scenarios/steady.ts';
+import { jobSpec } from '../../../sim/workload/job-spec.ts';
+import { captureState } from '../../../src/io/backup/create.ts';
+import type { JobSettings } from '../../../src/records/automation/job-settings.ts';
+import { restoreImage } from '../../../src/runtime/member/snapshot-image.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
+import { within } from '../within.ts';
+
+const HOUR_MS = 3_600_000;
+
+/** Returns a node that stores every job that has to wait. */
+async function stage(spec = jobSpec({})) {
+  const storage = { jobWindows: { freeRuns: 0, min: 1, total: 1 } };
+  const cluster = steadyCluster({ seed: 'stored-jobs', nodes: 1, storage });
+  const runtime = cluster.nodes[0]!.runtime!;
+  const api = createNodeApi(runtime);
+  const on = { schedule: [], overlap: 'default', catchUpMs: 0 } as const;
+  const { name, id, version } = await within(
+    cluster,
+    api.triggers.put('job', { on, spec, by: '' }),
+  );
+  let count = 0;
+  const start = (job: JobSettings): Promise<unknown> => {
+    const occasion = { kind: 'manual', id: String(++count) } as const;
+    return within(cluster, api.triggers.fire({ trigger: { name, id }, version, occasion, job }));
+  };
+  return { cluster, runtime, api, start, state: runtime.replica!.state };
+}
+
+test('a job waits for its time, although that has passed by the clock of the node that received it', async () => {
+  const { cluster, runtime, start, state } = await stage();
+  await start({});
+  await start({ delayMs: 0, dueAt: Math.floor(runtime.context.ports.clock.wall()) + HOUR_MS });
+  cluster.run(10_000);
+  assert.equal(state.finished.size, 1);
+  assert.equal(state.backlog.size, 1);
+});
+
+test('a correction of the clock does not shorten the `deadline` of a stored job', async () => {
+  const { cluster, start, state } = await stage({ ...jobSpec({}), deadlineMs: 10 * HOUR_MS });
+  await start({ delayMs: 9 * HOUR_MS });
+  assert.equal(state.backlog.size, 1);
+  cluster.setWallClock(cluster.nodes[0]!, 11 * HOUR_MS);
+  cluster.run(60_000);
+  assert.deepEqual(
+    Array.from(state.finished.values(), ({ phase }) => phase),
+    ['succeeded'],
+  );
+});
+
+test('a backup describes the state that it has captured, although entries are applied meanwhile', async () => {
+  const { cluster, runtime, api, start } = await stage();
+  for (let job = 0; job < 50; job++) await start({ delayMs: HOUR_MS });
+  const { replica } = runtime;
+  const capture = replica!.capture.bind(replica);
+  // A large backlog takes this long to encode.
+  replica!.capture = (done, atIndex) =>
+    capture((snapshot) => runtime.context.after(1000, () => done(snapshot)), atIndex);
+  const backup = captureState(runtime);
+  await within(cluster, api.submit(jobSpec({})));
+  const { runs, sections } = await within(cluster, backup);
+  assert.equal(runs, restoreImage(sections).runs.size);
+});
