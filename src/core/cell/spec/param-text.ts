@@ -31,9 +31,27 @@ const summaries = new WeakMap<Params, string>();
 export function paramSummary({ params, origin }: Pick<RunSpec, 'params' | 'origin'>): string {
   return getOrCreate(summaries, params, () => {
     const given = { ...declaredParams(params), ...origin?.written };
-    const pairs = Object.keys(given)
-      .sort()
-      .map((name) => `${name}=${fitWidth(paramText(given, name), VALUE_LENGTH_MAX)}`);
-    return fitWidth(pairs.join(', '), SUMMARY_LENGTH_MAX);
+    return summaryOf(given, Object.keys(given).sort());
   });
+}
+
+/** Returns a quick `paramSummary` for many runs that differ only in the text of one parameter. */
+export function paramSummaryWith(
+  { params, origin }: Pick<RunSpec, 'params' | 'origin'>,
+  name: string,
+): (value: string) => string {
+  const given: Record<string, Json> = { ...declaredParams(params), [name]: '', ...origin?.written };
+  const names = Object.keys(given).sort();
+  const isWritten = Object.hasOwn(origin?.written ?? {}, name);
+  return (value) => {
+    if (!isWritten) given[name] = value;
+    return summaryOf(given, names);
+  };
+}
+
+function summaryOf(given: Params, names: readonly string[]): string {
+  const pairs = names.map(
+    (name) => `${name}=${fitWidth(paramText(given, name), VALUE_LENGTH_MAX)}`,
+  );
+  return fitWidth(pairs.join(', '), SUMMARY_LENGTH_MAX);
 }

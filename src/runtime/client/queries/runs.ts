@@ -184,7 +184,7 @@ function* keptSpec(
   );
 }
 
-function runsListed(state: CellState, { limit, phase, list }: RunFilter) {
+function* runsListed(state: CellState, { limit, phase, list }: RunFilter, { slice }: QueryTools) {
   if (list !== undefined) {
     const reader = {
       nameOf: ({ spec }: RunRecord) => spec.name,
@@ -195,7 +195,7 @@ function runsListed(state: CellState, { limit, phase, list }: RunFilter) {
       gitOf: ({ spec }: RunRecord) => spec.git,
       summaryOf: (run: RunRecord) => runSummary(state, run),
     };
-    return listWithJobs(state, reader, list);
+    return yield* listWithJobs(state, reader, list, slice);
   }
   const bound =
     typeof limit === 'number' && limit > 0 ? Math.min(limit, RUNS_LISTED_MAX) : RUNS_LISTED_MAX;

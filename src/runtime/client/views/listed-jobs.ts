@@ -2,7 +2,7 @@
 import { runOfJob, taskRunOf } from '../../../core/cell/backlog/job-run.ts';
 import { viewOfJob } from '../../../core/cell/job-views/view.ts';
 import type { Lane, StoredJob } from '../../../core/cell/state/backlog/lane.ts';
-import { paramSummary } from '../../../core/cell/spec/param-text.ts';
+import { paramSummary, paramSummaryWith } from '../../../core/cell/spec/param-text.ts';
 import type { RunPhase } from '../../../core/cell/spec/types.ts';
 import {
   findRun,
@@ -11,6 +11,8 @@ import {
   storedJobsWithPrefix,
 } from '../../../core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunList, RunListOptions } from '../../api.ts';
 import { RUNS_OF_GROUP_MAX } from '../../limits.ts';
@@ -19,29 +21,32 @@ import { statusOfRun } from './views.ts';
 
 /** Up to this many jobs are collected from their lanes, instead of being looked for among all. */
 const FEW_JOBS_MAX = 5000;
+/** Filtering one job costs this many `Slice` steps. */
+const FILTER_STEPS = 2;
 
 type Options = Omit<RunListOptions, 'consistency' | 'signal'>;
 
 /** The jobs of one lane that pass the filters, apart from the phase. */
 interface Matches {
   readonly count: number;
-  /** It is undefined if all of them pass. */
-  readonly fits?: (job: StoredJob) => boolean;
+  /** Those jobs, oldest first. It is undefined if the whole lane passes. */
+  readonly found?: readonly StoredJob[];
 }
 
-export function listWithJobs(
+export function* listWithJobs(
   state: CellState,
   reader: Reader<RunRecord>,
   options: Options,
-): RunList | SkeinError {
+  slice: Slice,
+): Generator<undefined, RunList | SkeinError> {
   if (state.backlog.size === 0) return listOfRuns(runsNewestFirst(state), reader, options);
   const { phase, status, byName = false } = options;
-  const matches = matchesOf(state, reader, options);
+  const matches = yield* matchesOf(state, reader, options, slice);
   const hasPhase = (lane: Lane): boolean =>
     (phase ?? phaseOf(lane)) === phaseOf(lane) &&
     (status === undefined || status === statusOfRun(phaseOf(lane)));
   const wanted = new Map([...matches].filter(([lane]) => hasPhase(lane)));
-  const shown = byName ? latestOfLanes(wanted) : pageOf(state, wanted, options);
+  const shown = byName ? latestOfLanes(state, wanted) : pageOf(state, wanted, options);
   const views = new Set(shown.map((job) => viewOfJob(state, job)));
   const all = [...state.runs.values(), ...views].sort((a, b) => b.number - a.number);
   const list = listOfRuns(all, reader, options, (run) => views.has(run));
@@ -82,11 +87,12 @@ function phaseOf({ template }: Lane): RunPhase {
 }
 
 /** Only a filter by time or a search in the inputs visits every job. */
-function matchesOf(
+function* matchesOf(
   state: CellState,
   reader: Reader<RunRecord>,
   options: Options,
-): Map<Lane, Matches> {
+  slice: Slice,
+): Generator<undefined, Map<Lane, Matches>> {
   const { submittedMin = 0, find = '', jobsOnly = false } = options;
   const matches = new Map<Lane, Matches>();
   if (jobsOnly) return matches;
@@ -94,6 +100,8 @@ function matchesOf(
   const withId = new Set(text === '' ? [] : storedJobsWithPrefix(state, text, FEW_JOBS_MAX));
   const ofLane = filterOf({ ...options, submittedMin: 0, find: '' }, reader);
   const hasText = filterOf({ ...options, submittedMin: 0 }, { ...reader, paramsOf: () => '' });
+  const filters = new Map<Lane, (job: StoredJob) => boolean>();
+  let visitsAll = false;
   for (const lane of state.backlog.lanes.values()) {
     // Without its ID and parameters, the run of any job stands for the whole lane.
     const sample = { ...runOfJob(state, lane.jobs.first!), runId: '' } as RunRecord;
@@ -103,26 +111,32 @@ function matchesOf(
       matches.set(lane, { count: lane.jobs.size });
       continue;
     }
-    const fits = (job: StoredJob): boolean =>
-      job.at >= submittedMin && (isFound || withId.has(job) || hasInput(job, text));
-    const candidates = isFound || text.includes('=') ? lane.jobs.from() : withId;
-    let count = 0;
-    for (const job of candidates) if (job.lane === lane && fits(job)) count++;
-    if (count > 0) matches.set(lane, { count, fits });
+    const hasInput = text.includes('=') ? inputFilter(lane, text) : undefined;
+    filters.set(
+      lane,
+      (job) => job.at >= submittedMin && (isFound || withId.has(job) || hasInput?.(job) === true),
+    );
+    visitsAll ||= isFound || hasInput !== undefined;
   }
+  // The pages are copied, because entries are applied between the slices.
+  const pages = visitsAll
+    ? state.backlog.jobs.blocks.map(({ items }) => items.slice())
+    : [[...withId].sort((a, b) => a.number - b.number)];
+  const found = new Map<Lane, StoredJob[]>();
+  for (const page of pages) {
+    for (const job of page)
+      if (filters.get(job.lane)?.(job)) getOrCreate(found, job.lane, () => []).push(job);
+    if (slice.spent(FILTER_STEPS * page.length)) yield undefined;
+  }
+  for (const [lane, jobs] of found) matches.set(lane, { count: jobs.length, found: jobs });
   return matches;
 }
 
-/** The summary of the parameters is costly, so the input must first contain the text's letters and digits. */
-function hasInput({ input, lane }: StoredJob, text: string): boolean {
-  if (!text.includes('=')) return false;
-  const word = /[a-z\d]+/.exec(text.slice(text.indexOf('=') + 1))?.[0] ?? '';
-  if (input?.toLowerCase().includes(word) === false) return false;
-  const run = taskRunOf(lane.template);
-  const params = input === undefined ? run.params : { ...run.params, input };
-  return paramSummary({ ...run, params })
-    .toLowerCase()
-    .includes(text);
+function inputFilter({ template }: Lane, text: string): (job: StoredJob) => boolean {
+  const run = taskRunOf(template);
+  const summaryWith = paramSummaryWith(run, 'input');
+  return ({ input }) =>
+    (input === undefined ? paramSummary(run) : summaryWith(input)).toLowerCase().includes(text);
 }
 
 /** Returns the job that the cursor names, and enough jobs after it to fill a page and begin the next. */
@@ -133,29 +147,38 @@ function pageOf(
 ): StoredJob[] {
   const cursor = after === '' ? undefined : (findStoredJob(state, after) ?? findRun(state, after));
   const isReached = ({ number }: StoredJob): boolean => number <= (cursor?.number ?? Infinity);
-  const lanes = [...wanted.keys()];
-  const candidates =
-    lanes.reduce((sum, { jobs }) => sum + jobs.size, 0) > FEW_JOBS_MAX
-      ? state.backlog.jobs.backwards(isReached)
-      : lanes
-          .flatMap(({ jobs }) => [...jobs.from()])
-          .filter(isReached)
-          .sort((a, b) => b.number - a.number);
-  const page: StoredJob[] = [];
-  for (const job of candidates) {
-    const matches = wanted.get(job.lane);
-    if (matches !== undefined && matches.fits?.(job) !== false) page.push(job);
-    if (page.length === limit + 2) break;
-  }
-  return page;
+  const size = limit + 2;
+  const whole = new Set([...wanted.keys()].filter((lane) => wanted.get(lane)!.found === undefined));
+  const ofWholeLanes =
+    [...whole].reduce((sum, { jobs }) => sum + jobs.size, 0) > FEW_JOBS_MAX
+      ? firstOf(state.backlog.jobs.backwards(isReached), size, ({ lane }) => whole.has(lane))
+      : [...whole].flatMap(({ jobs }) => [...jobs.from()]).filter(isReached);
+  const ofOthers = [...wanted.values()].flatMap(({ found = [] }) =>
+    firstOf(found.toReversed(), size, (job) => isReached(job) && isStored(state, job)),
+  );
+  return [...ofWholeLanes, ...ofOthers].sort((a, b) => b.number - a.number).slice(0, size);
 }
 
 /** Returns a few jobs of each lane for the groups. Those that are due last are usually the newest. */
-function latestOfLanes(wanted: ReadonlyMap<Lane, Matches>): StoredJob[] {
-  return [...wanted].flatMap(([{ jobs }, { fits }]) => {
-    const latest: StoredJob[] = [];
-    for (const job of jobs.backwards())
-      if (fits?.(job) !== false && latest.push(job) === RUNS_OF_GROUP_MAX) break;
-    return latest;
-  });
+function latestOfLanes(state: CellState, wanted: ReadonlyMap<Lane, Matches>): StoredJob[] {
+  return [...wanted].flatMap(([{ jobs }, { found }]) =>
+    firstOf(found?.toReversed() ?? jobs.backwards(), RUNS_OF_GROUP_MAX, (job) =>
+      isStored(state, job),
+    ),
+  );
+}
+
+/** A job may have become a run since it was found. */
+function isStored({ backlog }: CellState, { number }: StoredJob): boolean {
+  return backlog.get(number) !== undefined;
+}
+
+function firstOf(
+  jobs: Iterable<StoredJob>,
+  countMax: number,
+  isWanted: (job: StoredJob) => boolean,
+): StoredJob[] {
+  const first: StoredJob[] = [];
+  for (const job of jobs) if (isWanted(job) && first.push(job) === countMax) break;
+  return first;
 }

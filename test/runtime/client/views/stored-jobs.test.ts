@@ -6,7 +6,7 @@ import {
   hasWaitingJobs,
 } from '../../../../src/core/cell/rules/backlog/cancel.ts';
 import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
-import { runToCompletion } from '../../../../src/core/lib/slice.ts';
+import { runToCompletion, Slice } from '../../../../src/core/lib/slice.ts';
 import { demandsOf } from '../../../../src/features/elastic/core/demands.ts';
 import { listTriggers } from '../../../../src/features/triggers/runtime/views.ts';
 import { BACKLOG_BYTES_MAX } from '../../../../src/records/automation/trigger-limits.ts';
@@ -41,7 +41,9 @@ function assertSame(view: (cell: BacklogCell) => unknown): void {
 }
 
 function listed({ state }: BacklogCell, argument: object): RunList {
-  return runQueries.runs.answer(state, argument, undefined as never) as RunList;
+  return runToCompletion((slice) =>
+    runQueries.runs.answer(state, argument, { slice } as never),
+  ) as RunList;
 }
 
 test('counts, the queue, demands and triggers include stored jobs', () => {
@@ -70,6 +72,7 @@ test('lists, their filters and their pages include stored jobs', () => {
     { find: some.shortId.slice(0, 1) },
     { submittedMin: some.submittedAt },
     { byName: true },
+    { byName: true, find: 'input=' },
   ])
     assertSame((cell) => {
       const pages = [listed(cell, { list: { limit: 7, ...filter } })];
@@ -78,6 +81,17 @@ test('lists, their filters and their pages include stored jobs', () => {
       return pages;
     });
   assertSame((cell) => listed(cell, { limit: 30, phase: 'running' }));
+});
+
+test('a search of the inputs yields, and lists a job once if it is promoted meanwhile', () => {
+  const cell = cellWithJobs(0);
+  const argument = { list: { limit: 100, find: 'input=' } };
+  const ids = ({ runs }: RunList): string[] => runs.map(({ runId }) => runId);
+  const expected = ids(listed(cell, argument));
+  const search = runQueries.runs.answer(cell.state, argument, { slice: new Slice(1) } as never);
+  assert.equal(search.next().done, false);
+  cell.promote(cell.state.backlog.jobs.last!.number);
+  assert.deepEqual(ids(runToCompletion(() => search) as RunList), expected);
 });
 
 test('a stored job is found by its ID, a prefix of it or as the latest', () => {
