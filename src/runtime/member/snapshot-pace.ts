@@ -3,7 +3,7 @@
  * state, so the next one waits until the log has grown by the size of the last one. If the state
  * does not grow, snapshots then write no more bytes than the log does, and startup replays at most
  * about one snapshot's worth of log. Snapshots are taken sooner only if the log would otherwise
- * fill memory.
+ * fill memory, or take long to replay.
  */
 import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { Entry } from '../../core/raft/types.ts';
@@ -17,6 +17,11 @@ const SNAPSHOT_LOG_BYTES = 32 * 1024 * 1024;
  * memory.
  */
 const LOG_BYTES_MAX = 128 * 1024 * 1024;
+/**
+ * So do this many entries. A short entry takes several times its size in memory, and replaying it
+ * takes fifty times as long as reading the same job from a snapshot.
+ */
+const LOG_ENTRIES_MAX = 100_000;
 /** The overhead of an entry in addition to its data. */
 const ENTRY_BYTES = 16;
 /** With `savesMemory`, the log stays this many times shorter, at the cost of as many more snapshots. */
@@ -62,6 +67,7 @@ export class SnapshotPace {
   isDue(entries: number): boolean {
     const logBytes = this.#factor * this.#logBytes;
     if (this.#factor * entries < this.#entriesMin && logBytes < SNAPSHOT_LOG_BYTES) return false;
+    if (this.#factor * entries >= LOG_ENTRIES_MAX) return true;
     return logBytes >= Math.min(this.#snapshotBytes, this.#logBytesMax);
   }
 }

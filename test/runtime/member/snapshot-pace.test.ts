@@ -48,6 +48,13 @@ test("the log is compacted when it reaches its memory limit, regardless of the s
   assert.equal(pace.isDue(128), true);
 });
 
+test('a large state does not let short entries pile up for the next start to replay', () => {
+  const pace = new SnapshotPace();
+  pace.taken([new Uint8Array(200 * MIB)]);
+  apply(pace, 100_000, 250);
+  assert.deepEqual([pace.isDue(99_999), pace.isDue(100_000)], [false, true]);
+});
+
 test('as the state grows, the total size of all snapshots stays below twice the log size', () => {
   const pace = new SnapshotPace({ snapshotEntries: 20 });
   const [entryBytes, stateBytesPerEntry] = [100, 80];
