@@ -277,7 +277,6 @@ const jobCode = struct({
   /** Oldest first. Each applies to the executions from its fence on, which is 0 before any update. */
   versions: list(struct({ id: name, fence: whole(0, Number.MAX_SAFE_INTEGER) }), JOB_VERSIONS_MAX),
 });
-export type JobCode = Infer<typeof jobCode>;
 
 /** The occasion that a run belongs to. Only the reducer sets it. */
 export const runOccasion = struct({
