@@ -45,7 +45,13 @@ export function servingRun(job: RunSpec, value: TriggerValue): RunSpec | undefin
   const code = getOrCreate(waitingRuns, value, () =>
     decodeStoredRun((waiting.replaced ?? value).spec)!,
   );
-  return shapeOf(job) === shapeOf(code) && !needsOtherPlatform(job, code) ? code : undefined;
+  if (shapeOf(job) !== shapeOf(code) || needsOtherPlatform(job, code)) return undefined;
+  return addsEffect(job, code) ? undefined : code;
+}
+
+/** Whether `code` is effectful where the job is not, so that the job could run it twice. */
+function addsEffect(job: RunSpec, code: RunSpec): boolean {
+  return code.modules.some(({ effectful }, at) => effectful && !job.modules[at]?.effectful);
 }
 
 /** Leaves out a job's delay. Modules are matched by position, so it counts as one only at the end. */
@@ -62,6 +68,8 @@ function shapeOf(spec: RunSpec): string {
     task.needs.filter((need) => need < tasks.length),
     task.foreach?.source ?? null,
     filesOf(task).inputs,
+    task.publishes ?? null,
+    task.checkpoint?.folder ?? null,
   ]);
   return jsonText([spec.name, shapes] as Json);
 }

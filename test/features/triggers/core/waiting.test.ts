@@ -270,3 +270,13 @@ test('a job whose settings do not allow the new code keeps its own, and is count
   assert.equal(cell.assign(job), 'bug');
   assert.deepEqual(countOlderJobs(cell.state, cell.row), { updated: 0, executing: 0, kept: 1 });
 });
+
+test('a job keeps its code if the new one is effectful or has another checkpoint directory', () => {
+  for (const change of [{ effectful: true }, { checkpoint: { folder: 'state', everyMs: 1000 } }]) {
+    const cell = new TaskCell(task('bug'));
+    const job = cell.start();
+    cell.deploy(task('fix', change), '--waiting');
+    assert.equal(cell.assign(job), 'bug');
+    assert.deepEqual(countOlderJobs(cell.state, cell.row), { updated: 0, executing: 0, kept: 1 });
+  }
+});
