@@ -45,7 +45,7 @@ async function takeIdle(key: unknown): Promise<Cluster | undefined> {
   return undefined;
 }
 
-function stepsOf(t: TestContext): Step {
+export function stepsOf(t: TestContext): Step {
   return async (name, body) => {
     let failure: unknown;
     await t.test(name, async () => {
