@@ -78,18 +78,27 @@ export async function measureIdle(
   });
   try {
     await cluster.start(3);
-    const leader = await cluster.leader();
-    const nodes = [leader, ...cluster.others(leader)];
-    await addSchedules(leader, schedules);
-    await sleep(restMs);
-    const before = nodes.map(read);
-    await sleep(ms);
-    return { ...times, nodes: nodes.map((node, i) => since(before[i]!, node, node === leader)) };
+    await addSchedules(await cluster.leader(), schedules);
+    return { ...times, nodes: await measureIdleNodes(cluster, restMs, ms) };
   } catch (error) {
     throw new Error(`idle: the benchmark failed. Node logs:\n${cluster.story()}`, { cause: error });
   } finally {
     await cluster.end();
   }
+}
+
+/** Returns the figures of a running cluster's nodes, leader first. */
+export async function measureIdleNodes(
+  cluster: Cluster,
+  restMs: number,
+  ms: number,
+): Promise<IdleNode[]> {
+  const leader = await cluster.leader();
+  const nodes = [leader, ...cluster.others(leader)];
+  await sleep(restMs);
+  const before = nodes.map(read);
+  await sleep(ms);
+  return nodes.map((node, i) => since(before[i]!, node, node === leader));
 }
 
 /** Registers daily schedules at different times, all at least an hour from now. */

@@ -11,6 +11,7 @@
  *     npm run bench -- work [--rows 1,3] [--rounds N] [--scale 0.25] [--slow-sync] [--alone]
  *                           [--checkout DIRECTORY]
  *     npm run bench -- home [--rows wifi,far-node] [--rounds N] [--scale 0.25] [--alone]
+ *     npm run bench -- backlog [--rounds N] [--scale 0.25]
  *     npm run bench -- library|monorepo [--rounds N]
  */
 import { parseArgs } from 'node:util';
@@ -73,6 +74,25 @@ function bench<F>(
     run: async (full) => {
       const figures = await measure(full);
       return { text: describe(figures), figures };
+    },
+  };
+}
+
+function backlogBench(withBullMq: boolean): Bench {
+  return {
+    name: 'backlog',
+    async run(full) {
+      // This needs dist/, which most other benchmarks do not.
+      const { describeBacklog, measureBacklog } = await import('./backlog.bench.ts');
+      const sizes = full ? [100_000, 1_000_000] : [20_000];
+      const figures = await measureBacklog({
+        sizes: sizes.map((jobs) => Math.round(jobs * Number(values.scale ?? 1))),
+        rounds: Number(values.rounds ?? (full ? 25 : 3)),
+        jobsPerRound: 400,
+        idleMs: full ? 60_000 : 30_000,
+        withBullMq,
+      });
+      return { text: describeBacklog(figures), figures };
     },
   };
 }
@@ -175,6 +195,7 @@ const alone: readonly Bench[] = [
 
 /** These run only if they are named, because they need programs that few machines have. */
 const optional: readonly Bench[] = [
+  backlogBench(false),
   bench('python', (full) => measurePython(full ? 5000 : 2000, full ? 3 : 1), describePython),
   bench(
     'home',
@@ -202,6 +223,7 @@ const optional: readonly Bench[] = [
 ];
 
 const besidePeer: readonly Bench[] = [
+  backlogBench(true),
   bench(
     'throughput',
     (full) => compareThroughput(full ? 10_000 : 2000, full ? 5 : 2),

@@ -109,6 +109,17 @@ test('the idle benchmark measures the CPU, memory and network use of three nodes
   assert.match(describeIdle(figures), /^ {2}leader +CPU [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
 });
 
+test('the backlog benchmark holds delayed jobs through a restart [full]', async (t) => {
+  const { describeBacklog, measureBacklog } = await import('../bench/backlog.bench.ts');
+  const options = { sizes: [700], rounds: 1, jobsPerRound: 10, idleMs: 200, withBullMq: false };
+  const figures = await measureBacklog(options);
+  if (figures === undefined) return t.skip('needs /proc');
+  assert.match(
+    describeBacklog(figures),
+    /^ {2}700 jobs\n {4}skein: -?\d+ bytes a job.* [1-9]\d* submissions\/s .*; restart [\d.]+ s$/m,
+  );
+});
+
 test('the mDNS benchmark records the responses to its queries on a private LAN [full]', async (t) => {
   const figures = await measureMdns(1, 4000);
   if (typeof figures === 'string') return t.skip(figures);

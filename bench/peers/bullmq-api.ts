@@ -33,6 +33,8 @@ export interface FlowJob {
 
 export interface JobOptions {
   readonly jobId: string;
+  /** In milliseconds. */
+  readonly delay?: number;
 }
 
 interface Options {
@@ -51,6 +53,7 @@ export interface BullMq {
     options: Options,
   ) => Closable & {
     add(name: string, data: unknown, opts: JobOptions): Promise<Job>;
+    getDelayedCount(): Promise<number>;
     addBulk(jobs: readonly { name: string; data: unknown; opts: JobOptions }[]): Promise<Job[]>;
   };
   readonly QueueEvents: new (queue: string, options: Options) => QueueEvents;

@@ -1,12 +1,13 @@
 /**
  * Runs a private Redis server for one measurement, in a temporary directory and on loopback only.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { killDescendants } from '../../test/support/time-limits.ts';
 import { PeerMissing } from './bullmq-api.ts';
 
 /**
@@ -17,7 +18,7 @@ export type Durability = (typeof DURABILITIES)[number];
 
 export class RedisServer {
   readonly port: number;
-  readonly #process: ChildProcess;
+  #process: ChildProcess;
   readonly #folder: string;
 
   private constructor(process: ChildProcess, port: number, folder: string) {
@@ -45,7 +46,7 @@ export class RedisServer {
       folder,
       ...log,
     ];
-    const process = spawn('redis-server', args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    const process = launch(args);
     const failed = once(process, 'error').then(([error]) => {
       rmSync(folder, { recursive: true, force: true });
       throw new PeerMissing(
@@ -61,17 +62,42 @@ export class RedisServer {
     return this.#process.pid!;
   }
 
+  memory(): { readonly usedBytes: number; readonly rssBytes: number } {
+    const args = ['-p', String(this.port), 'info', 'memory'];
+    const text = execFileSync('redis-cli', args, { encoding: 'utf8' });
+    const field = (name: string): number =>
+      Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(text)![1]);
+    return { usedBytes: field('used_memory'), rssBytes: field('used_memory_rss') };
+  }
+
+  /** Kills the server, and waits until a new one has loaded its files. */
+  async restart(): Promise<void> {
+    await this.#kill();
+    this.#process = launch(this.#process.spawnargs.slice(1));
+    await ready(this.#process);
+  }
+
   async stop(): Promise<void> {
-    const gone = once(this.#process, 'exit');
-    this.#process.kill('SIGKILL');
-    await gone;
+    await this.#kill();
     rmSync(this.#folder, { recursive: true, force: true });
   }
+
+  /** A child that rewrites the append-only file would outlive the server, and keep writing. */
+  async #kill(): Promise<void> {
+    const gone = once(this.#process, 'exit');
+    killDescendants(this.pid);
+    this.#process.kill('SIGKILL');
+    await gone;
+  }
+}
+
+function launch(args: readonly string[]): ChildProcess {
+  return spawn('redis-server', args, { stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
 async function ready(process: ChildProcess): Promise<void> {
   let text = '';
-  for await (const chunk of process.stdout!) {
+  for await (const chunk of process.stdout!.iterator({ destroyOnReturn: false })) {
     text += String(chunk);
     if (text.includes('Ready to accept connections')) {
       process.stdout!.resume();
