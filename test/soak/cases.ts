@@ -2,6 +2,7 @@
 import { lanProblem } from '../../sim/hosts/lan.ts';
 import { cases as hostCases } from '../hosts/cases/index.ts';
 import { play } from '../hosts/support/world.ts';
+import { backlogCase } from './backlog.ts';
 import { libraryCases } from './library.ts';
 import { ownPipelineCase } from './own-pipeline.ts';
 import type { SoakCase } from './soak-case.ts';
@@ -20,5 +21,6 @@ export const soakCases: readonly SoakCase[] = [
   ...longHostCases,
   ...sweepCases,
   ...libraryCases,
+  backlogCase,
   ownPipelineCase,
 ];

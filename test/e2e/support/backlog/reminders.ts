@@ -52,8 +52,11 @@ export class Reminders {
     return cli(this.cluster, await this.cluster.leader(), command);
   }
 
-  remind(user: number, input = reminderInput(user)): Promise<Run<unknown>> {
-    return this.client.trigger('remind', input, { key: reminderKey(user), delay: '1d' });
+  remind(user: number): Promise<Run<unknown>> {
+    return this.client.trigger('remind', reminderInput(user), {
+      key: reminderKey(user),
+      delay: '1d',
+    });
   }
 
   /** Returns the counts of the task `remind` in a node's own copy of the state. */
