@@ -8,12 +8,20 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { withDefaultCommand } from '../../src/cli/default-command.ts';
 import type { StartNode } from '../../src/start/running-node.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { TestBed } from '../cli/harness.ts';
+import { commandTree, TestBed } from '../cli/harness.ts';
 import { shell, startNode, type Said } from './support/cluster-of-one.ts';
 import { shownCommandsOf } from './support/example-steps.ts';
-import { commandsOf, pages, guides, repository, type ShellCommand } from './support/pages.ts';
+import {
+  commandsOf,
+  GENERATED_NOTICE,
+  pages,
+  guides,
+  repository,
+  type ShellCommand,
+} from './support/pages.ts';
 
 /**
  * Commands that are not run here, with the reason. pages.test.ts checks that the npm scripts exist.
@@ -111,6 +119,38 @@ test('documented commands that start a node have valid options', async (t) => {
     };
     const { stderr } = await bed.run(callOf(text)?.args ?? [], { startNode: startOnly });
     assert.equal(asked.length, 1, `${page}:${line}: ${text}: ${stderr}`);
+  }
+});
+
+/** Returns the arguments of each Skein command in a shell line, without its redirections. */
+function skeinCallsIn(line: string): string[][] {
+  const calls: string[][] = [[]];
+  for (const [word] of line.matchAll(/[<>]+ \S+|(?:'[^']*'|"[^"]*"|\S)+/g)) {
+    if (['|', '||', '&&'].includes(word)) calls.push([]);
+    else if (!/^[<>]/.test(word))
+      calls.at(-1)!.push(word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'));
+  }
+  return calls
+    .filter((words) => words.includes('skein'))
+    .map((words) => (words[0] === 'xargs' ? [...words, 'APPENDED'] : words))
+    .map((words) => words.slice(words.indexOf('skein') + 1));
+}
+
+test('the commands in the generated pages have valid arguments and options', () => {
+  const calls = pages
+    .filter(({ text }) => text.includes(GENERATED_NOTICE))
+    .flatMap(shownCommandsOf)
+    .filter(({ text }) => !text.startsWith('docker '))
+    .flatMap((command) => skeinCallsIn(command.text).map((args) => ({ ...command, args })));
+  assert.ok(calls.length > 200, `${calls.length}`);
+  for (const { page, line, text, args } of calls) {
+    const tree = commandTree();
+    for (const command of tree.filter((each) => each.commands.length === 0))
+      command.action(() => undefined);
+    assert.doesNotThrow(
+      () => tree[0]!.parse([...withDefaultCommand(args)], { from: 'user' }),
+      `${page}:${line}: ${text}`,
+    );
   }
 });
 

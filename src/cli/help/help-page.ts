@@ -13,7 +13,7 @@ export interface HelpPage {
   readonly examples: readonly Example[];
 }
 
-const commonArguments: Readonly<Record<string, string>> = {
+export const commonArguments: Readonly<Record<string, string>> = {
   run: 'A run ID or a unique prefix of one, `latest`, or the name of a pipeline or trigger: `nightly` is its newest run, and `nightly@yesterday` or `nightly@2026-03-01` the newest of that day. A command that changes something accepts a name only if exactly one run fits',
   module: 'A module name, or a prefix that is unique within the run',
   node: 'A node name or peer ID, or a unique prefix or suffix of one',

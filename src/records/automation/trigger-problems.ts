@@ -12,7 +12,7 @@ export const REJECTIONS_MAX = 3;
 /** The number of problems that the status lists. */
 export const TRIGGER_PROBLEMS_LISTED_MAX = 10;
 
-/** The kinds of problems, which docs/reference/cli/status.md explains. Only append to the list. */
+/** The kinds of problems, which docs/reference/trigger-problems.md explains. Only append to the list. */
 export const problemCodes = [
   'missed',
   'blocked',

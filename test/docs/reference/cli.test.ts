@@ -1,12 +1,22 @@
-/** Generates docs/reference/cli, which has one page for each top-level command. */
+/**
+ * Generates docs/reference/cli, which has one page for each top-level command, and the pages about
+ * topics that several commands share.
+ */
 import test from 'node:test';
 import type { CommandRow } from '../../../src/cli/command.ts';
 import { exitCodes } from '../../../src/cli/exit-codes.ts';
 import type { DocumentedCommand, HelpSection } from '../../../src/cli/help/documented-command.ts';
-import { fullName, helpPageOf } from '../../../src/cli/help/help-page.ts';
+import { commonArguments, fullName, helpPageOf } from '../../../src/cli/help/help-page.ts';
 import { commandTree } from '../../cli/harness.ts';
 import { anchorOf } from '../support/pages.ts';
-import { checkDirectory, detailsUnder, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+import {
+  checkDirectory,
+  checkPage,
+  detailsUnder,
+  fromTemplate,
+  joinBlocks,
+  tableOf,
+} from './generated.ts';
 
 const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {
   ok: 'Success. For `run`, `runs rerun`, `runs watch`, `runs wait` and `logs -f`, the run or module succeeded.',
@@ -25,6 +35,36 @@ const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {
   interrupted: 'The command was interrupted by Ctrl-C.',
 };
 
+const topicPages = [
+  'cluster-failures.md',
+  'merges.md',
+  'mixed-versions.md',
+  'node-conditions.md',
+  'trigger-problems.md',
+  'windows-and-macos.md',
+];
+
+/**
+ * The options that the index describes once, by their description in `--help`. A command that
+ * describes one differently, for example with other formats, keeps its own row.
+ */
+const sharedOptions: ReadonlyMap<string, string> = new Map([
+  [
+    'Set the output format: table, wide, json, yaml, name, jsonl (default: table)',
+    '[`-o`](README.md#output-formats)',
+  ],
+  [
+    'Use this idempotency key, so that a repeated request is applied only once',
+    '[`--request-key`](README.md#retries-and-partitions)',
+  ],
+]);
+
+const CONNECTION_OPTIONS = 'Connection options';
+
+test('the topic pages match their templates', () => {
+  for (const name of topicPages) checkPage(name, fromTemplate(name));
+});
+
 test('the reference describes every command and exit code', () => {
   const { commands } = commandTree()[0]!;
   const groups = Map.groupBy(commands, (command) => command.helpGroup());
@@ -39,6 +79,7 @@ test('the reference describes every command and exit code', () => {
   checkDirectory('cli', {
     README: fromTemplate('cli.md', {
       index: joinBlocks(index),
+      runArgument: `${commonArguments['run']}.`,
       exitCodes: tableOf(['Code', 'Meaning'], codes),
     }),
     ...Object.fromEntries(commands.map((command) => [command.name(), sectionOf(command, '#')])),
@@ -80,18 +121,32 @@ function sectionOf(command: DocumentedCommand, level: string): string {
     `\`\`\`text\n${page.usage}\n\`\`\``,
     ...page.paragraphs,
     `\`\`\`console\n${examples.join('\n\n')}\n\`\`\``,
-    ...page.sections.map(listOf),
+    ...(page.name === 'skein up'
+      ? ['[Node options](docs/reference/options.md) describes all its options.']
+      : [...page.sections.map(listOf), sharedOptionsOf(page.sections)]),
     detailsUnder(level, reference),
     ...flagDetails,
   ]);
 }
 
-/** The index describes `--help` and the connection options once for all commands. */
+/** Returns a table of the arguments or options that the index does not describe. */
 function listOf({ heading, rows }: HelpSection): string {
-  if (heading === 'Connection options')
-    return 'Also accepts the [connection options](README.md#connection-options).';
+  if (heading === CONNECTION_OPTIONS) return '';
   const own = rows
-    .filter(([term]) => term !== '-h, --help')
-    .map(([term, text]) => [`\`${term}\``, text]);
+    .filter(([term, text]) => term !== '-h, --help' && !sharedOptions.has(text))
+    .map(([term, text]) => [
+      `\`${term}\``,
+      text === commonArguments['run'] ? 'An [ID or name of a run](README.md#naming-a-run)' : text,
+    ]);
   return own.length === 0 ? '' : tableOf([heading, 'Description'], own);
+}
+
+/** Returns a sentence that links to the options which the index describes. */
+function sharedOptionsOf(sections: readonly HelpSection[]): string {
+  const links = sections
+    .flatMap(({ rows }) => rows)
+    .flatMap(([, text]) => sharedOptions.get(text) ?? []);
+  if (sections.some(({ heading }) => heading === CONNECTION_OPTIONS))
+    links.push('the [connection options](README.md#connection-options)');
+  return links.length === 0 ? '' : `Accepts ${new Intl.ListFormat('en-GB').format(links)}.`;
 }

@@ -13,7 +13,7 @@ export const expectKind = defineTriggerKind<ExpectSettings>({
     expect: {
       type: types.duration,
       description:
-        'The longest time without a successful run, such as `26h`. After it, the trigger is [reported as overdue](docs/reference/cli/status.md#trigger-problems). The minimum is `1m`.',
+        'The longest time without a successful run, such as `26h`. After it, the trigger is [reported as overdue](docs/reference/trigger-problems.md). The minimum is `1m`.',
       reference: 'src/pipeline/fields/pipeline/on/expect.md',
     },
   },
