@@ -17,6 +17,7 @@ import {
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { commitOf } from './commit.mjs';
+import { writeHelpTopics } from './help-topics.mjs';
 import { noticesOf } from './notices.mjs';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -114,6 +115,7 @@ installTools();
 rmSync(dist, { recursive: true, force: true });
 await bundle();
 writeFileSync(path.join(dist, 'commit.txt'), `${commit}\n`);
+await writeHelpTopics(root, dist);
 copyPythonRunner();
 copyPythonClient();
 cpSync(path.join(root, 'examples/first-tasks'), path.join(dist, 'first-tasks'), {

@@ -35,12 +35,12 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   RUN_OUTDATED: 'To see what a run has done, use `skein runs view RUN`.',
   RUN_SPEC_GONE: 'Submit the pipeline again with `skein run FILE`.',
   REQUEST_INVALID: 'See the API description at /api/v1/openapi.json.',
-  REQUEST_TOO_LARGE: 'See the limits in docs/reference/limits.md.',
+  REQUEST_TOO_LARGE: 'Make the request smaller, or divide it. Pass large data as files.',
   KEY_EXPIRED:
     'Check with `skein runs list` whether the first attempt was accepted. If it was not, submit again with a new key.',
   REQUEST_KEY_USED:
     'Use a new request key for different work, or omit the key to have one generated.',
-  LIMIT_EXCEEDED: 'Wait for runs to finish. See the limits in docs/reference/limits.md.',
+  LIMIT_EXCEEDED: 'Wait for runs to finish, or ask for less at once. The limit is fixed.',
   SECRET_UNAVAILABLE: 'List the secrets with `skein secret list`.',
   UNAUTHORISED:
     "Set SKEIN_HTTP_TOKEN to the node's token, or connect through its Unix socket as the same user.",

@@ -41,7 +41,7 @@ export const errorCodes = {
   REQUEST_TOO_LARGE: 'The request, a module or a value exceeds a size limit.',
   KEY_EXPIRED: 'The request key is too old for the cluster to detect a duplicate request.',
   REQUEST_KEY_USED: 'The request key was already used for a different run.',
-  LIMIT_EXCEEDED: 'The request would exceed a limit of the cluster (see docs/reference/limits.md).',
+  LIMIT_EXCEEDED: 'The request would exceed a limit of the cluster.',
   SECRET_UNAVAILABLE:
     'A secret does not exist, shares its name with another one, or cannot be decrypted.',
   UNAUTHORISED:

@@ -68,6 +68,10 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
         : argv;
     refuseKeys(words);
     refuseRoleWords(words);
+    if (asksForTopic(program, words)) {
+      await (await import('./commands/help/help.ts')).printHelp(io, program, words.slice(1));
+      return exitCodes.ok;
+    }
     refuseUnknownCommand(program, words, io.cwd);
     program.hook('preAction', ({ args: [name = ''] }) => {
       if (!withoutConfiguredLocations.has(name)) Object.assign(env, configuredLocations(env));
@@ -83,6 +87,16 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     // The other exit codes of `exec` belong to the command that it runs.
     return argv[0] === 'exec' && code !== exitCodes.ok ? EXEC_FAILED : code;
   }
+}
+
+/** Returns whether the arguments are `help` and a word that may be a topic. Commander handles the rest. */
+function asksForTopic(
+  program: DocumentedCommand,
+  [first, word, ...rest]: readonly string[],
+): boolean {
+  if (first !== 'help' || word === undefined) return false;
+  if (['--help', '-h', '--version', '-V'].includes(word)) return false;
+  return rest.length === 0 || program.subcommand(word) === undefined;
 }
 
 /** Declares only the command that the arguments name, unless a suggestion may need the others. */
@@ -106,6 +120,7 @@ export async function buildProgram(context: CommandContext, only = ''): Promise<
       summary: 'Run pipelines on a masterless cluster, with no database or queue server',
       details: [
         'Without a command, `skein` starts a node. Use `skein COMMAND --help` for the options and examples of a command.',
+        '`skein help TOPIC` describes a pipeline key, a node option or an error code, such as `retry`, `--slots` or `NO_QUORUM`.',
       ],
       sections: [nodeOptionsSection()],
       examples: [

@@ -62,7 +62,7 @@ function read(file: string, text: string): RecordedWorkflow {
     if (!isSkeinError(error)) throw error;
     throw new SkeinError(error.code, error.message, {
       ...error.data,
-      hint: 'See docs/reference/cli/pipeline.md for the WfFormat fields that Skein reads.',
+      hint: 'Skein reads WfFormat 1.0 to 1.6, which https://wfcommons.org/format describes.',
     });
   }
 }

@@ -198,6 +198,6 @@ export function configKey(name: string, place = ''): OptionDefinition {
 function configError(place: string, problem: string): SkeinError {
   return usageError(
     place === '' ? problem : `${place}: ${problem}`,
-    'The keys are the flags of `skein up --help`, without the leading dashes. See docs/reference/cli/config.md.',
+    'The keys are the flags of `skein up --help`, without the leading dashes. `skein help KEY` describes one.',
   );
 }

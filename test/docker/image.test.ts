@@ -91,5 +91,10 @@ test(
       { cwd: image, env: plainEnvironment() },
     );
     assert.match(stdout, /is valid: .*4 modules/);
+    const help = await run(process.execPath, ['dist/node.js', 'help', 'sandbox'], {
+      cwd: image,
+      env: plainEnvironment(),
+    });
+    assert.match(help.stdout, /^ +profile bwrap /m);
   },
 );

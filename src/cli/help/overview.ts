@@ -29,6 +29,6 @@ export function overviewText(): string {
   const rows = Object.entries(everydayCommands).map(
     ([name, description]) => `  ${name.padEnd(width)}  ${description}`,
   );
-  const more = '`skein COMMAND --help` has options and examples. `skein help` lists the rest.';
+  const more = '`skein help` lists the rest. `skein help NAME` explains a command, key or error.';
   return ['Usage: skein <command> [options]', ...rows, '', more, ''].join('\n');
 }

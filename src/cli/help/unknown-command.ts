@@ -14,7 +14,7 @@ const READING_VERBS = ['view', 'list', 'stats', 'status', 'show', 'ls', 'info', 
 const SUGGESTIONS_MAX = 2;
 
 /** What to do instead of a command that people know from other tools. */
-const replacements: ReadonlyMap<string, string> = new Map([
+export const replacements: ReadonlyMap<string, string> = new Map([
   [
     'restart',
     'Run `skein stop`, and start the node again. Restart a service with systemctl or launchctl.',
@@ -83,7 +83,11 @@ function refuseMistakenFile(command: DocumentedCommand, word: string): void {
   );
 }
 
-function nearestCommand(group: DocumentedCommand, word: string, cwd: string): string | undefined {
+export function nearestCommand(
+  group: DocumentedCommand,
+  word: string,
+  cwd: string,
+): string | undefined {
   const names = group.commands.map((command) => command.name());
   const misspelt = suggest(word, names);
   if (misspelt !== undefined) return misspelt;

@@ -12,7 +12,7 @@ const OUTPUT_LENGTH_MAX = 200;
 const remedies: readonly (readonly [RegExp, string])[] = [
   [
     /^bwrap.*(?:[ug]id map|namespace)/,
-    'allow user namespaces; on Ubuntu 24.04, give bwrap an AppArmor profile with `userns,` as in docs/reference/pipeline/environment.md#sandbox',
+    'allow user namespaces; on Ubuntu 24.04, give bwrap an AppArmor profile with `userns,` as `skein help sandbox` shows',
   ],
   [/^nvidia-smi.*version mismatch/, 'reboot the host to load the updated driver'],
   [

@@ -136,7 +136,7 @@ function invalid(
   kind: keyof CertificatePaths,
   path: string,
   problem: string,
-  hint = 'HTTPS needs a certificate and its private key in PEM format. See docs/reference/options.md#--tls-cert.',
+  hint = 'HTTPS needs a certificate and its private key in PEM format. See `skein help --tls-cert`.',
 ): SkeinError {
   const what = kind === 'key' ? 'key' : 'certificate';
   return new SkeinError('OPTION_INVALID', `The TLS ${what} ${path} ${problem}`, {

@@ -138,8 +138,10 @@ export function acceptsExpressions({ expressions, type }: Key): boolean {
 }
 
 function schemaOf({ type, description, default: fallback }: Key): JsonSchema {
+  // An editor cannot follow a link into the manual.
+  const plain = description.replaceAll(/\[([^\]]+)\]\(docs\/[^)]+\)/g, '$1');
   return {
-    description: fallback === undefined ? description : `${description} Default: ${fallback}.`,
+    description: fallback === undefined ? plain : `${plain} Default: ${fallback}.`,
     ...type.schema,
   };
 }

@@ -97,5 +97,5 @@ test('--help uses the width of the terminal, and 80 columns in a pipe', async (t
   const page = pages.find(({ name }) => name === 'skein run')!;
   assert.equal((await bed.run(['run', '--help'], { tty: true })).stdout, helpText(page, 100));
   assert.equal((await bed.run(['run', '--help'])).stdout, helpText(page, 80));
-  assert.equal((await bed.run(['help', 'run'])).stdout, helpText(page, 80));
+  assert.ok((await bed.run(['help', 'run'])).stdout.startsWith(helpText(page, 80)));
 });

@@ -20,7 +20,7 @@ test('every command group rejects an unknown subcommand, even when help is reque
     ]) {
       const { code, stdout, stderr } = await bed.run(argv);
       assert.deepEqual([code, stdout], [2, ''], argv.join(' '));
-      assert.match(stderr, /unknown command 'nonsense'/);
+      assert.match(stderr, /unknown command (?:or topic )?'nonsense'/);
     }
 });
 

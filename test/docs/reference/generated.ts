@@ -2,14 +2,16 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { ReferenceText } from '../../../src/pipeline/fields/reference-text.ts';
 import { GENERATED_NOTICE, repository } from '../support/pages.ts';
+
+export {
+  detailsUnder,
+  joinBlocks,
+  tableOf,
+} from '../../../src/cli/commands/help/entries/markdown.ts';
 
 const templates = path.join(repository, 'test/docs/templates');
 const isRewriting = process.argv.includes('--rewrite');
-
-/** Code blocks are matched whole, so that a comment in one is not taken for a heading. */
-const CODE_BLOCK_OR_HEADING = /^```.*?^```|^##/gms;
 
 /** Returns a file of test/docs/templates, in which `{{name}}` stands for a generated part. */
 export function fromTemplate(name: string, parts: Readonly<Record<string, string>> = {}): string {
@@ -42,25 +44,4 @@ export function checkDirectory(name: string, pages: Readonly<Record<string, stri
   for (const [page, text] of Object.entries(pages)) checkPage(`${name}/${page}.md`, text);
   const stale = readdirSync(directory).filter((file) => !(path.basename(file, '.md') in pages));
   assert.deepEqual(stale, []);
-}
-
-export function tableOf(heads: readonly string[], rows: readonly (readonly string[])[]): string {
-  const row = (cells: readonly string[]): string =>
-    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
-  return [row(heads), `|${heads.map(() => '---').join('|')}|`, ...rows.map(row)].join('\n');
-}
-
-/** Joins blocks of Markdown, and leaves out the empty ones. */
-export function joinBlocks(blocks: readonly string[]): string {
-  return blocks.filter((block) => block !== '').join('\n\n');
-}
-
-/** Returns the `reference` of a declaration, with its headings directly below a heading of `level`. */
-export function detailsUnder(level: string, reference: ReferenceText | undefined): string {
-  if (reference === undefined) return '';
-  if (typeof reference !== 'string') return reference[0];
-  return readFileSync(path.join(repository, reference), 'utf8')
-    .trimEnd()
-    .replaceAll(CODE_BLOCK_OR_HEADING, (match) => (match === '##' ? `${level}#` : match))
-    .replaceAll('](/', '](');
 }

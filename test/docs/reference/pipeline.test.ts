@@ -1,15 +1,12 @@
 /** Generates docs/reference/pipeline from the fields that declare the keys. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { keyEntry } from '../../../src/cli/commands/help/entries/key-entry.ts';
 import { moduleKeys } from '../../../src/pipeline/fields/module/registry.ts';
 import { pipelineKeys } from '../../../src/pipeline/fields/pipeline/registry.ts';
-import {
-  acceptsExpressions,
-  type Key,
-  type Keys,
-} from '../../../src/pipeline/fields/value-types.ts';
+import type { Key, Keys } from '../../../src/pipeline/fields/value-types.ts';
 import { anchorOf } from '../support/pages.ts';
-import { checkDirectory, detailsUnder, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+import { checkDirectory, fromTemplate, joinBlocks, tableOf } from './generated.ts';
 
 type Topics = Readonly<Record<string, readonly [title: string, keys: string]>>;
 
@@ -64,54 +61,6 @@ function divide(keys: Keys, topics: Topics): Topic[] {
   }));
 }
 
-/** Returns the keys below a key at any depth, with their paths. */
-function nestedIn(path: string, { type }: Key): (readonly [string, Key])[] {
-  const prefix = 'propertyNames' in type.schema ? `${path}.NAME` : path;
-  return Object.entries(type.keys ?? {}).flatMap(([name, key]) => [
-    [`${prefix}.${name}`, key] as const,
-    ...nestedIn(`${prefix}.${name}`, key),
-  ]);
-}
-
-function expressionsText(key: Key): string {
-  if (key.expressions) return 'yes';
-  return acceptsExpressions(key) ? 'in nested keys' : 'no';
-}
-
-function sectionOf(name: string, key: Key): string {
-  const facts = [
-    `**Type**: ${key.type.names.join(', ')}`,
-    ...(key.required ? ['**Required**'] : []),
-    ...(key.default === undefined ? [] : [`**Default**: ${key.default}`]),
-    `**Expressions**: ${expressionsText(key)}`,
-  ];
-  const nested = nestedIn(name, key);
-  const rows = nested.map(([path, each]) => [
-    `\`${path}\``,
-    each.type.names.join(', '),
-    each.required ? 'required' : (each.default ?? ''),
-    expressionsText(each),
-    each.description,
-  ]);
-  // `defaults` and `steps` reuse the keys of a module, whose details are shown only once.
-  const elsewhere = new Set(Object.values<Key>(moduleKeys).map(({ reference }) => reference));
-  const details = nested.flatMap(([path, { reference }]) =>
-    reference === undefined || elsewhere.has(reference)
-      ? []
-      : [`### \`${path}\``, detailsUnder('###', reference)],
-  );
-  return joinBlocks([
-    `## \`${name}\``,
-    facts.join(' · '),
-    key.description,
-    rows.length === 0
-      ? ''
-      : tableOf(['Key', 'Type', 'Default', 'Expressions', 'Description'], rows),
-    detailsUnder('##', key.reference),
-    ...details,
-  ]);
-}
-
 function linksTo({ page, keys }: Topic): string {
   return keys.map(([name]) => `[\`${name}\`](${page}.md#${anchorOf(name)})`).join(' · ');
 }
@@ -120,7 +69,7 @@ function pageOf(topic: Topic): string {
   return joinBlocks([
     `# ${topic.title}`,
     `[All keys](README.md) · ${linksTo(topic)}`,
-    ...topic.keys.map(([name, key]) => sectionOf(name, key)),
+    ...topic.keys.map(([name, key]) => keyEntry(name, key)),
   ]);
 }
 

@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import test from 'node:test';
-import { exitCodeOf, exitCodes } from '../../../src/cli/exit-codes.ts';
+import { errorFacts } from '../../../src/cli/commands/help/entries/error-entry.ts';
+import { optionEntry } from '../../../src/cli/commands/help/entries/option-entry.ts';
 import { sizeText } from '../../../src/core/text/size.ts';
-import { hintOf } from '../../../src/error-hints.ts';
-import { errorCodes, SkeinError, type ErrorCode } from '../../../src/errors.ts';
-import { problemOf } from '../../../src/http/server/problem.ts';
-import { definitions, type OptionDefinition } from '../../../src/options/definitions.ts';
+import { errorCodes, type ErrorCode } from '../../../src/errors.ts';
+import { definitions } from '../../../src/options/definitions.ts';
 import { timingProfiles, type ProfileName } from '../../../src/options/timing.ts';
-import { checkPage, detailsUnder, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+import { checkPage, fromTemplate, joinBlocks, tableOf } from './generated.ts';
 
 const root = new URL('../../../', import.meta.url);
 
@@ -24,23 +23,9 @@ const profileUses: Readonly<Record<ProfileName, string>> = {
   test: 'Tests with several nodes on one host',
 };
 
-function optionSection(option: OptionDefinition): string {
-  const { flag, env, value, repeatable, meaning, fallback, reference } = option;
-  const facts = [
-    ...(value === undefined ? [] : [`**Value**: \`${value}\`${repeatable ? ', repeatable' : ''}`]),
-    ...(flag === '' ? [] : [`**Environment**: \`${env}\``]),
-    ...(fallback === '' ? [] : [`**Default**: ${fallback}`]),
-  ];
-  const heading = `### \`${flag === '' ? env : `--${flag}`}\``;
-  return joinBlocks([heading, facts.join(' · '), meaning, detailsUnder('###', reference)]);
-}
-
 test('options.md lists every option', () => {
   const groups = Map.groupBy(definitions, ({ group }) => group);
-  const sections = [...groups].flatMap(([group, own]) => [
-    `## ${group}`,
-    ...own.map(optionSection),
-  ]);
+  const sections = [...groups].flatMap(([group, own]) => [`## ${group}`, ...own.map(optionEntry)]);
   const profiles = Object.entries(timingProfiles).map(([name, timing]) => [
     `\`${name}\``,
     ...[timing.heartbeatMs, timing.electionMs, timing.sessionTtlMs].map(timeText),
@@ -56,18 +41,9 @@ test('options.md lists every option', () => {
 });
 
 test('errors.md lists every error code', () => {
-  const rows = Object.entries(errorCodes).map(([code, meaning]) => {
-    const error = new SkeinError(code as ErrorCode, '');
-    const { status } = problemOf(error);
-    const exit = exitCodeOf(error);
-    return [
-      `\`${code}\``,
-      meaning,
-      // The HTTP guard overrides the status when the token is missing or wrong.
-      code === 'UNAUTHORISED' ? `401, ${status}` : status === 500 ? '–' : String(status),
-      exit === exitCodes.internal ? '–' : String(exit),
-      hintOf(code as ErrorCode),
-    ];
+  const rows = Object.keys(errorCodes).map((code) => {
+    const { meaning, httpStatus = '–', exitCode = '–', hint } = errorFacts(code as ErrorCode);
+    return [`\`${code}\``, meaning, httpStatus, exitCode, hint];
   });
   checkTemplate('errors.md', {
     errors: tableOf(['Code', 'Meaning', 'HTTP status', 'Exit code', 'What to do'], rows),

@@ -1,6 +1,9 @@
 /** Parses the Markdown pages into prose, fenced blocks and heading anchors. */
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { anchorOf } from '../../../src/cli/commands/help/link-targets.ts';
+
+export { anchorOf };
 
 export const repository = path.resolve(import.meta.dirname, '../../..');
 
@@ -94,14 +97,6 @@ function readPage(file: string): Page {
     directives,
     anchors: new Set(headings.map(anchorOf)),
   };
-}
-
-export function anchorOf(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
-    .trim()
-    .replaceAll(' ', '-');
 }
 
 export interface ShellCommand {

@@ -82,6 +82,10 @@ test('the single executable works without Node.js', { skip }, async (t) => {
     await assert.rejects(skein(['status']), { code: 3, stderr: /`\.\.\/skein-x[ `]/ });
   });
 
+  await t.test('the executable has the topics of `skein help`', async () => {
+    assert.match((await skein(['help', 'sandbox'])).stdout, /^ +profile bwrap /m);
+  });
+
   await t.test('the executable reads a workbook', async () => {
     const sheet = fileURLToPath(
       new URL('../../pipeline/tables/fixtures/samples.xlsx', import.meta.url),

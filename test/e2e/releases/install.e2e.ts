@@ -147,6 +147,10 @@ test('the tarball installs and works outside the repository', { skip }, async (t
 
   await t.test('it runs a TypeScript function', () => runsTypeScriptFunction(skein));
 
+  await t.test('it has the topics of `skein help`', async () => {
+    assert.match((await run(skein, ['help', 'sandbox'], { env })).stdout, /^ +profile bwrap /m);
+  });
+
   for (const setup of SETUPS)
     await t.test(`the TypeScript guides work with ${setup}`, { skip: skipWithoutTools }, () =>
       withNode(skein, (_, cwd, own) =>

@@ -75,7 +75,7 @@ export function chainAdvice(item: ModuleRecord): string {
   if (consumer === undefined || others.length > 0) return '';
   const { name, foreach, groups } = specOf(consumer);
   if (foreach === undefined || groups !== undefined) return '';
-  return `. To stream instead, make ${specOf(item).name} and ${name} steps of one module: see "Chain two commands" in docs/guides/large-batches.md`;
+  return `. To stream instead, make ${specOf(item).name} and ${name} steps of one module: see \`skein help steps\``;
 }
 
 function consumersOf({ run, template }: ModuleRecord): ModuleRecord[] {
