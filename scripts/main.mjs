@@ -235,7 +235,7 @@ function onlyCommand(included) {
     name: 'only-command',
     setup(build) {
       const commandFile =
-        /^\.\/commands\/|^\.\.\/features\/[\w-]+\/cli\/|^\.\/(?:launch|local\/private)-node\.ts$/;
+        /^\.\/commands\/|^\.\.\/commands\/help\/|^\.\.\/features\/[\w-]+\/cli\/|^\.\/(?:launch|local\/private)-node\.ts$/;
       build.onResolve({ filter: commandFile }, (args) =>
         args.kind === 'dynamic-import' && !included.includes(args.path)
           ? { external: true }

@@ -10,6 +10,7 @@ import { helpHint, printError } from './errors.ts';
 import { exitCodeOf, exitCodes, EXEC_FAILED, type ExitCode } from './exit-codes.ts';
 import { COMPLETE_COMMAND, completionReply } from './help/completions.ts';
 import { DocumentedCommand } from './help/documented-command.ts';
+import { asksForTopic, printHelp } from './help/help-command.ts';
 import { fullName, helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
 import { nodeOptionsSection } from './help/node-options.ts';
@@ -69,7 +70,7 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     refuseKeys(words);
     refuseRoleWords(words);
     if (asksForTopic(program, words)) {
-      await (await import('./commands/help/help.ts')).printHelp(io, program, words.slice(1));
+      await printHelp(io, program, words.slice(1));
       return exitCodes.ok;
     }
     refuseUnknownCommand(program, words, io.cwd);
@@ -87,16 +88,6 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     // The other exit codes of `exec` belong to the command that it runs.
     return argv[0] === 'exec' && code !== exitCodes.ok ? EXEC_FAILED : code;
   }
-}
-
-/** Returns whether the arguments are `help` and a word that may be a topic. Commander handles the rest. */
-function asksForTopic(
-  program: DocumentedCommand,
-  [first, word, ...rest]: readonly string[],
-): boolean {
-  if (first !== 'help' || word === undefined) return false;
-  if (['--help', '-h', '--version', '-V'].includes(word)) return false;
-  return rest.length === 0 || program.subcommand(word) === undefined;
 }
 
 /** Declares only the command that the arguments name, unless a suggestion may need the others. */

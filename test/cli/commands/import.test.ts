@@ -151,7 +151,7 @@ test('`pipeline import` rejects a missing or non-text file, an invalid scale and
     [['bytes'], /PIPELINE_INVALID: bytes: the file is not UTF-8 text/],
     [
       ['bad.json'],
-      /bad\.json:1:\d+ task `b`: the parent `x` does not exist[^]*allowed: the id of a task[^]*hint: .*docs\/reference\/cli\/pipeline\.md/,
+      /bad\.json:1:\d+ task `b`: the parent `x` does not exist[^]*allowed: the id of a task[^]*hint: Skein reads WfFormat/,
     ],
     [
       ['wf.json', '--scale', 'half'],

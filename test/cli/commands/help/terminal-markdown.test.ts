@@ -22,7 +22,7 @@ const cases: Readonly<Record<string, readonly [markdown: string, text: string]>>
     '  `a|b`\n      Text.\n      Type: map',
   ],
   'shows the address only of an external link': [
-    '[one](docs/a.md) [two](https://a.example)',
+    '[one](docs/README.md) [two](https://a.example)',
     'one two (https://a.example)',
   ],
 };
