@@ -35,7 +35,7 @@ test('every link and anchor in the pages resolves', () => {
 });
 
 test('every page of the manual is in a table of contents', () => {
-  const manual = pages.filter(({ file }) => file.startsWith('docs/'));
+  const manual = pages.filter(({ file }) => /^(?:docs|upgrade-notes)\//.test(file));
   const indexes = manual.filter(({ file }) => file.endsWith('/README.md') || file === UPGRADE_PAGE);
   const listed = new Set(['docs/README.md', ...indexes.flatMap(linksOf)]);
   assert.deepEqual(

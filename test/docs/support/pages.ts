@@ -37,7 +37,7 @@ export interface Page {
 
 const patterns = [
   '*.md',
-  'docs/**/*.md',
+  '{docs,upgrade-notes}/**/*.md',
   '{src,sim,bench,examples,deploy,clients}/**/*.md',
   'test/**/README.md',
 ];
