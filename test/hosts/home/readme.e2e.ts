@@ -7,11 +7,15 @@ import type { HomeHost } from '../support/home-host.ts';
 const COUNT_FRAMES =
   'ffprobe -v error -count_frames -show_entries stream=nb_read_frames -of csv=p=0';
 
-/** Returns the lines whose prompt names a host. Numbered prompts are terminals of one machine. */
+/** Returns the lines whose prompt names a host, and then the README's first command, on `desk`. */
 function commandsOfHosts(): { readonly hostName: string; readonly command: string }[] {
   const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
   const lines = readme.matchAll(/^([a-z]+)\$ +(.*?)(?: +#.*)?$/gm);
-  return Array.from(lines, ([, hostName = '', command = '']) => ({ hostName, command }));
+  const [, firstCommand = ''] = /^```text\n(.*)$/m.exec(readme)!;
+  return [
+    ...Array.from(lines, ([, hostName = '', command = '']) => ({ hostName, command })),
+    { hostName: 'desk', command: firstCommand },
+  ];
 }
 
 async function record(host: HomeHost, name: string, frames: number): Promise<void> {
