@@ -11,19 +11,19 @@ export const PIPELINE_MODULES_MAX = 100_000;
 export const PIPELINE_NEEDS_MAX = 1_000_000;
 /** Values that YAML aliases may add to a file. @limit pipeline */
 export const ALIAS_NODES_MAX = 100_000;
-/** Text that YAML aliases may add to a file. @limit pipeline This is twice the text that a run can hold. */
+/** Text that YAML aliases may add to a file. This is twice the text that a run can hold. */
 export const ALIAS_TEXT_LENGTH_MAX = 64 * 1024 * 1024;
 /** Files of reusable pipelines that one pipeline uses, directly or through others. @limit pipeline */
 export const REUSABLE_FILES_MAX = 2_000;
-/** Steps to expand one pipeline: its matrices, reusable pipelines and the expressions that are evaluated at submission. @limit pipeline */
+/** Steps to expand one pipeline: its matrices, reusable pipelines and the expressions that are evaluated at submission. */
 export const PIPELINE_STEPS_MAX = 100_000_000;
 /** A value that an expression builds. For a module's variables, twice the size of its parameters and of its dependencies' outputs is added. @limit pipeline */
 export const EXPRESSION_VALUE_LENGTH_MAX = 4 * 1024 * 1024;
-/** Steps to evaluate one expression, or all variables of a module. For variables, one step per character of parameters and outputs is added. @limit pipeline */
+/** Steps to evaluate one expression, or all variables of a module. For variables, one step per character of parameters and outputs is added. */
 export const EXPRESSION_STEPS_MAX = 1_500_000;
-/** Steps to evaluate one `if` for all items of its module. @limit pipeline */
+/** Steps to evaluate one `if` for all items of its module. */
 export const CONDITION_STEPS_MAX = 200_000_000;
-/** Nesting of the JSON that `fromJSON` reads. @limit pipeline */
+/** Nesting of the JSON that `fromJSON` reads. */
 export const FROM_JSON_DEPTH_MAX = 256;
 /** The maximum nesting depth of maps and lists. The format itself needs 6 levels. */
 export const NESTING_MAX = 64;
@@ -108,5 +108,5 @@ export const MATCH_PATTERN_LENGTH_MAX = 2000;
 export const GROUP_COLUMNS_MAX = 32;
 /** Files that the rows of one group name. @limit pipeline Each takes an environment variable. */
 export const GROUP_FILES_MAX = 1_000;
-/** The `delay` of a job. @limit pipeline */
+/** The `delay` of a job. @limit jobs */
 export const JOB_DELAY_MS_MAX = 24 * 86_400_000;

@@ -101,21 +101,20 @@ export const OFFLINE_NODES_MAX = 256;
 
 /**
  * Length of the encoded record of an offline node. A longer one omits the node's labels and hardware.
- * @limit cluster
  */
 export const OFFLINE_NODE_LENGTH_MAX = 4096;
 
-/** Receivers of notifications in the cluster. @limit cluster */
+/** Receivers of notifications in the cluster. @limit notifications */
 export const RECEIVERS_MAX = 100;
-/** Receivers of notifications in one pipeline. @limit pipeline */
+/** Receivers of notifications in one pipeline. @limit notifications */
 export const RECEIVERS_PER_RUN_MAX = 10;
-/** The address of a receiver of notifications. @limit cluster */
+/** The address of a receiver of notifications. @limit notifications */
 export const ADDRESS_LENGTH_MAX = 2000;
-/** Undelivered notifications for one receiver. The oldest are dropped. @limit cluster */
+/** Undelivered notifications for one receiver. The oldest are dropped. @limit notifications */
 export const OWED_PER_RECEIVER_MAX = 500;
-/** Undelivered notifications in the cluster. The oldest are dropped. @limit cluster */
+/** Undelivered notifications in the cluster. The oldest are dropped. @limit notifications */
 export const OWED_MAX = 2000;
-/** Each text in a notification, such as the last lines of a log. @limit cluster */
+/** Each text in a notification, such as the last lines of a log. @limit notifications */
 export const NOTIFICATION_TEXT_LENGTH_MAX = 1000;
 
 /** The maximum length of a recorded git branch or tag, which is that of a path. */
@@ -136,15 +135,15 @@ export const HISTORY_PAGE_MAX = 500;
 export const DEADLINE_MS_MIN = 1000;
 /** The longest `deadline` of a run. */
 export const DEADLINE_MS_MAX = 365 * 86_400_000;
-/** Retention time of a finished run, at least. @limit cluster */
+/** Retention time of a finished run, at least. @limit retention */
 export const RUN_AGE_MIN_MS = 10 * 60_000;
-/** Retention time of a finished run, at most. @limit cluster */
+/** Retention time of a finished run, at most. @limit retention */
 export const RUN_AGE_MAX_MS = 1000 * 24 * 3_600_000;
-/** Value of the retention setting `keep-last`. @limit cluster */
+/** Value of the retention setting `keep-last`. @limit retention */
 export const KEEP_LAST_MAX = 1000;
-/** Value of the retention setting `max-runs`. @limit cluster */
+/** Value of the retention setting `max-runs`. @limit retention */
 export const MAX_RUNS_MAX = 10_000;
-/** Number of runs kept with `skein runs keep`. @limit cluster */
+/** Number of runs kept with `skein runs keep`. @limit retention */
 export const KEPT_RUNS_MAX = 1000;
 /** The number of triggers and pipelines for which an overridden retention is remembered. */
 export const RETENTION_OVERRIDES_MAX = 100;

@@ -39,10 +39,7 @@ export const TOOLS_KEPT_MAX = 256;
 /** The maximum length of a node condition's text, in characters. */
 export const CONDITION_TEXT_LENGTH_MAX = 300;
 
-/**
- * Number of modules per second whose start and end a node logs. The rest are summarised.
- * @limit cluster
- */
+/** Number of modules per second whose start and end a node logs. The rest are summarised. */
 export const MODULES_LOGGED_PER_SECOND_MAX = 20;
 
 /** Total size of the output values and secrets that one module receives. @limit results */

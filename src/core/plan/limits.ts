@@ -118,14 +118,10 @@ export const CACHE_RUNS_COMPARED_MAX = 10;
 /** Changes that `module explain` lists for a cache miss, and files that it lists for each change. */
 export const CACHE_CHANGES_MAX = 20;
 
-/**
- * A module that takes longer than this is not claimed ahead, unless its file is large.
- * @limit results
- */
+/** A module that takes longer than this is not claimed ahead, unless its file is large. */
 export const SHORT_MODULE_MS_MAX = 5_000;
 /**
  * The longest item that is claimed ahead if the submitted files of its list average 16 MiB or more.
- * @limit results
  */
 export const LARGE_ITEM_MS_MAX = 15_000;
 /** The average size from which the files of a list count as large. */

@@ -88,7 +88,7 @@ export const HOST_IDLE_MS = 10_000;
 export const HOST_SHUTDOWN_MS = 5000;
 /** How long an idle Python process is kept for the next call. @limit results */
 export const PYTHON_IDLE_MS = 5 * 60_000;
-/** Python processes that a node keeps warm, unless it runs more at once. @limit results */
+/** Python processes that a node keeps warm, unless it runs more at once. */
 export const PYTHON_WARM_COUNT = 8;
 /**
  * The maximum number of launchers. Each runs one command at a time, and the supervisor spawns

@@ -5,9 +5,9 @@
  * variables of a few hundred characters.
  */
 export const SUBMISSION_BYTES_MAX = 128 * 1024 * 1024;
-/** A submission that counts as small and never waits for large ones. @limit http */
+/** A submission that counts as small and never waits for large ones. */
 export const SMALL_SUBMISSION_BYTES_MAX = 1024 * 1024;
-/** Bodies of all small submissions that one node handles at a time. @limit http */
+/** Bodies of all small submissions that one node handles at a time. */
 export const SMALL_SUBMISSIONS_BYTES_MAX = 32 * 1024 * 1024;
 /** Bodies of all larger submissions that one node handles at a time. @limit http */
 export const LARGE_SUBMISSIONS_BYTES_MAX = 128 * 1024 * 1024;

@@ -16,11 +16,11 @@ import { BUILD_PROBLEM_LENGTH_MAX, buildEvent, pullRequest, revision } from './r
 import { OCCASION_LENGTH_MAX, TRIGGER_TIME_MAX } from './trigger-limits.ts';
 import { fireFields, triggerSettings } from './trigger.ts';
 
-/** Branches, tags and open pull requests of a repository that is polled. @limit triggers */
+/** Branches, tags and open pull requests of a repository that is polled. @limit repositories */
 export const REPOSITORY_REFS_MAX = 50_000;
-/** Commits of a repository that wait to be built. Those of forks count separately. @limit triggers */
+/** Commits of a repository that wait to be built. Those of forks count separately. @limit repositories */
 export const QUEUED_BUILDS_MAX = 500;
-/** Pull requests of a repository that ask for an approval at one time. @limit triggers */
+/** Pull requests of a repository that ask for an approval at one time. @limit repositories */
 export const OPEN_APPROVALS_MAX = 100;
 /** Leaves space for the queues of other cells, and for approved commits. */
 export const MERGED_QUEUE_MAX = 16 * QUEUED_BUILDS_MAX;

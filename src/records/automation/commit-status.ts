@@ -10,10 +10,10 @@ import {
   type Revision,
 } from './repository.ts';
 
-/** Commit statuses that a cluster remembers. Delivered ones are forgotten first. @limit triggers */
+/** Commit statuses that a cluster remembers. Delivered ones are forgotten first. */
 export const COMMIT_STATUSES_MAX = 4000;
 export const EARLIER_REQUESTS_MAX = 8;
-/** Further branches or tags whose results a commit's status keeps after their runs are deleted. @limit triggers */
+/** Further branches or tags whose results a commit's status keeps after their runs are deleted. */
 export const OTHER_REFS_MAX = 16;
 
 /** The delays after which a delivered status is checked, in case a late request has replaced it. */

@@ -16,7 +16,7 @@ export const WATCH_INTERVAL_MS_MAX = 24 * 3_600_000;
 export const FILE_TRIGGERS_MAX = 32;
 /** Files that one file trigger remembers. Beyond it, new files wait. @limit cluster */
 export const SEEN_FILES_MAX = 100_000;
-/** A file trigger that remembers this many files forgets the deleted ones. @limit cluster */
+/** A file trigger that remembers this many files forgets the deleted ones. */
 export const SEEN_FILES_KEPT = 20_000;
 /** The maximum number of file digests in one query or command. */
 export const FILE_BATCH_MAX = 2000;

@@ -20,11 +20,11 @@ import {
 } from '../shape.ts';
 import { APPROVERS_MAX } from './wait-limits.ts';
 
-/** Secrets, and patterns per secret, of a followed repository. @limit triggers */
+/** Secrets, and patterns per secret, of a followed repository. @limit repositories */
 export const REPOSITORY_ENTRIES_MAX = 64;
-/** Shortest interval at which a repository is polled. @limit triggers */
+/** Shortest interval at which a repository is polled. @limit repositories */
 export const REPOSITORY_POLL_MS_MIN = 1000;
-/** Longest interval at which a repository is polled. @limit triggers */
+/** Longest interval at which a repository is polled. @limit repositories */
 export const REPOSITORY_POLL_MS_MAX = 24 * 3_600_000;
 export const BUILD_PROBLEM_LENGTH_MAX = 4096;
 export const PRECEDING_BUILDS_MAX = 8;

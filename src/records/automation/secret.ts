@@ -3,16 +3,16 @@ import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
 import { added, struct, text, values, whole, type TextShape } from '../shape.ts';
 
-/** Number of secrets. @limit cluster */
+/** Number of secrets. @limit secrets */
 export const SECRETS_MAX = 1000;
-/** Size of a secret's value, in bytes. @limit cluster */
+/** Size of a secret's value, in bytes. @limit secrets */
 export const SECRET_BYTES_MAX = 32 * 1024;
-/** Length of a secret's name. @limit cluster */
+/** Length of a secret's name. @limit secrets */
 export const SECRET_NAME_LENGTH_MAX = 100;
-/** Number of secrets that one module can use. @limit pipeline */
+/** Number of secrets that one module can use. @limit secrets */
 export const SECRETS_PER_MODULE_MAX = 32;
 
-/** Number of triggers that one secret can be limited to. @limit cluster */
+/** Number of triggers that one secret can be limited to. @limit secrets */
 export const SECRET_TRIGGERS_MAX = 50;
 
 export const SECRET_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;

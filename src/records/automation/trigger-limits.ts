@@ -19,15 +19,15 @@ export const COMPILE_MS_MAX = 3_600_000;
 export const COMPILE_RETRY_MS_MAX = 5 * 60_000;
 /** Unfinished runs of one trigger, apart from manual ones that may overlap. @limit triggers */
 export const LIVE_RUNS_PER_TRIGGER_MAX = 100;
-/** Unfinished runs in the cluster at which those manual runs are refused, so that schedules can still start. @limit triggers */
+/** Unfinished runs in the cluster at which a trigger refuses manual runs that it cannot store as jobs, so that schedules can still start. @limit jobs */
 export const JOB_BACKLOG_MAX = 9000;
-/** Waiting jobs of deployed tasks that are stored besides those runs. @limit triggers */
+/** Waiting jobs of deployed tasks that are stored besides those runs. @limit jobs */
 export const BACKLOG_JOBS_MAX = 1_000_000;
-/** Total size of the inputs and keys of those jobs. @limit triggers */
+/** Total size of the inputs and keys of those jobs. @limit jobs */
 export const BACKLOG_BYTES_MAX = 320 * 1024 * 1024;
-/** Waiting jobs that a task may still have when those limits are reached, until they are exceeded by a tenth. @limit triggers */
+/** Waiting jobs that a task may still have when those limits are reached, until they are exceeded by a tenth. @limit jobs */
 export const BACKLOG_RESERVE_JOBS = 10_000;
-/** Keys that all triggers with `keep-keys` remember together. Those that expire first then go early. @limit triggers */
+/** Keys that all triggers with `keep-keys` remember together. Those that expire first then go early. @limit jobs */
 export const KEPT_KEYS_MAX = 1_000_000;
 export const KEEP_KEYS_MS_MIN = 60_000;
 export const KEEP_KEYS_MS_MAX = 400 * 86_400_000;
@@ -35,7 +35,7 @@ export const KEEP_KEYS_MS_MAX = 400 * 86_400_000;
 export const HELD_RUNS_PER_TRIGGER_MAX = 1000;
 /** Runs, and separately skipped occasions, in the history of a trigger. @limit triggers */
 export const TRIGGER_HISTORY_MAX = 25;
-/** Deliveries of one trigger whose source files are being fetched. @limit triggers */
+/** Deliveries of one trigger whose source files are being fetched. */
 export const FETCHING_PER_TRIGGER_MAX = 100;
 /** Time after which a delivery that is still being fetched is reported as failed. @limit triggers */
 export const FETCHING_MS_MAX = 15 * 60_000;
@@ -45,7 +45,7 @@ export const BLOCKED_AFTER_TIMES = 3;
 export const BLOCKED_AFTER_MS = 36 * 3_600_000;
 /** Pushes often replace each other, so it takes this many in a row to block a trigger. */
 export const BLOCKED_AFTER_REPLACEMENTS = 10;
-/** Failures of one trigger that are reported separately in an hour. @limit triggers */
+/** Failures of one trigger that are reported separately in an hour. */
 export const BURST_REPORTS_MAX = 10;
 export const BURST_MS = 3_600_000;
 /** The shortest `catch-up` window. A takeover between two nodes must fit into it. @limit triggers */
@@ -69,9 +69,9 @@ export const BACKFILL_TIMES_MAX = 10_000;
 export const BACKFILL_PARALLEL_MAX = 100;
 /** Backfills in a cluster. A new one replaces the oldest finished one. @limit triggers */
 export const BACKFILLS_MAX = 100;
-/** Series of evenly spaced times that a trigger remembers as run, succeeded or failed. @limit triggers */
+/** Series of evenly spaced times that a trigger remembers as run, succeeded or failed. */
 export const TIME_SERIES_MAX = 256;
 /** The number of pauses and other withdrawn periods that a trigger remembers for merges. */
 export const WITHDRAWALS_MAX = 128;
-/** Different requirements for which a trigger can skip modules. @limit triggers */
+/** Different requirements for which a trigger can skip modules. */
 export const UNMET_REQUIREMENTS_MAX = 64;

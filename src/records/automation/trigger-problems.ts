@@ -7,7 +7,7 @@ import { TRIGGER_TIME_MAX } from './trigger-limits.ts';
 export const EXPECT_MIN_MS = 60_000;
 /** The longest `expect` of a trigger. @limit triggers */
 export const EXPECT_MAX_MS = 400 * 86_400_000;
-/** Consecutive deliveries with a bad signature that make a problem. Further ones are not recorded. @limit triggers */
+/** Consecutive deliveries with a bad signature that make a problem. Further ones are not recorded. */
 export const REJECTIONS_MAX = 3;
 /** The number of problems that the status lists. */
 export const TRIGGER_PROBLEMS_LISTED_MAX = 10;

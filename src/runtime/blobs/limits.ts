@@ -365,7 +365,7 @@ export const RESPONSE_STARVED_MS = 30_000;
 export const STARVED_PIECE_BYTES = 4096;
 /**
  * How long second copies yield to the transfers that are waited for. After that, they get an equal
- * share of the link. @limit files
+ * share of the link.
  */
 export const BACKGROUND_YIELD_MS_MAX = 30_000;
 /** After this long without second copies for a peer, new ones yield again. */
@@ -411,7 +411,7 @@ export const AUDIT_REST_FACTOR = 10;
 export const AUDIT_SILENT_MS = 10_000;
 /** The maximum number of changed modules queued for an audit. Beyond this, all runs are audited. */
 export const AUDIT_CHANGES_MAX = 20_000;
-/** The transfer rate for restoring second copies, in bytes per second. @limit files */
+/** The transfer rate for restoring second copies, in bytes per second. */
 export const REPAIR_BYTES_PER_SECOND = 32 * 1024 * 1024;
 /**
  * When second copies are restored, a batch of blobs is sent to the target node once it reaches this

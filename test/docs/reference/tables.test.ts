@@ -55,7 +55,12 @@ const limitGroups: Readonly<Record<string, string>> = {
   pipeline: 'Pipelines',
   results: 'Module logs and outputs',
   files: 'Files',
+  secrets: 'Secrets',
   triggers: 'Triggers',
+  jobs: 'Background jobs',
+  repositories: 'Followed repositories',
+  notifications: 'Notifications',
+  retention: 'Retention and history',
   cluster: 'Cluster',
   http: 'HTTP API',
   cli: 'Command line',
@@ -89,7 +94,7 @@ test('limits.md lists the user-facing limits', async () => {
   }
   const parts = Object.entries(limitGroups).map(([group, title]) => {
     assert.ok(rows.has(group), `nothing is marked @limit ${group}`);
-    return `## ${title}\n\n${tableOf(['Limit', 'Maximum'], rows.get(group) ?? [])}`;
+    return `## ${title}\n\n${tableOf(['Limit', 'Value'], rows.get(group) ?? [])}`;
   });
   checkTemplate('limits.md', { limits: parts.join('\n\n') });
 });

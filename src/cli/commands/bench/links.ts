@@ -6,10 +6,7 @@ import type { LinkFigures, LinkResult } from '../../../io/libp2p/bench/messages.
 import { rounded, type BenchSession } from './session.ts';
 import { nodesMatching } from '../../../core/lib/node-lookup.ts';
 
-/**
- * The most nodes whose links one `skein bench` measures.
- * @limit cluster
- */
+/** The most nodes whose links one `skein bench` measures. */
 export const BENCH_NODES_MAX = 6;
 
 export type Link = { readonly from: string; readonly to: string } & Pick<LinkResult, 'status'> &

@@ -10,10 +10,7 @@ import { isRunFinal } from '../../../core/cell/state/state.ts';
 
 const CHAIN_MODULES = 20;
 const PARALLEL_MODULES = 100;
-/**
- * The time that each of the two runs of `skein bench` may take, before it is cancelled.
- * @limit cluster
- */
+/** The time that each of the two runs of `skein bench` may take, before it is cancelled. */
 export const BENCH_RUN_MS_MAX = 20_000;
 const CANCEL_MS_MAX = 10_000;
 const POLL_MS = 200;

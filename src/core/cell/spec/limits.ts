@@ -58,7 +58,7 @@ export const DECLINED_WAIT_MS = 250;
  * instead of the nodes.
  */
 export const EXHAUSTED_MAX = 4;
-/** Number of short modules that can wait in a node's queue, for each of its slots. @limit results */
+/** Number of short modules that can wait in a node's queue, for each of its slots. */
 export const QUEUED_PER_SLOT_MAX = 16;
 /** Number of earlier executions per module whose logs are kept. @limit results */
 export const EARLIER_EXECUTIONS_MAX = 8;
@@ -88,21 +88,21 @@ export const EARLIER_CLAIMS_MAX = 16;
 export const LIVE_RUNS_MAX = 10_000;
 /** Total number of modules in unfinished runs. @limit cluster */
 export const LIVE_MODULES_MAX = 500_000;
-/** Number of finished runs retained. @limit cluster */
+/** Number of finished runs retained. @limit retention */
 export const FINISHED_RUNS_MAX = 10_000;
-/** Total number of modules in finished runs, including `foreach` items. @limit cluster */
+/** Total number of modules in finished runs, including `foreach` items. @limit retention */
 export const FINISHED_MODULES_MAX = 300_000;
-/** Total size of the output values and log tails that finished runs keep in memory. @limit cluster */
+/** Total size of the output values and log tails that finished runs keep in memory. @limit retention */
 export const FINISHED_BYTES_MAX = 128 * 1024 * 1024;
-/** Default retention time of a finished run. @limit cluster */
+/** Default retention time of a finished run. @limit retention */
 export const FINISHED_AGE_MAX_MS = 7 * 24 * 3_600_000;
-/** Default retention time of a cached result after its last use. @limit cluster */
+/** Default retention time of a cached result after its last use. @limit retention */
 export const CACHED_RESULT_AGE_MAX_MS = 7 * 24 * 3_600_000;
-/** Default number of runs that each trigger retains, however old they are. @limit cluster */
+/** Default number of runs that each trigger retains, however old they are. @limit retention */
 export const KEEP_LAST_DEFAULT = 25;
-/** Total number of modules in kept runs. @limit cluster */
+/** Total number of modules in kept runs. @limit retention */
 export const KEPT_MODULES_MAX = 120_000;
-/** Total size of the output values and log tails that kept runs hold in memory. @limit cluster */
+/** Total size of the output values and log tails that kept runs hold in memory. @limit retention */
 export const KEPT_BYTES_MAX = 48 * 1024 * 1024;
 /**
  * The size of the output values, and the length of the log tails, that the state holds for one
@@ -115,7 +115,7 @@ export const SUMMARY_TAILS_LENGTH_MAX = 1024 * 1024;
  * run exceeds it, none of that text is kept.
  */
 export const SUMMARY_TEXT_LENGTH_MAX = 16 * 1024;
-/** Size of the spec of a finished run that can still be rerun. @limit cluster */
+/** Size of the spec of a finished run that can still be rerun. @limit retention */
 export const SOURCE_BYTES_MAX = 16 * 1024 * 1024;
 /**
  * The total size of the specs kept for reruns. The oldest specs are dropped first, but the rest of
@@ -145,7 +145,7 @@ export const REQUEST_KEY_LENGTH_MAX = 200;
 export const REQUEST_KEYS_MAX = 20_000;
 /**
  * Number of request keys that are remembered at least. Those of unfinished and recent runs come
- * first, and then the latest keys that are not a UUIDv7, as generated ones are. @limit cluster
+ * first, and then the latest keys that are not a UUIDv7, as generated ones are.
  */
 export const REQUEST_KEYS_KEPT = 19_000;
 /** Number of finished runs whose request keys count as recent. @limit cluster */
@@ -210,7 +210,6 @@ export const AUDIT_BATCH_MAX = 100;
 /**
  * An embedded or non-voting node that stops within this time of first joining is not listed as
  * offline.
- * @limit cluster
  */
 export const SHORT_LIVED_MS = 10 * 60_000;
 

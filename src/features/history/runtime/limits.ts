@@ -1,14 +1,14 @@
 /** The limits of the history of runs. */
 
-/** How long the summary of a run is kept after the run has finished. @limit results */
+/** How long the summary of a run is kept after the run has finished. @limit retention */
 export const HISTORY_AGE_MAX_MS = 400 * 24 * 3_600_000;
-/** Total size of the summaries of runs. @limit results The oldest are dropped first. */
+/** Total size of the summaries of runs. @limit retention The oldest are dropped first. */
 export const HISTORY_BYTES_MAX = 2 * 1024 * 1024 * 1024;
-/** Number of modules in the summary of a run. @limit results Failed ones are kept first. */
+/** Number of modules in the summary of a run. @limit retention Failed ones are kept first. */
 export const HISTORY_MODULES_MAX = 100;
-/** Number of parameters in the summary of a run. @limit results */
+/** Number of parameters in the summary of a run. @limit retention */
 export const HISTORY_PARAMS_MAX = 32;
-/** Length of a parameter's value in the summary of a run. @limit results */
+/** Length of a parameter's value in the summary of a run. @limit retention */
 export const HISTORY_VALUE_LENGTH_MAX = 200;
 /** A page ends early once its JSON is this long, so that it fits into one message. */
 export const HISTORY_PAGE_LENGTH_MAX = 1_000_000;

@@ -5,7 +5,7 @@ import type { CellState } from '../../../core/cell/state/state.ts';
 import type { Duty, Holds } from '../../../runtime/leader/duties/duty.ts';
 import { Follower, type FollowerInit } from './follower.ts';
 
-/** Listings and fetches of followed repositories that run at one time. @limit triggers */
+/** Listings and fetches of followed repositories that run at one time. */
 export const REPOSITORY_CALLS_MAX = 16;
 
 export class Followers implements Duty {
