@@ -8,7 +8,7 @@ import type {
   WorkerRegistration,
 } from '../../src/features/http-workers/runtime/api.ts';
 import type { SentResult } from '../checkers/scheduling/http-workers.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Scene } from '../scenarios/scene.ts';
 import type { SimNode } from '../sim-node.ts';
 import { WorkerClient } from './client.ts';

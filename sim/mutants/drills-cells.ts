@@ -88,7 +88,7 @@ import { restoredOldVersion } from '../scenarios/restores/restored-old-version.t
 import { restoredWithoutVote } from '../scenarios/restores/restored-without-vote.ts';
 import { restoredMergeTarget } from '../scenarios/restores/restored-merge-target.ts';
 import { takeoverKeepsId } from '../scenarios/partitions/takeover-keeps-id.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Drill } from './drill.ts';
 import { smallVoter } from '../scenarios/consensus/small-voter.ts';
 import { nodesSleep } from '../scenarios/membership/nodes-sleep.ts';

@@ -1,5 +1,5 @@
 /** Drills for wrong or adjusted wall clocks. See src/runtime/member/DESIGN.md. */
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Drill } from './drill.ts';
 
 const MINUTE_MS = 60_000;

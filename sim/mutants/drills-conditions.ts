@@ -6,7 +6,7 @@ import { FAILURE } from '../../src/core/cell/state/conditions.ts';
 import { ALL_STATUSES_MASK } from '../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Drill } from './drill.ts';
 
 const SCENERY = { nodes: 3, slots: 2 } as const;

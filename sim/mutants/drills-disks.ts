@@ -1,7 +1,7 @@
 /** Drills for hung disks and damaged logs. */
 import { flipLog } from '../scenarios/disks.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Drill } from './drill.ts';
 
 /** The leader's writes never complete, but it keeps sending heartbeats. */

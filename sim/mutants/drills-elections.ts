@@ -3,7 +3,8 @@
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';
-import { modulesOf, type Stage } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 
 /** Time allowed for syncing two votes and a term during a change of leader. */
 const SYNCS_MS = 5;

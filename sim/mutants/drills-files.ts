@@ -6,7 +6,7 @@ import type { ModuleRecord } from '../../src/core/cell/state/state.ts';
 import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import { VARIES_VARIABLE } from '../workload/behaviour.ts';
 import { uploadRunFiles, bundledRun } from '../workload/bundles.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Drill } from './drill.ts';
 
 const SHORT = { kind: 'ok', durationMs: 50 } as const;

@@ -7,7 +7,8 @@ import { Recorder } from '../history/recorder.ts';
 import { SimClient } from '../history/sim-client.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';
-import { modulesOf, type Stage } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 
 /**
  * Kills the leader after it has committed an entry but before any follower has learned of that

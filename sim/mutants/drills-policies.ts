@@ -2,7 +2,8 @@
 import type { RunPolicy } from '../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../src/core/lib/ids.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf, type Stage } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Drill } from './drill.ts';
 
 const SCENERY = { nodes: 3, slots: 2 } as const;

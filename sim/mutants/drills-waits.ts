@@ -1,6 +1,7 @@
 /** Drills for approvals and events. */
 import type { Answer } from '../../src/records/automation/wait.ts';
-import { modulesOf, type Stage } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import { gatedRelease } from '../scenarios/automation/long-approval.ts';
 import { rejectedApart } from '../scenarios/automation/rejected-apart.ts';
 import { auditApart } from '../scenarios/automation/audit-apart.ts';

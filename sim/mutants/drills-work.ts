@@ -4,7 +4,8 @@
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';
-import { modulesOf, type Stage } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 
 const SILENT = { cutNoticedMinMs: 60_000, cutNoticedMaxMs: 60_001 } as const;
 /** A module that runs longer than any session timeout. */

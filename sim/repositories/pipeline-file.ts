@@ -2,7 +2,7 @@
 import type { Concurrency, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { withGitFacts } from '../../src/features/triggers/core/occasions/stand-ins.ts';
 import type { BuildEvent, Revision } from '../../src/records/automation/repository.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Commit } from './commit-graph.ts';
 
 export const MAIN = 'refs/heads/main';

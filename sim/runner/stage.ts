@@ -11,7 +11,6 @@ import { nodeOfMember } from '../../src/core/lib/ids.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
 import type { StorageTuning, Takeover } from '../../src/runtime/init.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
-import { commandOf, type Behaviour } from '../workload/behaviour.ts';
 import { LivenessChecker } from '../checkers/liveness.ts';
 import { Cluster, type CrashKind } from '../cluster.ts';
 import type { Broken } from './core-heal.ts';
@@ -337,24 +336,4 @@ export class Stage {
 
 function names(nodes: readonly SimNode[]): string {
   return nodes.map(({ name }) => name).join(' ');
-}
-
-/** Returns `count` identical modules without dependencies. */
-export function modulesOf(
-  count: number,
-  behaviour: Behaviour,
-  change: Partial<ModuleSpec> = {},
-): ModuleSpec[] {
-  return Array.from({ length: count }, (_, at) => ({
-    name: `m${at}`,
-    needs: [],
-    action: { type: 'run', command: commandOf(behaviour) },
-    env: {},
-    requires: { cpu: 1, memory: 0, labels: [], tools: {}, os: [], arch: [] },
-    timeoutMs: 60_000,
-    retry: { attempts: 3, backoffMs: 200, factor: 2, jitter: true, capMs: 5000 },
-    effectful: false,
-    durationMs: 0,
-    ...change,
-  }));
 }

@@ -3,7 +3,7 @@ import type { Concurrency, ModuleSpec } from '../../src/core/cell/spec/types.ts'
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Scene } from './scene.ts';
 import { demandOneCell } from './two-clusters.ts';
 

@@ -3,7 +3,7 @@
  * message.
  */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 
 const BALLAST_LENGTH = 30_000;
 

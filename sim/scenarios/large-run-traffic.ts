@@ -3,7 +3,8 @@
  * src/runtime/cluster/DESIGN.md#large-clusters). The result is exact for a seed.
  */
 import { median } from '../../src/core/lib/median.ts';
-import { modulesOf, Stage, type StageSetup } from '../runner/stage.ts';
+import { Stage, type StageSetup } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 
 /** The time after which the connections from the formation of the cluster have been closed. */
 const SETTLE_MS = 16_000;

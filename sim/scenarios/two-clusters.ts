@@ -1,7 +1,7 @@
 /** Helpers for the scenarios in which two separate clusters merge. */
 import { PREVIOUS_FILE } from '../../src/runtime/storage/names.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from '../workload/modules.ts';
 import type { Scene } from './scene.ts';
 
 export interface Side {

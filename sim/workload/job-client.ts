@@ -11,7 +11,7 @@ import type { ClientRequest } from '../../src/protocol/messages.ts';
 import type { JobSettings } from '../../src/records/automation/job-settings.ts';
 import { inputOf, type SentJob } from '../checkers/automation/jobs.ts';
 import type { Cluster } from '../cluster.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from './modules.ts';
 import type { SimNode } from '../sim-node.ts';
 import { commandOf, type Behaviour } from './behaviour.ts';
 import { bundledRun, uploadRunFiles } from './bundles.ts';

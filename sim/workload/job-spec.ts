@@ -3,7 +3,7 @@ import { TASK_EXPORT } from '../../src/core/cell/spec/task-modules.ts';
 import type { ModuleAction, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { JobFields } from '../../src/pipeline/jobs/job-fields.ts';
 import { withJobOptions } from '../../src/pipeline/jobs/with-job-options.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from './modules.ts';
 import { commandOf } from './behaviour.ts';
 
 export function jobSpec(options: JobFields, durationMs = 500): RunSpec {

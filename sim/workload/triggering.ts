@@ -12,7 +12,7 @@ import { withAwkwardData } from '../awkward/runs.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { every } from '../ports/schedule.ts';
-import { modulesOf } from '../runner/stage.ts';
+import { modulesOf } from './modules.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /** The share of seeds that have triggers. */

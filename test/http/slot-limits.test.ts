@@ -1,7 +1,7 @@
 /** Tests the slot limit of a token over HTTP, on a simulated cluster. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../sim/runner/stage.ts';
+import { modulesOf } from '../../sim/workload/modules.ts';
 import type { QueueJson } from '../../src/http/views/queue.ts';
 import { accessCluster, createToken, OWNER } from './auth/access-cluster.ts';
 

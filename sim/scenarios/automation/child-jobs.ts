@@ -9,7 +9,7 @@
 import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import type { ExecutionRecord } from '../../ledger.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { FINAL_ATTEMPT_VARIABLE } from '../../workload/behaviour.ts';
 import { TriggerClient } from '../../workload/triggering.ts';

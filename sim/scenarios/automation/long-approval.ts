@@ -7,7 +7,7 @@
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { isOpen } from '../../../src/core/cell/waits/status.ts';
 import type { Answer } from '../../../src/records/automation/wait.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { waitModule } from '../../workload/waits.ts';
 import { send } from '../apart.ts';

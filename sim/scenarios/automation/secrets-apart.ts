@@ -4,7 +4,7 @@
  *
  * @invariant L22 After healing, every secret is sealed with the current key.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { demandResealed, removeSecret, rotateKey, setSecret } from '../../workload/secrets.ts';
 import { merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

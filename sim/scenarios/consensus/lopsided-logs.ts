@@ -3,7 +3,7 @@
  * lengths when the power fails. The shortest logs come back first, yet the new leader must have
  * every committed entry.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const lopsidedLogs: Scenario = {

@@ -4,7 +4,7 @@
  */
 import { resolveTiming } from '../../../src/options/timeouts.ts';
 import type { Timing } from '../../../src/runtime/init.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 function timingWith(flags: Readonly<Record<string, string>>): Timing {

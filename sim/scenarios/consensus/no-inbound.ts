@@ -3,7 +3,7 @@
  * exchange artifacts at once. Without the relay they are partitioned, and they recover when it
  * returns.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
 

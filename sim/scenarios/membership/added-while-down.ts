@@ -8,7 +8,7 @@
  * continues. (The merge scenarios cover takeovers.)
  */
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 function oneModule(): RunSpec {

@@ -3,7 +3,7 @@
  * silently failed leader as quickly as a busy one, and merge after a partition.
  */
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';

@@ -2,7 +2,7 @@
  * Without multicast, every node has only the address of the first one in its options. After each
  * power cut, another node stays off, and the rest must find each other.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const inviterStaysOff: Scenario = {

@@ -4,7 +4,7 @@
  * across power losses. It must not start an effectful module that the merge target may be running.
  */
 import type { SimNode } from '../../sim-node.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
 import { startMerge, demandOneCell, demandReleased, twoClusters } from '../two-clusters.ts';

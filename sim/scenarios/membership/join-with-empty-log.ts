@@ -2,7 +2,7 @@
  * The merge target dies while the joining node's new log is still empty. The joining node must
  * still continue all runs, just as if it had received the new log.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandReleased, twoClusters } from '../two-clusters.ts';
 

@@ -4,7 +4,7 @@
  */
 import { WAKES_MAX } from '../../../src/features/elastic/core/wake.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { addReceiver } from '../../workload/notifying.ts';
 import { Sleeping } from '../../workload/sleeping.ts';
 import { urlOf } from '../../checkers/automation/notifications.ts';

@@ -4,7 +4,7 @@
  */
 import { uploadRunFiles, bundledRun } from '../../workload/bundles.ts';
 import { demandRepair } from '../../checkers/files/repair.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const replacedInTurn: Scenario = {

@@ -3,7 +3,7 @@
  * wrong key, the others look dead, so it would continue their runs. If the key belongs to another
  * cluster, it would also merge with that one.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';

@@ -4,7 +4,7 @@
  *
  * @invariant S45 A merge stops no execution that only the merge source had.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const replacedLongAgo: Scenario = {

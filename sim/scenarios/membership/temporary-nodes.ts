@@ -6,7 +6,7 @@ import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { retainedBy } from '../../../src/runtime/blobs/retained.ts';
 import { TEMPORARY_PATIENCE_MS } from '../../../src/runtime/cluster/leaver.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';

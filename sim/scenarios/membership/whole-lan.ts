@@ -4,7 +4,7 @@
  * not bootstrap a new cell.
  */
 import type { SimNode } from '../../sim-node.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 const QUIET_MS = 4000;

@@ -3,7 +3,7 @@
  * evaluated the deployment's condition when they merge, and must not deploy again.
  */
 import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell } from '../two-clusters.ts';
 

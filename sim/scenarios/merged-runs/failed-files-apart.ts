@@ -1,7 +1,7 @@
 /** A module fails with a report on both sides of a partition, and a later one asks for that report. */
 import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { UNIQUE_FILES_VARIABLE } from '../../workload/behaviour.ts';
 import { chain, merge, pairOf, partition, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -5,7 +5,7 @@
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { TEXT_VARIABLE } from '../../workload/behaviour.ts';
 import { chain, merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -5,7 +5,7 @@
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import { demandRepair } from '../../checkers/files/repair.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { merge, pairOf, send, TWO_NODES } from '../apart.ts';
 import { demandWhole, sweep } from '../scheduling/large-results.ts';

@@ -6,7 +6,7 @@ import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { FAILURE } from '../../../src/core/cell/state/conditions.ts';
 import { skipUnplaceable } from '../../../src/pipeline/placement/skip-unplaceable.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 

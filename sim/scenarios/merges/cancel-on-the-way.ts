@@ -2,7 +2,7 @@
  * A run is cancelled on a node whose cell has just closed. In the merge target, the same run number
  * belongs to a different run.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { startMerge, demandOneCell, twoClusters } from '../two-clusters.ts';
 

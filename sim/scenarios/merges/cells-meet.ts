@@ -3,7 +3,7 @@
  * once. During the first attempt the merge target disappears, and the merge source must continue as
  * before.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { startMerge, demandOneCell, twoClusters } from '../two-clusters.ts';
 

@@ -1,5 +1,5 @@
 /** Helpers for the scenarios in which a node starts an effect alone, and its merge is cut off. */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { merge } from '../apart.ts';
 import type { Scene } from '../scene.ts';

@@ -2,7 +2,7 @@
  * A node is partitioned just as its cell merges into another. The node's executions may keep
  * running for some seconds.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { startMerge, demandOneCell, twoClusters } from '../two-clusters.ts';
 

@@ -2,7 +2,7 @@
  * A leader is partitioned with uncommitted submits, while the majority accepts different runs at
  * the same log indexes.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 

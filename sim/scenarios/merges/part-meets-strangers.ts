@@ -3,7 +3,7 @@
  * node's runs. The unrelated cluster must not execute those runs, because the original cluster is
  * still running them.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell, twoClusters } from '../two-clusters.ts';
 

@@ -1,6 +1,6 @@
 /** One of three nodes founds a cell, starts an effect there, and is cut off while it merges back. */
 import { every } from '../../ports/schedule.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { scheduledRun, TriggerClient } from '../../workload/triggering.ts';
 import { merge } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -3,7 +3,7 @@
  * is cancelled and then removed. Finally that node returns with the duplicate in its old state.
  */
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell, twoClusters } from '../two-clusters.ts';
 import { send } from '../apart.ts';

@@ -2,7 +2,7 @@
  * Two separate cells accept the same request and merge. The merged cell, which now has both
  * duplicate runs, then merges into a third cell.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell } from '../two-clusters.ts';
 

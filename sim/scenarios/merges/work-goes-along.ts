@@ -3,7 +3,7 @@
  * it is running a deployment and a run that it accepted during the partition. Neither run may
  * restart, and a client that follows a run on the old leader must see it end.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell } from '../two-clusters.ts';
 

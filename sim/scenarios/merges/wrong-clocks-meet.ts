@@ -2,7 +2,7 @@
  * One cluster's leader has a clock that is a month ahead. One of its modules is waiting for a retry
  * when the other cluster imports it.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell, twoClusters } from '../two-clusters.ts';
 

@@ -2,7 +2,7 @@
  * A partition between two nodes heals just long enough for them to discover each other, but not to
  * merge.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const cableForAMoment: Scenario = {

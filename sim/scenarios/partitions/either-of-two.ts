@@ -3,7 +3,7 @@
  * dead node then returns with its old log, and the two form one cluster again, which it leads.
  * Then the standby dies.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const eitherOfTwo: Scenario = {

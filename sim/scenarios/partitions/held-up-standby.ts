@@ -2,7 +2,7 @@
  * The standby in a cluster of two nodes is paused, for example by a blocking function or a laptop
  * suspend. When it resumes, it must not conclude that the leader has failed.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const heldUpStandby: Scenario = {

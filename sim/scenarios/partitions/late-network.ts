@@ -2,7 +2,7 @@
  * A node that an operator confirmed to be off is switched on again. Skein starts on it before its
  * network is up.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const lateNetwork: Scenario = {

@@ -3,7 +3,7 @@
  * accepts new runs in its own cell and leaves the existing runs alone. After healing, the two
  * merge.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const minorityWorks: Scenario = {

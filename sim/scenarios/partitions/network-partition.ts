@@ -3,7 +3,7 @@
  * majority elects a new leader and takes over the minority's modules. After healing, a result from
  * the minority counts unless another node finished the module first.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const networkPartition: Scenario = {

@@ -3,7 +3,7 @@
  * once the other has its files, and it takes none of the work that arrives meanwhile. A node
  * that wakes into a partition must not take over the runs, because its log is old.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { LARGE_OUTPUT } from '../../workload/files.ts';
 import { pairOf, partition, TWO_NODES } from '../apart.ts';
 import { equipAll } from '../membership/nodes-sleep.ts';

@@ -2,7 +2,7 @@
  * The switch between three nodes fails, and each node continues all runs. Their fences must differ,
  * so that an external store can distinguish the executions.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell } from '../two-clusters.ts';
 

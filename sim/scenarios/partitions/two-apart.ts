@@ -2,7 +2,7 @@
  * Two nodes are partitioned and both continue. An exclusive module must never run on both. After
  * healing they merge, and each run appears once.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const twoApart: Scenario = {

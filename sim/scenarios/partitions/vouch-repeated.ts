@@ -5,7 +5,7 @@
 import { absentNodes } from '../../../src/core/cell/rules/partitions/diverged-cells.ts';
 import { recoverAndVouch } from '../../../src/runtime/takeover/vouched-recovery.ts';
 import { run } from '../../../src/runtime/flow.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const vouchRepeated: Scenario = {

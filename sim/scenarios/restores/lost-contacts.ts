@@ -1,5 +1,5 @@
 /** The only voter loses contact with its standby in several ways, while clients write and an effect runs. */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { chain, pairOf } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 import { dropConnection } from './script.ts';

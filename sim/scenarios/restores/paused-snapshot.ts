@@ -3,7 +3,7 @@
  * a new term at the snapshot, so their last common term has different entries on each.
  */
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { chain, pairOf, send, TWO_NODES } from '../apart.ts';
 import type { Scene } from '../scene.ts';

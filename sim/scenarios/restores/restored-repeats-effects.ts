@@ -1,7 +1,7 @@
 /** A restored leader works alone, and repeats some effects that the other branch has had. */
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { putBack, takeImage } from '../../faults/restores.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { chain, pairOf, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandReconciled, demandReported } from './script.ts';

@@ -7,7 +7,7 @@ import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { listTokens } from '../../../src/runtime/client/access-queries.ts';
 import { reportedConditions } from '../../../src/runtime/cluster/reported-conditions.ts';
 import { takeImage, type DiskImage } from '../../faults/restores.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { chain, send } from '../apart.ts';
 import type { Scene } from '../scene.ts';

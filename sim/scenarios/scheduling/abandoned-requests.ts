@@ -3,7 +3,7 @@
  * for a later client has neither the runs of clients that hung up, nor an effectful run that the
  * followers may have received.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandOneCell } from '../two-clusters.ts';
 

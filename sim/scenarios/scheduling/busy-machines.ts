@@ -2,7 +2,7 @@
  * On fully loaded machines a process may wait half a second or more for the CPU. Its clock keeps
  * running, so deadlines stay valid: no leader may resign and no effectful module may be killed.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 const WAITS_MS = 700;

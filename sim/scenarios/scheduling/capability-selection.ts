@@ -6,7 +6,7 @@
 import type { ModuleSpec, Requires } from '../../../src/core/cell/spec/types.ts';
 import type { ExecutionRecord } from '../../ledger.ts';
 import type { SimNode } from '../../sim-node.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const capabilitySelection: Scenario = {

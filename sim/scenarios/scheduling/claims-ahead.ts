@@ -10,7 +10,7 @@
 import { ordinaryRun } from '../../../src/core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { WriteRequest } from '../../../src/protocol/messages.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';

@@ -4,7 +4,7 @@
  * the node really dies meanwhile, the function runs elsewhere as usual.
  */
 import { COMPUTING_FUNCTION } from '../../workload/bundles.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 const COMPUTES_MS = 15_000;

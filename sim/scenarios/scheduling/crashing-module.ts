@@ -4,7 +4,7 @@
  * were lost twice then go through a partition and a merge.
  */
 import { startResending } from '../../faults/resending.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -5,7 +5,7 @@
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { itemName } from '../../../src/core/cell/state/names/item-names.ts';
 import type { OfflinePolicy } from '../../../src/records/module.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { send } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

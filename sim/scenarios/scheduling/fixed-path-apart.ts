@@ -1,7 +1,7 @@
 /** A partition leaves a node without the fixed path alone with modules that ask for it. */
 import { FIXED_PATH_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -2,7 +2,7 @@
  * More than 100 modules of eleven runs execute at the same time on five nodes, each exactly once.
  * One module of each run depends on all the others.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const hundredConcurrent: Scenario = {

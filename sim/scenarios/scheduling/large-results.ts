@@ -7,7 +7,7 @@ import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { packsOfRun } from '../../../src/core/cell/state/packs/refs.ts';
 import type { DryRun, RunResults, RunView } from '../../../src/runtime/api.ts';
 import type { QueryName, ArgumentOf } from '../../../src/runtime/client/queries.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { outputOf, TEXT_VARIABLE, textOutput } from '../../workload/behaviour.ts';
 import type { Scenario } from '../scenario.ts';

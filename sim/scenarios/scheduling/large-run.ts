@@ -7,7 +7,7 @@ import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { mergeViews } from '../../../src/runtime/client/views/merge-views.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { CHANNEL_QUEUE_BYTES_MAX } from '../../ports/network-options.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
 

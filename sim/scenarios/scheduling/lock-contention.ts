@@ -3,7 +3,7 @@
  * acts as the lock: it has one holder at a time, each later holder has a higher fence, and a former
  * holder does no harm. (This scenario does not use the `mutex` or `limit` keys.)
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const lockContention: Scenario = {

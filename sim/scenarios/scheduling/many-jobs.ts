@@ -2,7 +2,7 @@
  * The ordinary case, with seven workers and forty modules. Every module runs exactly once, every
  * node gets work, and the run takes little longer than its critical path.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 const LAYER = 10;

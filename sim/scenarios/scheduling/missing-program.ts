@@ -2,7 +2,7 @@
 import { absenceTool } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { anyRequires } from '../../../src/core/cell/spec/matching.ts';
 import type { ToolFinder } from '../../../src/ports/tools.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 

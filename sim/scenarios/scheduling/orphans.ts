@@ -3,7 +3,7 @@
  * kills them within a second, and the restarted node checks again before it accepts work. No orphan
  * may finish an effectful module.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const orphans: Scenario = {

@@ -5,7 +5,7 @@
 import { placementPolicyOf } from '../../../src/core/cell/tables/placement.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { PLACEMENT_KEY, type PlacementPolicy } from '../../../src/records/placement.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -7,7 +7,7 @@
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { LARGE_OUTPUT } from '../../workload/files.ts';
 import type { SimNode } from '../../sim-node.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scene } from '../scene.ts';
 import type { Scenario } from '../scenario.ts';
 

@@ -2,7 +2,7 @@
  * A worker dies with modules in progress and returns while much work remains. Its modules move to
  * other nodes, it gets a share of the remaining work, and no module finishes twice.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const recoveryRedistribution: Scenario = {

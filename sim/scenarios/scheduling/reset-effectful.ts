@@ -4,7 +4,7 @@
  * has expired and it has killed them, even though the leader detected the dead connection long
  * before.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const resetEffectful: Scenario = {

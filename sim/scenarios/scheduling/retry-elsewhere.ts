@@ -9,7 +9,7 @@ import { checkHistory } from '../../history/check-history.ts';
 import { Recorder } from '../../history/recorder.ts';
 import { SimClient, type KnownRun } from '../../history/sim-client.ts';
 import type { SimNode } from '../../sim-node.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const retryElsewhere: Scenario = {

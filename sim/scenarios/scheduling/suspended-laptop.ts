@@ -3,7 +3,7 @@
  * (Jepsen on etcd 3.4.3, TigerBeetle's src/time.zig). A woken worker must not finish an effectful
  * module that another node has restarted, and a woken leader must not plan.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const suspendedLaptop: Scenario = {

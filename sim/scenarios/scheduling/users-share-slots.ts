@@ -10,7 +10,7 @@ import { TASK_EXPORT } from '../../../src/core/cell/spec/task-modules.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Actor } from '../../../src/records/access.ts';
 import { UserChecker } from '../../checkers/scheduling/users.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { commandOf } from '../../workload/behaviour.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';

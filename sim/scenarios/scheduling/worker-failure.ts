@@ -2,7 +2,7 @@
  * A worker dies while running modules. Other nodes must restart them within the session timeout. A
  * lost session does not count as an attempt, so a module with a single attempt still succeeds.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const workerFailure: Scenario = {

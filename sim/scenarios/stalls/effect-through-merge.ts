@@ -1,5 +1,5 @@
 /** A cell merges into another while a node without a log runs an effectful module for it. */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { merge } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

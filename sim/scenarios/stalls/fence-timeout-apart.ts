@@ -8,7 +8,7 @@ import {
   wantedFenceMs,
 } from '../../../src/core/cell/tables/fence-timeout.ts';
 import type { WriteRequest } from '../../../src/protocol/messages.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { fenceTimeoutWrite } from '../../workload/fence-timeouts.ts';
 import { merge, pairOf, send, TWO_NODES } from '../apart.ts';

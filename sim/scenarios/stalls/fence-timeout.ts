@@ -3,7 +3,7 @@
  * leader waits for that time, even after the timeout was shortened.
  */
 import { longestFenceMs } from '../../../src/core/cell/tables/fence-timeout.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandUninterrupted, pauseFor, setFenceTimeout, suspendFor } from './script.ts';
 

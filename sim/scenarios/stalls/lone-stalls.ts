@@ -2,7 +2,7 @@
  * The only voter has a slow disk, is paused and is suspended: first alone, then while a second node
  * joins. Nobody could take over its modules, so it keeps them.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';

@@ -1,5 +1,5 @@
 /** A minority of the voters cannot rule out a new leader, so its nodes must kill their effects. */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const minorityPolls: Scenario = {

@@ -1,6 +1,6 @@
 /** Helpers for the scenarios in which exclusive modules meet a stall. */
 import { grantedFenceMs } from '../../../src/core/cell/tables/fence-timeout.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { fenceTimeoutWrite } from '../../workload/fence-timeouts.ts';
 import { send } from '../apart.ts';

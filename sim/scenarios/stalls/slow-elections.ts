@@ -2,7 +2,7 @@
  * Elections take longer than the fence timeout, because every disk is slow. No leader is counting
  * down a session meanwhile, so no module is killed.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 import { demandUninterrupted, fillWithEffects, pauseFor, slowDisk, suspendFor } from './script.ts';
 

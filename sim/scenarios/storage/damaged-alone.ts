@@ -3,7 +3,7 @@
  * only copy of the runs, so its node must neither join the new node nor bootstrap a cell of its
  * own.
  */
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { flipLog } from '../disks.ts';
 import type { Scenario } from '../scenario.ts';
 

@@ -7,7 +7,7 @@
  */
 import { blobRefs, logRefs } from '../../../src/core/cell/state/files/blob-refs.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { send } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
 

@@ -5,7 +5,7 @@
  */
 import type { ModuleFiles } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { Scenario } from '../scenario.ts';
 
 const leaves = (...inputs: ModuleFiles['inputs']): { files: ModuleFiles } => ({

@@ -6,7 +6,7 @@ import type { Cid } from '../../../src/core/lib/ids.ts';
 import { ItemWindow } from '../../../src/runtime/blobs/item-window.ts';
 import { deliveryView } from '../../../src/runtime/client/views/delivery.ts';
 import type { SimReceiver } from '../../checkers/files/receivers.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { RESULT_BYTES_VARIABLE, UNIQUE_FILES_VARIABLE } from '../../workload/behaviour.ts';
 import { listOf, sizedBlob, storeSimBlob, type SimBlob } from '../../workload/files.ts';

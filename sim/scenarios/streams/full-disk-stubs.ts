@@ -1,6 +1,6 @@
 /** A command ignores a failed write and exits with 0, as HandBrakeCLI does. */
 import { isRunFinal } from '../../../src/core/cell/state/state.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import {
   CARELESS_VARIABLE,
   RESULT_BYTES_VARIABLE,

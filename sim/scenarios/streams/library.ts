@@ -4,7 +4,7 @@ import { shareTool } from '../../../src/core/cell/spec/shares/share-path.ts';
 import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { SimReceiver } from '../../checkers/files/receivers.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { RESULT_BYTES_VARIABLE, UNIQUE_FILES_VARIABLE } from '../../workload/behaviour.ts';
 import type { SimBlob } from '../../workload/files.ts';
 import { mount } from '../merged-runs/shares/shares-apart.ts';

@@ -1,6 +1,6 @@
 /** A run that cannot stream has more results than its nodes can hold. */
 import { isRunFinal } from '../../../src/core/cell/state/state.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../../workload/modules.ts';
 import { RESULT_BYTES_VARIABLE, UNIQUE_FILES_VARIABLE } from '../../workload/behaviour.ts';
 import { pairOf, TWO_NODES } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';

@@ -3,7 +3,7 @@ import type { Reply, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { ClientRequest } from '../../../src/protocol/messages.ts';
 import type { Account, Occasion } from '../../checkers/automation/silence.ts';
 import type { Cluster } from '../../cluster.ts';
-import { modulesOf } from '../../runner/stage.ts';
+import { modulesOf } from '../modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 
 /** The environment variable that tells the checker which delivery or file an execution is for. */

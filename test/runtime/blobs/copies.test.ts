@@ -18,7 +18,8 @@ import {
   HAND_OVER_NOW_MS,
 } from '../../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../within.ts';
 

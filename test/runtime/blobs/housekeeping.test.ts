@@ -9,7 +9,7 @@ import { isSkeinError } from '../../../src/errors.ts';
 import { run } from '../../../src/runtime/flow.ts';
 import { PART_KEPT_MS, RECENT_MS, SWEEP_EVERY_MS } from '../../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { ModuleFiles, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { sweep } from '../../../sim/scenarios/scheduling/large-results.ts';

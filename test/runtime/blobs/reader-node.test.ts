@@ -4,7 +4,8 @@ import test from 'node:test';
 import { blobsOfOutcome } from '../../../src/core/cell/spec/files/files.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { hasDurably } from '../../../sim/checkers/files/copies.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 
 const modules = modulesOf(12, { kind: 'ok', durationMs: 300 }).map((module) => ({

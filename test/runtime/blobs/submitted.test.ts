@@ -12,7 +12,8 @@ import { isSkeinError } from '../../../src/errors.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 
 const takes: Partial<ModuleSpec> = {
   files: { inputs: [{ variable: 'SRC', param: 'src' }], outputs: [] },

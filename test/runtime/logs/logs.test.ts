@@ -22,7 +22,8 @@ import {
 } from '../../../sim/workload/behaviour.ts';
 import { INDEXED_VARIABLE } from '../../../sim/ports/executor.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { FakeContext } from '../fake-context.ts';
 
 // ── Offsets ──

@@ -1,7 +1,7 @@
 /** Runs are encoded ahead of a snapshot, while entries go on being applied. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { runToCompletion, Slice } from '../../../src/core/lib/slice.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { WAITING_VARIABLE } from '../../../sim/ports/executor.ts';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { BehaviourKind } from '../../../sim/workload/behaviour.ts';
 import { gpusOfSizes, SMALL_GPU } from '../../../sim/workload/gpus.ts';

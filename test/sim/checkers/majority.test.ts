@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { demandMajorityProgress } from '../../../sim/checkers/merge/majority.ts';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { playScenario } from '../../../sim/scenarios/play.ts';
 import type { Scenario } from '../../../sim/scenarios/scenario.ts';
 import { shutMidMerge } from '../../../sim/scenarios/merges/shut-mid-merge.ts';

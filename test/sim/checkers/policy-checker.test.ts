@@ -12,7 +12,7 @@ import type {
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { PolicyChecker } from '../../../sim/checkers/scheduling/policies.ts';
 import { Ledger, type ExecutionRecord } from '../../../sim/ledger.ts';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 const ORDINARY: RunPolicy = { priority: 5, parallelMax: 0, barrier: 'none' };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { putBack, takeImage } from '../../../sim/faults/restores.ts';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { pairOf, TWO_NODES } from '../../../sim/scenarios/apart.ts';
 import { demandReconciled } from '../../../sim/scenarios/restores/script.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';

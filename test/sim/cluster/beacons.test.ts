@@ -1,7 +1,8 @@
 /** A large, busy cell sends its beacons directly, and gossips them only as often as needed. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 
 const NODES = 12;
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 /** Failovers while a restarted voter catches up. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { STEPS_PER_SLICE } from '../../../src/core/lib/slice.ts';

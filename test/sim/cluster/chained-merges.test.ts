@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import { keepsLog } from '../../../sim/scenarios/two-clusters.ts';
 

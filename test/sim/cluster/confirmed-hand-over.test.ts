@@ -1,7 +1,7 @@
 /** A temporary node may delete its files after a confirmed hand-over, so that must never be wrong. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { blobsOfOutcome } from '../../../src/core/cell/spec/files/files.ts';

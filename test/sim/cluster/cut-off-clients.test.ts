@@ -1,7 +1,7 @@
 /** What clients can do on the smaller side of a partition, and which of their requests found a cell. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { chain } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { SimNode } from '../../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { AnswerOf } from '../../../src/runtime/client/queries.ts';
 import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';

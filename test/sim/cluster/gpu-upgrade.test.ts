@@ -1,7 +1,7 @@
 /** A session that was opened before the log could record GPUs is replaced once it can. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { playScenario } from '../../../sim/scenarios/play.ts';
 import type { Scenario } from '../../../sim/scenarios/scenario.ts';
 import { gpusOfSizes, SMALL_GPU } from '../../../sim/workload/gpus.ts';

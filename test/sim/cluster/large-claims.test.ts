@@ -1,7 +1,7 @@
 /** A claim that exceeds the transport's message limit reaches its node in parts. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { playScenario } from '../../../sim/scenarios/play.ts';
 import type { Scenario } from '../../../sim/scenarios/scenario.ts';
 import { TEXT_VARIABLE } from '../../../sim/workload/behaviour.ts';

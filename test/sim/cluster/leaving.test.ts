@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cluster } from '../../../sim/cluster.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { busyWorkload, leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 

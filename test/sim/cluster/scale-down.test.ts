@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { retainedBy } from '../../../src/runtime/blobs/retained.ts';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 

@@ -1,7 +1,7 @@
 /** When all nodes stop at once, the permanent ones must end up with the files of the temporary ones. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import { blobsOfOutcome } from '../../../src/core/cell/spec/files/files.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';

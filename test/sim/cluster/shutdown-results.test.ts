@@ -1,7 +1,7 @@
 /** Tests modules that finish while all nodes are stopping. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 
 test('records a result with artifacts while all other nodes are waiting to leave', () => {

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { quietTraffic } from '../../../sim/scenarios/traffic.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 
 const pinned = [
   {

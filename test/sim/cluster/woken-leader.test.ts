@@ -4,7 +4,7 @@ import test from 'node:test';
 import { playScenario } from '../../../sim/scenarios/play.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import { suspendFor } from '../../../sim/scenarios/stalls/script.ts';
-import { modulesOf } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 
 function play(scene: Scene): void {
   const { leader, cluster } = scene;

@@ -1,7 +1,8 @@
 /** `failed-values` on simulated clusters that are upgraded, partitioned and merged. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { modulesOf, type StageSetup } from '../../../sim/runner/stage.ts';
+import type { StageSetup } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 import { chain, merge, pairOf, partition, TWO_NODES } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';

@@ -9,7 +9,8 @@ import { isUsableInput, isCorruptBlob, simBlobOf } from '../../../sim/workload/f
 import { FaultInjector } from '../../../sim/faults/injector.ts';
 import { steadyCluster } from '../../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Stage } from '../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../sim/workload/modules.ts';
 
 const WINDOW_MS = 10_000;
 

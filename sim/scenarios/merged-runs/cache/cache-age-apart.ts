@@ -6,7 +6,7 @@ import { clusterRetention } from '../../../../src/core/cell/retention/settings.t
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { RUN_AGE_MIN_MS } from '../../../../src/records/limits.ts';
 import { RETENTION_KEY } from '../../../../src/records/retention.ts';
-import { modulesOf } from '../../../runner/stage.ts';
+import { modulesOf } from '../../../workload/modules.ts';
 import type { SimNode } from '../../../sim-node.ts';
 import { merge, pairOf, partition, send, TWO_NODES } from '../../apart.ts';
 import type { Scenario } from '../../scenario.ts';

@@ -1,5 +1,5 @@
 /** One side of a partition replaces a cached result, while the other side keeps using the old one. */
-import { modulesOf } from '../../../runner/stage.ts';
+import { modulesOf } from '../../../workload/modules.ts';
 import { merge, pairOf, partition, send, TWO_NODES } from '../../apart.ts';
 import type { Scenario } from '../../scenario.ts';
 

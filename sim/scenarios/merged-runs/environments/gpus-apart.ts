@@ -4,7 +4,7 @@
  * its node carries into a merge.
  */
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
-import { modulesOf } from '../../../runner/stage.ts';
+import { modulesOf } from '../../../workload/modules.ts';
 import type { Behaviour } from '../../../workload/behaviour.ts';
 import { gpusOfSizes, LARGE_GPU, SMALL_GPU } from '../../../workload/gpus.ts';
 import type { Scenario } from '../../scenario.ts';

@@ -1,5 +1,5 @@
 /** Two releases fail on a laptop, whose user reruns them. The server still has both originals. */
-import { modulesOf } from '../../../runner/stage.ts';
+import { modulesOf } from '../../../workload/modules.ts';
 import { chain, merge, pairOf, partition, send, TWO_NODES } from '../../apart.ts';
 import type { Scenario } from '../../scenario.ts';
 

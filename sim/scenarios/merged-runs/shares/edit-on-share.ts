@@ -4,7 +4,7 @@ import { anyRequires } from '../../../../src/core/cell/spec/matching.ts';
 import { shareTool } from '../../../../src/core/cell/spec/shares/share-path.ts';
 import type { InvocationSpec } from '../../../../src/core/cell/spec/types.ts';
 import { isRunFinal } from '../../../../src/core/cell/state/state.ts';
-import { modulesOf } from '../../../runner/stage.ts';
+import { modulesOf } from '../../../workload/modules.ts';
 import type { SimNode } from '../../../sim-node.ts';
 import { simBlobOf, type SimBlob } from '../../../workload/files.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../../apart.ts';

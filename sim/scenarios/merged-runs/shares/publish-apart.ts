@@ -3,7 +3,7 @@ import { ordinaryModule } from '../../../../src/core/cell/spec/policy.ts';
 import { shareTool } from '../../../../src/core/cell/spec/shares/share-path.ts';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
-import { modulesOf } from '../../../runner/stage.ts';
+import { modulesOf } from '../../../workload/modules.ts';
 import { UNIQUE_FILES_VARIABLE } from '../../../workload/behaviour.ts';
 import type { SimBlob } from '../../../workload/files.ts';
 import { chain, merge, pairOf, partition, TWO_NODES } from '../../apart.ts';

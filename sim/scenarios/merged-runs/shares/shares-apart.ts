@@ -2,7 +2,7 @@
 import { shareTool } from '../../../../src/core/cell/spec/shares/share-path.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { SimShare } from '../../../ports/shares.ts';
-import { modulesOf } from '../../../runner/stage.ts';
+import { modulesOf } from '../../../workload/modules.ts';
 import type { SimNode } from '../../../sim-node.ts';
 import { listOf, simBlobOf, type SimBlob } from '../../../workload/files.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../../apart.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { urlOf } from '../../../../sim/checkers/automation/notifications.ts';
-import { modulesOf } from '../../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../../sim/workload/modules.ts';
 import { send } from '../../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../../sim/sim-node.ts';

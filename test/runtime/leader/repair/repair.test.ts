@@ -13,7 +13,8 @@ import { Scene } from '../../../../sim/scenarios/scene.ts';
 import { Library } from '../../../../sim/scenarios/streams/library.ts';
 import { complete, DISK_BYTES, limitDisks } from '../../../../sim/scenarios/streams/play.ts';
 import type { SimNode } from '../../../../sim/sim-node.ts';
-import { modulesOf, type StageSetup } from '../../../../sim/runner/stage.ts';
+import type { StageSetup } from '../../../../sim/runner/stage.ts';
+import { modulesOf } from '../../../../sim/workload/modules.ts';
 import { createNodeApi } from '../../../../src/runtime/node-api.ts';
 
 class Lab extends Scene {
