@@ -1,5 +1,5 @@
 # Two of these modules run on HTTP workers. Start worker.py and worker.sh first; see
-# docs/reference/pipeline/commands.md#worker.
+# docs/reference/http-workers.md.
 name: http-worker
 params:
   text: { default: the quick fox and the lazy dog }

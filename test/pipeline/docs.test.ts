@@ -29,6 +29,17 @@ function givenTo({ params }: Pipeline): Record<string, string> {
   );
 }
 
+const hasModules = (text: string): boolean => /^modules:/m.test(text);
+
+/** In the pipeline reference, every YAML block is a pipeline or some of its top-level keys. */
+function isPipeline({ file }: Page, text: string): boolean {
+  return hasModules(text) || file.startsWith('docs/reference/pipeline/');
+}
+
+function withModules(text: string): string {
+  return hasModules(text) ? text : `${text}\nmodules: { example: { run: date } }`;
+}
+
 /** Returns whether a guide saves this text as a file, and uses it before replacing it. */
 function isRun(page: Page, text: string): boolean {
   const steps = guides.includes(page) ? stepsOf(page) : [];
@@ -59,9 +70,9 @@ test('the pipelines in the manual that no test runs compile [full]', async (t) =
   const uploads = withStandIns(Object.assign(new DryRunUploads(), { shares: {} as ShareAccess }));
   const pipelines = pages.flatMap((page) =>
     page.blocks
-      .filter(({ language, text }) => language === 'yaml' && /^modules:/m.test(text))
+      .filter(({ language, text }) => language === 'yaml' && isPipeline(page, text))
       .filter(({ text }) => !isRun(page, text))
-      .map(({ text, line }) => ({ text, place: `${page.file}:${line}` })),
+      .map(({ text, line }) => ({ text: withModules(text), place: `${page.file}:${line}` })),
   );
   assert.ok(pipelines.length > 0);
   for (const { text, place } of pipelines)

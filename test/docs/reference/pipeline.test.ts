@@ -6,7 +6,7 @@ import { moduleKeys } from '../../../src/pipeline/fields/module/registry.ts';
 import { pipelineKeys } from '../../../src/pipeline/fields/pipeline/registry.ts';
 import type { Key, Keys } from '../../../src/pipeline/fields/value-types.ts';
 import { anchorOf } from '../support/pages.ts';
-import { checkDirectory, fromTemplate, joinBlocks, tableOf } from './generated.ts';
+import { checkDirectory, checkPage, fromTemplate, joinBlocks, tableOf } from './generated.ts';
 
 type Topics = Readonly<Record<string, readonly [title: string, keys: string]>>;
 
@@ -80,4 +80,15 @@ test('the reference describes every pipeline key', () => {
     README: fromTemplate('pipeline.md', { index: tableOf(['Page', 'Keys'], rows) }),
     ...Object.fromEntries(topics.map((topic) => [topic.page, pageOf(topic)])),
   });
+});
+
+test('the pages on single pipeline topics match their templates', () => {
+  for (const page of [
+    'built-in-variables.md',
+    'http-workers.md',
+    'npm-packages.md',
+    'reusable-pipelines.md',
+    'typescript-functions.md',
+  ])
+    checkPage(page, fromTemplate(page));
 });

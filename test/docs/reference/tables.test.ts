@@ -40,6 +40,10 @@ test('options.md lists every option', () => {
   });
 });
 
+test('the pages on the network settings of a node match their templates', () => {
+  for (const page of ['ports.md', 'proxies.md', 'traces.md']) checkTemplate(page, {});
+});
+
 test('errors.md lists every error code', () => {
   const rows = Object.keys(errorCodes).map((code) => {
     const { meaning, httpStatus = '–', exitCode = '–', hint } = errorFacts(code as ErrorCode);

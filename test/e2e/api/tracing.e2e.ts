@@ -31,10 +31,7 @@ interface Span {
   readonly attributes: Record<string, unknown>;
 }
 
-const manual = readFileSync(
-  join(import.meta.dirname, '../../../docs/reference/options.md'),
-  'utf8',
-);
+const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/traces.md'), 'utf8');
 const files = {
   'train.py': /```python\n([^]*?)```/.exec(manual)![1]!,
   'warm.py': `import os

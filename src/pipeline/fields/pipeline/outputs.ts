@@ -41,9 +41,7 @@ export const outputsField = definePipelineField({
       type: types.mapOf(types.matching(outputPattern), types.anyOf(types.text(), outputType)),
       description:
         'The values and artifacts that this pipeline exposes when another one includes it with `uses`, such as `${{ modules.MODULE.outputs.NAME }}`.',
-      reference: [
-        '[Reusable pipelines](docs/reference/pipeline/commands.md#reusable-pipelines) has an example.',
-      ],
+      reference: ['[Reusable pipelines](docs/reference/reusable-pipelines.md) has an example.'],
       expressions: true,
     },
   },

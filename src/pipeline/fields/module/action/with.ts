@@ -42,7 +42,7 @@ export const withField = defineField({
       description:
         'The parameters of the reusable pipeline that `uses` names, as a map of scalars. With `worker`, any JSON value, which the worker receives.',
       reference: [
-        '[Reusable pipelines](docs/reference/pipeline/commands.md#reusable-pipelines) and [`worker`](docs/reference/pipeline/commands.md#worker) have examples.',
+        '[Reusable pipelines](docs/reference/reusable-pipelines.md) and [`worker`](docs/reference/pipeline/commands.md#worker) have examples.',
       ],
       expressions: true,
     },
