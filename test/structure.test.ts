@@ -8,7 +8,7 @@ import { cyclesIn } from './architecture/violations.ts';
 const root = path.join(import.meta.dirname, '..');
 
 /** These directories in test/ hold unit tests of something other than src/ and sim/. */
-const UNMIRRORED = ['architecture', 'build', 'differential', 'docker', 'docs'];
+const UNMIRRORED = ['architecture', 'build', 'differential', 'docker', 'docs', 'site'];
 
 /**
  * Subdirectories, lowest first. A file may import only from its own layer and from lower ones. The reducer's layers

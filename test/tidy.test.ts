@@ -30,7 +30,7 @@ function read(pattern: string): readonly Source[] {
     .toSorted((a, b) => (a.file < b.file ? -1 : 1));
 }
 
-const sources = read('{src,sim,test,bench,examples}/**/*.ts');
+const sources = read('{src,sim,site,test,bench,examples}/**/*.ts');
 const texts = [
   ...sources,
   ...read('{*.md,docs/**/*.md,src/**/*.md,*.json,*.yml,Dockerfile,.ci/*,examples/**/*.{yaml,md}}'),
@@ -108,7 +108,7 @@ test('no file contains a package registry URL or a machine-specific path', () =>
   );
   assert.deepEqual(
     linesWith(
-      read('package-lock.json'),
+      read('{,site/}package-lock.json'),
       /"resolved": "(?!scripts\/|https:\/\/registry\.npmjs\.org\/)/,
     ),
     [],

@@ -51,7 +51,8 @@ const SOURCES = [
 ];
 
 /** These files name pages of earlier releases, or of made-up repositories. */
-const FOREIGN = /^test\/e2e\/support\/released|^(?:sim|test\/features)\/repositories\//;
+const FOREIGN =
+  /^test\/(?:e2e\/)?site\/|^test\/e2e\/support\/released|^(?:sim|test\/features)\/repositories\//;
 const PAGE =
   /(?<![\w.-])(?:docs\/[\w/-]+|(?:src|sim|bench|test|deploy|examples|clients)\/[\w/-]*(?:README|DESIGN))\.md(?:#[\w-]+)?/g;
 

@@ -53,7 +53,7 @@ export const PREFIXES = {
     'features/notifications/io/',
     'e2e/automation/',
   ],
-  web: ['web/', 'e2e/web/'],
+  web: ['web/', 'e2e/web/', 'e2e/site/'],
   python: ['executor/drivers/python/', 'e2e/python/'],
   importers: ['import/', 'differential/', 'e2e/import/', 'e2e/runs/workflows.'],
   simulator: ['sim/'],

@@ -58,6 +58,7 @@ const OTHER_REMEDIES: readonly (readonly [prerequisite: RegExp, remedy: string])
   [/\bmicromamba\b/, 'install micromamba, and put it on the PATH'],
   [/\bconda-forge\b/, 'check that micromamba can reach conda-forge'],
   [/\bgitlab-ci-local\b/, 'run `npm install -g gitlab-ci-local@4.75.1`'],
+  [/\bVitePress\b/, 'run `npm run site`, which installs it'],
   [/\bNode\.js older\b/, 'put Node.js 18 or 20 on the PATH'],
   [/\bNode\.js\b.*\b24\b|\bnpm package node\b/, 'run `npm ci`, which installs Node.js 24'],
   [/\btemporary directory\b/, 'set TMPDIR to a directory on ext4, XFS or Btrfs'],

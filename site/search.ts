@@ -1,0 +1,92 @@
+/**
+ * Tunes the search for questions in everyday words. VitePress sends the functions of `miniSearch` to
+ * the browser as text, so they cannot use anything outside their own bodies.
+ */
+import type { MarkdownIt } from './github-markdown.ts';
+
+/** Of the files outside the manual, only these are searched. The others are mostly design notes. */
+const SEARCHED_PROJECT_PAGE = /^project\/(?:index|CHANGELOG|CONTRIBUTING|examples\/index)\.md$/;
+
+export const searchOptions = {
+  detailedView: true,
+  _render(
+    source: string,
+    env: { readonly relativePath: string },
+    md: MarkdownIt & { render(source: string, env: unknown): string },
+  ): string {
+    const page = env.relativePath;
+    // The home page only repeats the titles of the others.
+    const isSearched = page.startsWith('project/')
+      ? SEARCHED_PROJECT_PAGE.test(page)
+      : page !== 'index.md';
+    return isSearched ? md.render(source, env) : '';
+  },
+  miniSearch: {
+    options: { processTerm },
+    searchOptions: {
+      boost: { title: 3, titles: 2, text: 1 },
+      boostDocument,
+      boostTerm,
+      tokenize: wordsOfQuestion,
+      // Only the last word may be unfinished.
+      prefix: (_term: string, index: number, terms: readonly string[]) =>
+        index === terms.length - 1,
+      fuzzy: (term: string) => (term.length > 5 ? 1 : false),
+      weights: { prefix: 0.3, fuzzy: 0.15 },
+    },
+  },
+};
+
+/** Drops the words that only make a question, and reduces the others to a stem. */
+function processTerm(term: string): string | null {
+  const fillers =
+    /^(?:a|an|and|are|be|can|do|does|for|happens|how|i|in|is|it|its|me|my|of|or|s|should|that|the|there|this|to|we|what|which|why|with|you|your)$/;
+  const word = term.toLowerCase();
+  if (fillers.test(word)) return null;
+  const stem = word
+    .replace(/(?<=..)ie[sd]$/, 'y')
+    .replace(/(?<=..[^su])s$/, '')
+    .replace(/(?<=...)(?:ing|ed|e)$/, '')
+    .replace(/(?<=..)([^s])\1$/, '$1');
+  const synonyms = new Map([
+    ['computer', 'machin'],
+    ['folder', 'directory'],
+    ['email', 'mail'],
+    ['delet', 'remov'],
+    ['notification', 'notify'],
+    ['failur', 'fail'],
+  ]);
+  return synonyms.get(stem) ?? stem;
+}
+
+/** Splits a question into words, and adds the manual's terms for everyday ones. */
+function wordsOfQuestion(question: string): string[] {
+  const terms: readonly (readonly [everyday: RegExp, term: string])[] = [
+    [
+      /\b(?:(?:every|each) (?:minute|hour|day|night|morning|week|month)|(?:hour|dai|night|week|month)ly|cron)/i,
+      'schedule',
+    ],
+    [/\b(?:crash|dies|goes down|outage)/i, 'fails'],
+    [/\b(?:e?mail|slack|alert)/i, 'notified'],
+    [/\b(?:password|credential|api key)/i, 'secret'],
+    [/\b(?:stuck|pending)/i, 'not start'],
+  ];
+  const added = terms.filter(([everyday]) => everyday.test(question)).map(([, term]) => term);
+  return [...added, question].join(' ').match(/[\p{L}\p{N}]+/gu) ?? [];
+}
+
+/** These stems are in many headings, and say little about the subject of a question. */
+function boostTerm(stem: string): number {
+  return /^(?:run|job|step|task|modul|nod|machin|skein|use|get|set|see|send|every|when|if|on|from)$/.test(
+    stem,
+  )
+    ? 0.4
+    : 1;
+}
+
+/** Ranks the guides first, and the pages about Skein's history and development last. */
+function boostDocument(address: string): number {
+  if (/^\/(?:start|guides|cluster|behaviour|troubleshooting)\b/.test(address)) return 2;
+  if (/^\/(?:upgrade|contributing|architecture|project\/[A-Z])/.test(address)) return 0.4;
+  return address.startsWith('/reference/api/') ? 0.7 : 1;
+}
