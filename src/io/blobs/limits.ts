@@ -7,7 +7,7 @@ export const UPLOAD_KEPT_MS = 10 * 60_000;
  * evicted first.
  */
 export const UPLOADS_MAX = 256;
-/** Total size from which the files of a `foreach` are uploaded while its first items run. */
+/** Total size from which the files of a `foreach` are uploaded while its first items run. @limit files */
 export const OVERLAPPED_BYTES_MIN = 64 * 1024 * 1024;
-/** Number of files from which those of a `foreach` are uploaded while its first items run. */
+/** Number of files from which those of a `foreach` are uploaded while its first items run. @limit files */
 export const OVERLAPPED_FILES_MIN = 4096;

@@ -148,7 +148,7 @@ export const REQUEST_KEYS_MAX = 20_000;
  * first, and then the latest keys that are not a UUIDv7, as generated ones are.
  */
 export const REQUEST_KEYS_KEPT = 19_000;
-/** Number of finished runs whose request keys count as recent. @limit cluster */
+/** Number of the latest finished runs whose request keys are always remembered. @limit cluster */
 export const RECENT_KEYS_KEPT = 10_000;
 export const PART_BYTES_MAX = 256 * 1024;
 export const PARTS_PER_SUBMIT_MAX = 160;
