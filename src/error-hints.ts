@@ -40,7 +40,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
     'Check with `skein runs list` whether the first attempt was accepted. If it was not, submit again with a new key.',
   REQUEST_KEY_USED:
     'Use a new request key for different work, or omit the key to have one generated.',
-  LIMIT_EXCEEDED: 'Wait for runs to finish, or ask for less at once. The limit is fixed.',
+  LIMIT_EXCEEDED: 'Wait for runs to finish, or ask for less at once.',
   SECRET_UNAVAILABLE: 'List the secrets with `skein secret list`.',
   UNAUTHORISED:
     "Set SKEIN_HTTP_TOKEN to the node's token, or connect through its Unix socket as the same user.",

@@ -14,7 +14,7 @@ export function asksForTopic(
   [first, word, ...rest]: readonly string[],
 ): boolean {
   if (first !== 'help' || word === undefined) return false;
-  if (['--help', '-h', '--version', '-V'].includes(word)) return false;
+  if (['help', '--help', '-h', '--version', '-V'].includes(word)) return false;
   return rest.length === 0 || program.subcommand(word) === undefined;
 }
 
@@ -25,7 +25,7 @@ export async function printHelp(
   words: readonly string[],
 ): Promise<void> {
   const { lookUp } = await import('../commands/help/look-up.ts');
-  const word = words.filter((each) => each !== '--help' && each !== '-h').join('.');
+  const word = words.filter((each) => !['--', '--help', '-h'].includes(each)).join('.');
   const paint = painter(hasColour(io, io.stdout));
   const answer = await lookUp(word, {
     columns: io.stdout.columns,

@@ -2,7 +2,7 @@
 import type { Topic } from './topic.ts';
 
 const TOPIC_LINK = /^docs\/reference\/(options|pipeline\/[\w-]+)\.md#(.+)/;
-const PAGE_LINK = /^docs\/(?:.*\/)?([\w-]+)\/(?:README\.md|([\w-]+)\.md)/;
+const PAGE_LINK = /^docs\/(?:([\w-]+)\/)*(?:README|([\w-]+))\.md/;
 
 /** Returns the topic whose own heading a link names, or else the one that contains that heading. */
 export function linkedTopic(topics: readonly Topic[], target: string): Topic | undefined {

@@ -20,6 +20,7 @@ for (const [words, titles] of Object.entries({
   env: ['env (module key)', 'env (top-level key)'],
   'pipeline.env': ['env (top-level key)'],
   name: ['name (module key)', 'name (top-level key)', '--name (node option)'],
+  '-- --slots': ['--slots (node option)'],
   '--name': ['--name (node option)'],
   'params.type': ['params.NAME.type (top-level key)'],
   continue_on_error: ['continue-on-error (module key)'],
