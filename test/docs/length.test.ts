@@ -1,11 +1,14 @@
 /** Keeps the handwritten manual short. docs/contributing/style.md says where details go instead. */
 import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import test from 'node:test';
-import { guides, handwritten, type Page } from './support/pages.ts';
+import { fragments, guides, handwritten, repository, type Page } from './support/pages.ts';
 
 const GUIDE_WORDS_MAX = 900;
 const ALL_GUIDES_WORDS_MAX = 33_000;
 const MANUAL_WORDS_MAX = 55_000;
+const GENERATED_PAGES_WORDS_MAX = 41_000;
 
 /** Readers look things up in these pages, so they may be longer and have several tables. */
 const LOOKUP_WORDS_MAX: Readonly<Record<string, number>> = {
@@ -16,7 +19,7 @@ const LOOKUP_WORDS_MAX: Readonly<Record<string, number>> = {
 const manual = handwritten.filter(({ file }) => !file.startsWith('docs/upgrade/'));
 
 /** Counts as `wc -w` does. */
-function wordsIn(pages: readonly Page[]): number {
+function wordsIn(pages: readonly Pick<Page, 'text'>[]): number {
   return pages.flatMap(({ text }) => text.match(/\S+/g) ?? []).length;
 }
 
@@ -40,4 +43,15 @@ test(`all guides together have at most ${ALL_GUIDES_WORDS_MAX} words`, () => {
 
 test(`the handwritten pages other than upgrade notes have at most ${MANUAL_WORDS_MAX} words`, () => {
   assert.ok(wordsIn(manual) <= MANUAL_WORDS_MAX, `they have ${wordsIn(manual)}`);
+});
+
+test(`the handwritten text of the generated pages has at most ${GENERATED_PAGES_WORDS_MAX} words`, () => {
+  const templates = globSync('test/docs/templates/**/*.md', { cwd: repository });
+  assert.ok(templates.length > 0);
+  const words = wordsIn(
+    [...fragments, ...templates].map((file) => ({
+      text: readFileSync(path.join(repository, file), 'utf8'),
+    })),
+  );
+  assert.ok(words <= GENERATED_PAGES_WORDS_MAX, `it has ${words}`);
 });
