@@ -11,6 +11,7 @@ import { hasEffects, holdTrigger } from '../../features/triggers/core/holds.ts';
 import { triggerValueOf } from './occasions/rows.ts';
 import { decodeStoredRun } from './occasions/stored-run.ts';
 import { taskRunOf } from './backlog/job-run.ts';
+import { dropJob } from './rules/backlog/drop.ts';
 import { originsOf } from './state/lineage/lineage.ts';
 
 const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
@@ -99,15 +100,20 @@ export function keepJobOrigins(state: CellState): void {
 
 /**
  * Keeps every unfinished run from continuing in a rehearsal. A pause does not suffice for a run with
- * conditions, because a cancel or a missing file lifts it and starts the clean-up.
+ * conditions, because a cancel or a missing file lifts it and starts the clean-up. Stored jobs
+ * are dropped, because a job that the user starts would wait behind them for ever.
+ * @returns The number of dropped jobs.
  */
-export function stopForRehearsal(state: CellState, now: number): void {
+export function stopForRehearsal(state: CellState, now: number): number {
   const reason = REHEARSAL_REASON;
+  const jobs = Array.from(state.backlog.jobs.from());
+  for (const job of jobs) dropJob(state, job, 'cancelled', []);
   const conditional = [...state.runs.values()].filter(({ flow }) => flow !== null);
   // The second cancel stops the clean-up that the first one starts.
   for (const { number: run } of [...conditional, ...conditional])
     apply(state, state.appliedIndex + 1, { type: 'cancel', now, run, reason });
   pauseRuns(state, [...state.runs.values()], reason, now);
+  return jobs.length;
 }
 
 /** Pauses those of the runs that are neither finished nor paused, and returns their short IDs. */

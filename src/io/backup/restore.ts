@@ -44,6 +44,8 @@ const STAGING = 'restoring';
 
 export interface Restored extends Inspected {
   readonly held: HeldEffects;
+  /** The number of stored jobs that a rehearsal has dropped. */
+  readonly droppedJobs: number;
   /** Whether the version that made the backup may be unable to read the restored log. */
   readonly isLevelRaised: boolean;
   /** The names of the file triggers that only a node of the original cluster watches. */
@@ -135,7 +137,7 @@ async function unpack(
   const { divergedCells } = state.lineage;
   for (const [cell, diverged] of divergedCells) if (isSilent(diverged)) divergedCells.delete(cell);
   const held = holdEffects(state, 'restore', now);
-  if (isRehearsal) stopForRehearsal(state, now);
+  const droppedJobs = isRehearsal ? stopForRehearsal(state, now) : 0;
   // Requeue the modules that were running, without counting a node loss against them. The
   // sessions of drained nodes are left to expire, because leaving would end the drain.
   const sessions = [...state.sessions.values()].filter(({ nodeId }) => !state.drained.has(nodeId));
@@ -154,7 +156,7 @@ async function unpack(
     hasOneWatcher(files) ? [name] : [],
   );
   const isLevelRaised = state.level > level;
-  return { ...inspected, held, isLevelRaised, unwatched, keyIds: keyIdsInUse(state) };
+  return { ...inspected, held, droppedJobs, isLevelRaised, unwatched, keyIds: keyIdsInUse(state) };
 }
 
 /** If root restores into another user's directory, that user must own the restored files. */

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { formatCount } from '../../../core/text/count.ts';
+import { formatCount, groupedCount } from '../../../core/text/count.ts';
 import { shellQuoteFile } from '../../../core/text/shell-quote.ts';
 import { shortSize } from '../../../core/text/size.ts';
 import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
@@ -106,6 +106,11 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
       'This is a rehearsal: the node fires no triggers, sends no notifications and connects to no other node. Unfinished runs do not continue.',
     );
   else printHeld(io, restored);
+  if (restored.droppedJobs > 0)
+    line(
+      io.stdout,
+      `Besides its runs, the backup has ${groupedCount(restored.droppedJobs, 'waiting job')}. A real restore keeps them, and this rehearsal leaves them out.`,
+    );
   if (restored.isLevelRaised && !isRehearsal)
     line(
       io.stdout,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
-import { holdEffects } from '../../../../src/core/cell/lost-history.ts';
+import { holdEffects, stopForRehearsal } from '../../../../src/core/cell/lost-history.ts';
 import { fromPieces } from '../../../../src/core/cell/snapshot/restore.ts';
 import { encodeBody, sectionOf, toSections } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import { countOlderJobs } from '../../../../src/features/triggers/core/waiting.ts';
@@ -147,6 +147,14 @@ test('a restore pauses the queue of a task whose stored jobs have effects', () =
   cell.start({ task: 'refresh' });
   assert.deepEqual(holdEffects(cell.state, 'restore', cell.now).tasks, ['mail']);
   assert.deepEqual([...cell.state.tables.taskPauses.rows.keys()], ['mail']);
+});
+
+test('a rehearsal drops the stored jobs, and counts them', () => {
+  const cell = new BacklogCell();
+  cell.start();
+  cell.start();
+  assert.equal(stopForRehearsal(cell.state, cell.now), 2);
+  assert.equal(cell.state.backlog.lanes.size, 0);
 });
 
 test('a salvage keeps the pages that are intact', () => {
