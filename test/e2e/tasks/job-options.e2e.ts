@@ -75,6 +75,20 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.match(cli('trigger add plain.yaml --waiting', 2), /applies only to tasks/);
   });
 
+  await step('queue cancel says when its count may include jobs that have started', async () => {
+    cli('queue pause');
+    await skein.trigger('version');
+    assert.match(
+      cli('queue cancel version'),
+      /^cancelled 1 waiting job .*\nThe task was not paused/,
+    );
+    cli('queue pause version');
+    await skein.trigger('version');
+    assert.equal(cli('queue cancel version'), 'cancelled 1 waiting job of the task version\n');
+    cli('queue resume version');
+    cli('queue resume');
+  });
+
   await step('explains a file that needs a secret to load, and an unused schedule', async () => {
     assert.match(deploy(`${JOBS} new URL(process.env.DATABASE_URL);`, 2), /without secrets/);
     const configured = `${JOBS} Promise.reject(new Error('DATABASE_URL is required'));`;
