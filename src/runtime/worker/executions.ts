@@ -2,6 +2,7 @@
  * Tracks this node's running executions and the claims that cannot start yet. `Worker` communicates
  * with the leader; this class decides what to accept, start, stop and requeue.
  */
+import { roundSlots } from '../../core/cell/spec/matching.ts';
 import { codeEditOf } from '../../core/cell/job-code/versions.ts';
 import { secretDenial } from '../../core/cell/secrets/builds.ts';
 import { copiesWanted, makesFinalArtifacts } from '../../core/cell/state/files/copies.ts';
@@ -194,7 +195,7 @@ export class Executions {
   }
 
   get slotsUsed(): number {
-    return this.#cpuUsed;
+    return roundSlots(this.#cpuUsed);
   }
 
   get idle(): boolean {

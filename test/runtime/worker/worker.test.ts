@@ -901,6 +901,18 @@ test('a worker offers whole slots while a module that holds half of one is slow 
   assert.equal(fixture.take('keepalive').at(-1)!.slots, slots - 1);
 });
 
+test('the slots in use have no rounding error after fractional modules', () => {
+  const fixture = new Fixture();
+  fixture.spec = spec([0.1, 0.2].map((cpu, at) => module(`m${at}`, [], { requires: { cpu } })));
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.assign(2, 1);
+  assert.equal(fixture.worker.slotsUsed, 0.3);
+  end(fixture, 1);
+  end(fixture, 2);
+  assert.equal(fixture.worker.slotsUsed, 0);
+});
+
 /** Returns a worker that has sent the result of fence 1, and the steps that can follow. */
 function beforeTakeover(): { fixture: Fixture; answer: () => void; takeOver: () => void } {
   const fixture = new Fixture();

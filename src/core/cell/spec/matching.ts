@@ -24,6 +24,12 @@ import { nativeToolText } from './native-platform.ts';
 /** CPU is counted in thousandths of a slot, so that sums of fractions are exact in any order. */
 export const MILLI = 1_000;
 
+/** Removes the rounding errors of a sum of fractional slots. */
+export function roundSlots(slots: number): number {
+  // Adding 0 turns -0 into 0.
+  return Math.round(slots * MILLI) / MILLI + 0;
+}
+
 /**
  * The resources and features that a module needs from its node. Modules of a run with equal
  * requirements share one object.

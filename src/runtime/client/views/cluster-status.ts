@@ -1,6 +1,7 @@
 /** Describes the cluster as this node sees it. */
 import { absentNodes } from '../../../core/cell/rules/partitions/diverged-cells.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
+import { roundSlots } from '../../../core/cell/spec/matching.ts';
 import { type NodeId, nodeOfMember } from '../../../core/lib/ids.ts';
 import { safetyOf } from '../../../core/plan/explain/safety.ts';
 import { majorityOf } from '../../../core/raft/quorum.ts';
@@ -72,7 +73,7 @@ export function clusterStatus(runtime: NodeRuntime): ClusterStatus {
     nodes: machines,
     slots: {
       total: usable.reduce((sum, node) => sum + node.capabilities.slots, 0),
-      used: usable.reduce((sum, node) => sum + node.slotsUsed, 0),
+      used: roundSlots(usable.reduce((sum, node) => sum + node.slotsUsed, 0)),
     },
     runs:
       shown === undefined
