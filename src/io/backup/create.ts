@@ -188,18 +188,29 @@ function contentsOf(
   ageOf: (finishedAt: number) => number,
 ): Contents {
   return {
-    runs: state.runs.size,
+    runs: runCountOf(state),
     refs: allRoots(state),
     expired: expiredRoots(state, retentionMsOf(context), ageOf),
     segments: segmentsOf(state),
   };
 }
 
+/** A stored job counts too, because users see it as a run. */
+function runCountOf({ runs, backlog }: CellState): number {
+  return runs.size + backlog.size;
+}
+
 function reduced(whole: CapturedState, reduce: Reduce): CapturedState {
   const state = restoreImage(whole.sections);
   const refs = reduce(state);
   const sections = runToCompletion((slice) => new SnapshotImage().encode(state, slice));
-  return { sections, runs: state.runs.size, refs, expired: new Set(), segments: segmentsOf(state) };
+  return {
+    sections,
+    runs: runCountOf(state),
+    refs,
+    expired: new Set(),
+    segments: segmentsOf(state),
+  };
 }
 
 /**

@@ -109,7 +109,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   if (restored.droppedJobs > 0)
     line(
       io.stdout,
-      `Besides its runs, the backup has ${groupedCount(restored.droppedJobs, 'waiting job')}. A real restore keeps them, and this rehearsal leaves them out.`,
+      `The rehearsal leaves out ${groupedCount(restored.droppedJobs, 'waiting job')} of a large backlog, and cancels other delayed jobs. A real restore keeps them all.`,
     );
   if (restored.isLevelRaised && !isRehearsal)
     line(
