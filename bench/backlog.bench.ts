@@ -17,6 +17,8 @@ import { watchCpu } from './work/cpu.ts';
 
 const IDLE_PERCENT_MAX = 1;
 const COST_RATIO_MAX = 1.5;
+/** A node collects its whole heap once after it has become idle, so the figure is a median. */
+const IDLE_SAMPLES = 7;
 
 export interface BacklogOptions {
   /** The numbers of jobs at which the backlog is measured, in ascending order. */
@@ -24,7 +26,7 @@ export interface BacklogOptions {
   /** The cost of a job is measured in this many rounds, after as many to warm up. */
   readonly rounds: number;
   readonly jobsPerRound: number;
-  /** The idle nodes are measured for this long, after a pause of the same length. */
+  /** The length of each sample of the idle nodes. */
   readonly idleMs: number;
   readonly withBullMq: boolean;
 }
@@ -86,8 +88,12 @@ async function measureSkein(
   const largest = (all: readonly Memory[], bytesOf: (memory: Memory) => number): number =>
     Math.max(...all.map(bytesOf));
   const measureIdle = async (): Promise<number> => {
-    const nodes = await measureIdleNodes(cluster, options.idleMs, options.idleMs);
-    return Math.max(...nodes.map(({ cpuPercent }) => cpuPercent));
+    const percents: number[] = [];
+    for (let sample = 0; sample < IDLE_SAMPLES; sample++) {
+      const nodes = await measureIdleNodes(cluster, 0, options.idleMs);
+      percents.push(Math.max(...nodes.map(({ cpuPercent }) => cpuPercent)));
+    }
+    return percents.sort((a, b) => a - b)[Math.floor(IDLE_SAMPLES / 2)]!;
   };
   const empty = { ...(await measureCost(reminders, options)), idlePercent: await measureIdle() };
   // The retained runs of that measurement are part of every later figure too.

@@ -89,7 +89,7 @@ function backlogBench(withBullMq: boolean): Bench {
         sizes: sizes.map((jobs) => Math.round(jobs * Number(values.scale ?? 1))),
         rounds: Number(values.rounds ?? (full ? 25 : 3)),
         jobsPerRound: 400,
-        idleMs: full ? 60_000 : 30_000,
+        idleMs: full ? 20_000 : 8000,
         withBullMq,
       });
       return { text: describeBacklog(figures), figures };
