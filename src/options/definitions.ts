@@ -680,7 +680,7 @@ const optionDefinitions = [
     group: 'Cluster',
     fallback: 'read from the key file',
     meaning:
-      'Use this cluster key instead of the key file. It is never accepted on the command line.',
+      'Use this cluster key instead of the key file. It has 32 random bytes as 43 characters of base64url, and is never accepted on the command line.',
   },
   {
     flag: '',
