@@ -19,13 +19,16 @@ interface Token {
   tag: string;
   content: string;
   attrs: [name: string, value: string][] | null;
-  readonly children: readonly Token[] | null;
+  children: readonly Token[] | null;
   attrGet(name: string): string | null;
   attrSet(name: string, value: string): void;
 }
 
 /** Anything else in angle brackets is a placeholder, such as `<name>`. */
 const HTML_TAG = /^<(?:a id="[\w-]+"|\/a|\/?su[bp]|br)>$/;
+
+/** A paragraph of comments. markdown-it takes one that contains `--` for text. */
+const COMMENTS = /^(?:<!--.*-->\n?)+$/;
 
 /** @param pages The files of the site's pages, as paths from the repository's root. */
 export function useGitHubMarkdown(md: MarkdownIt, pages: readonly string[]): void {
@@ -34,6 +37,8 @@ export function useGitHubMarkdown(md: MarkdownIt, pages: readonly string[]): voi
   md.disable(['html_block', 'emoji']);
   md.core.ruler.push('github', ({ tokens, env }) => {
     const page = files.get(env.relativePath ?? '');
+    for (const token of tokens)
+      if (token.type === 'inline' && COMMENTS.test(token.content)) token.children = [];
     for (const { children } of tokens) {
       for (const token of children ?? []) escapePlaceholder(token);
       if (page !== undefined) redirectLinks(children ?? [], page, pages);

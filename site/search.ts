@@ -70,6 +70,7 @@ function wordsOfQuestion(question: string): string[] {
     [/\b(?:e?mail|slack|alert)/i, 'notified'],
     [/\b(?:password|credential|api key)/i, 'secret'],
     [/\b(?:stuck|pending)/i, 'not start'],
+    [/\b(?:old (?:log|run|file|artifact|result)|retention)/i, 'disk space'],
   ];
   const added = terms.filter(([everyday]) => everyday.test(question)).map(([, term]) => term);
   return [...added, question].join(' ').match(/[\p{L}\p{N}]+/gu) ?? [];

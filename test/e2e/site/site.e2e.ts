@@ -23,6 +23,7 @@ const questions: Readonly<Record<string, RegExp>> = {
   'where do I store passwords':
     /^\/guides\/secrets-and-approvals\.html|^\/reference\/cli\/secret\./,
   'disk is full': /^\/cluster\/disk-space\.html|#the-disk-is-full$/,
+  'delete old logs': /^\/cluster\/disk-space\.html/,
   'start automatically on boot': /^\/cluster\/service\.html/,
   'send an email when a run fails': /^\/guides\/notifications\.html/,
   'what happens if a machine crashes': /^\/behaviour\/failures\.html/,
@@ -107,7 +108,7 @@ test('expressions, braces and placeholders stay as written', { skip }, async (t)
   const samples = ['${{ params.a }}', '{{ 1 + 1 }}', '{}', '{.}', '<name>', '<script>', 'a:x:b'];
   const blocks = samples.map(
     (sample) =>
-      `## Use ${sample}\n\n${sample}\n\n<!-- hidden -->\n- \`${sample}\`\n\n| Head |\n|---|\n| ${sample} |\n\n\`\`\`yaml\n${sample}\n\`\`\``,
+      `## Use ${sample}\n\n${sample}\n\n<!-- hidden --flag -->\n- \`${sample}\`\n\n| Head |\n|---|\n| ${sample} |\n\n\`\`\`yaml\n${sample}\n\`\`\``,
   );
   const root = sampleRepository(t, {
     'docs/README.md': `# Manual\n\n${blocks.join('\n\n')}\n\nRead [the code](../a.ts).`,
