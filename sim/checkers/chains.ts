@@ -13,6 +13,7 @@ import type { Execution } from '../../src/ports/executor.ts';
 import type { ExecutionRecord } from '../ledger.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import type { ExemptionOf } from './exemptions.ts';
+import type { Confirmations } from './merge/confirmations.ts';
 import { positionOf, type Knowledge, type Position } from './merge/knowledge.ts';
 
 /** A submit, a rerun or a resume. Each side of a partition may have created a run for it. */
@@ -45,13 +46,15 @@ interface Effect {
 export class ChainChecker implements Checker {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
+  readonly #confirmations: Confirmations;
   readonly #byKey = new Map<string, Request>();
   readonly #byRun = new Map<RunId, Request>();
   #accepted = 0;
 
-  constructor(report: Report, knowledge: Knowledge) {
+  constructor(report: Report, knowledge: Knowledge, confirmations: Confirmations) {
     this.#report = report;
     this.#knowledge = knowledge;
+    this.#confirmations = confirmations;
   }
 
   /**
@@ -103,7 +106,8 @@ export class ChainChecker implements Checker {
           this.#report(
             'S194',
             `${spec.name} started in run ${runId}, although its earlier execution in run ${earlier.record.runId} of the same chain succeeded`,
-            exemptionOf(execution, request, other, earlier),
+            exemptionOf(execution, request, other, earlier) ??
+              (this.#isExcused(record, other, earlier) ? 'confirmed-off' : undefined),
           );
         };
         if (earlier.record.end !== 'running') judge();
@@ -111,6 +115,14 @@ export class ChainChecker implements Checker {
       }
     }
     request.effects.set(work, [...(request.effects.get(work) ?? []), effect]);
+  }
+
+  /** Whether a confirmation let the execution's cell continue without knowing of the success. */
+  #isExcused(record: ExecutionRecord, other: Request, success: Effect): boolean {
+    const position = other.recorded.get(record.name);
+    if (position === undefined) return false;
+    const cell = this.#confirmations.cellOf(record);
+    return this.#confirmations.excusesRepeat(cell, { ...position, at: success.record.endedAt });
   }
 
   #accept(request: Request, cell: CellId, level: number): void {

@@ -158,6 +158,7 @@ export const exemptions = {
     'lost-result': 'The success was never recorded, because of a cancel or the loss of its node.',
     partition:
       'The two runs were accepted, or the module succeeded, on different sides of a partition.',
+    'confirmed-off': 'A node was confirmed to be off, and the success has not reached the cell.',
     'old-level': 'Below level 6, a rerun repeats every module whose dependency runs again.',
   },
   S221: {

@@ -227,7 +227,7 @@ export class Checkers {
     this.httpWorkers = new HttpWorkerChecker(report, ledger);
     this.#all.push(this.secrets, new PinChecker(report, ledger), this.httpWorkers);
     this.#all.push(new SecretLimitChecker(report, ledger));
-    this.chains = new ChainChecker(report, knowledge);
+    this.chains = new ChainChecker(report, knowledge, confirmations);
     this.jobs = new JobChecker(report, knowledge, this.removals);
     ledger.watchers.push(this.jobs);
     this.#all.push(this.chains, this.restores, this.jobs);
