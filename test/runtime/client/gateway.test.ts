@@ -201,6 +201,7 @@ test('a large merge message is imported once, even if its receiver is re-elected
     stamp: () => 1,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: LEVEL,
     command: (_list: unknown, done: (typeof appended)[number]) => void appended.push(done),
   } as unknown as Leader;
@@ -292,6 +293,7 @@ test('a write on the leader is retried after a loss of leadership, but not after
     stamp: () => 1,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: LEVEL,
     command: (list: readonly Command[], done: (reply: Reply | undefined) => void) => {
       commands.push(list);
@@ -321,6 +323,7 @@ test('splits a submission that exceeds the log entry size limit', () => {
     stamp: () => 1,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: LEVEL,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -359,6 +362,7 @@ test('removes unknown fields from a large submission before appending it to the 
     stamp: () => 1,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: LEVEL,
     command: (list: readonly Command[]) =>
       void parts.push(
@@ -396,6 +400,7 @@ test('a large submission is converted for older nodes without blocking the event
     stamp: () => 1,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: 0,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -422,6 +427,7 @@ test('a level 0 log omits file attributes that its members do not support', () =
     stamp: () => 1,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: 0,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
@@ -452,6 +458,7 @@ test('rejects an undecodable request without throwing', () => {
     stamp: () => 1,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: LEVEL,
     command: () => assert.fail('nothing to propose'),
   } as unknown as Leader;
@@ -635,6 +642,7 @@ test('refuses a rerun with files on a share from a node that cannot list them ag
     fixture.leader = {
       stamp: () => 1,
       duties: { beforeRequest: () => undefined },
+      agreedClock: { now: () => 0 },
       level: LEVEL,
       run: () => ({
         spec: spec([]),
@@ -672,6 +680,7 @@ function onSlowLeader() {
     stamp: () => cell.now,
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
+    agreedClock: { now: () => 0 },
     level: LEVEL,
     run: (number: number) => cell.state.runs.get(number),
     command: ([command]: Command[], done: (reply: Reply) => void) =>

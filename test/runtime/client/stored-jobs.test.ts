@@ -62,5 +62,7 @@ test('a backup describes the state that it has captured, although entries are ap
   const backup = captureState(runtime);
   await within(cluster, api.submit(jobSpec({})));
   const { runs, sections } = await within(cluster, backup);
-  assert.equal(runs, restoreImage(sections).runs.size);
+  const restored = restoreImage(sections);
+  assert.equal(restored.backlog.size, 50);
+  assert.equal(runs, restored.runs.size + restored.backlog.size);
 });
