@@ -70,6 +70,9 @@ function wordsOfQuestion(question: string): string[] {
     [/\b(?:e?mail|slack|alert)/i, 'notified'],
     [/\b(?:password|credential|api key)/i, 'secret'],
     [/\b(?:stuck|pending)/i, 'not start'],
+    [/\b(?:push|pull request|github|gitlab|gitea)\b/i, 'CI repository'],
+    [/\bdocker (?:image|container)/i, 'container tools'],
+    [/\bnode_modules/i, 'dependencies'],
     [/\b(?:old (?:log|run|file|artifact|result)|retention)/i, 'disk space'],
   ];
   const added = terms.filter(([everyday]) => everyday.test(question)).map(([, term]) => term);
