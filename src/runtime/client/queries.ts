@@ -30,6 +30,7 @@ import {
 } from './access-queries.ts';
 import { type SeenRun, answerRemovedRuns } from './events/removed-runs.ts';
 import {
+  type Final,
   type Query,
   type QueryContext,
   fields,
@@ -103,9 +104,11 @@ const queries = {
     { since: 'storedJobs' },
   ),
   taskPause: query(text, pauseOfTask, { since: 'taskPauses' }),
-  explainQueue: query(nothing, (state, _, { context, slice }) =>
-    queueExplanation(state, new Explainer(state, context()), slice),
-  ),
+  explainQueue: query(nothing, (state, _, { context, slice }) => {
+    const known = context();
+    const wall = known.wall ?? known.now ?? state.now;
+    return queueExplanation(state, new Explainer(state, known), wall, slice);
+  }),
   activeRuns: query(listOf(text), (state, runs, { context, slice }) =>
     activeRuns(state, runs, context(), slice),
   ),
@@ -158,7 +161,6 @@ function needsClock(state: CellState, context: QueryContext): NeedsClock {
 
 export type QueryName = keyof typeof queries;
 type Answering<Name extends QueryName> = (typeof queries)[Name]['answer'];
-type Final<Result> = Result extends Generator<undefined, infer Last> ? Last : Result;
 export type ArgumentOf<Name extends QueryName> = Parameters<Answering<Name>>[1];
 /** What a query's row returns, which may be a `LazyAnswer`. */
 export type RowAnswerOf<Name extends QueryName> = Exclude<

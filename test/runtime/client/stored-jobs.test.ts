@@ -5,6 +5,9 @@ import { steadyCluster } from '../../../sim/scenarios/steady.ts';
 import { jobSpec } from '../../../sim/workload/job-spec.ts';
 import { captureState } from '../../../src/io/backup/create.ts';
 import type { JobSettings } from '../../../src/records/automation/job-settings.ts';
+import type { RunEvent } from '../../../src/runtime/api.ts';
+import type { HistoryPlace, HistoryQuery } from '../../../src/runtime/api/history.ts';
+import { EventFeed } from '../../../src/runtime/client/events/event-feed.ts';
 import { restoreImage } from '../../../src/runtime/member/snapshot-image.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../within.ts';
@@ -65,4 +68,54 @@ test('a backup describes the state that it has captured, although entries are ap
   const restored = restoreImage(sections);
   assert.equal(restored.backlog.size, 50);
   assert.equal(runs, restored.runs.size + restored.backlog.size);
+});
+
+test('the history lists, filters and pages stored jobs like runs', async () => {
+  const { cluster, api, start, state } = await stage();
+  await start({});
+  for (let job = 0; job < 7; job++) await start({ delayMs: (9 - job) * HOUR_MS });
+  cluster.run(10_000);
+  assert.equal(state.backlog.size, 7);
+  const { runs } = await within(cluster, api.runList({ limit: 100 }));
+  const ids = runs.map(({ runId }) => runId);
+  const search = async (filter: Omit<HistoryQuery, 'limit'>): Promise<string[]> => {
+    const found: string[] = [];
+    for (let after: HistoryPlace | null | undefined; after !== null;) {
+      const query: HistoryQuery = { ...filter, limit: 2, ...(after && { after }) };
+      const page = await within(cluster, api.history(query));
+      found.push(...page.runs.map(({ runId }) => runId));
+      after = page.next;
+    }
+    return found;
+  };
+  assert.deepEqual(await search({}), ids);
+  assert.deepEqual(await search({ trigger: 'job', phase: 'running' }), ids.slice(0, 7));
+  assert.deepEqual(await search({ trigger: 'other' }), []);
+  assert.deepEqual(await search({ run: ids[5]! }), [ids[5]]);
+  assert.deepEqual(await search({ find: runs[5]!.shortId }), [ids[5]]);
+  const [since, until] = [runs[4]!, runs[2]!].map(({ submittedAt }) => Math.floor(submittedAt));
+  assert.deepEqual(await search({ since: since!, until: until! }), ids.slice(2, 5));
+});
+
+test('the queue lists the stored jobs that are delayed, and its explanation counts those that are due', async () => {
+  const { cluster, api, start, state } = await stage();
+  await within(cluster, api.pauseQueue(''));
+  for (let job = 0; job < 4; job++) await start({});
+  for (let job = 0; job < 3; job++) await start({ delayMs: HOUR_MS });
+  assert.equal(state.backlog.size, 6);
+  const { waitingRuns } = await within(cluster, api.queue());
+  assert.equal(new Set(waitingRuns.map(({ runId }) => runId)).size, 3);
+  assert.equal((await within(cluster, api.explainQueue())).runs, 4);
+});
+
+test('a watcher of all runs that has missed events is sent the stored jobs too', async () => {
+  const { start, state } = await stage();
+  for (let job = 0; job < 3; job++) await start({ delayMs: HOUR_MS });
+  assert.equal(state.backlog.size, 3);
+  const feed = new EventFeed();
+  feed.reset(state);
+  const events: RunEvent[] = [];
+  feed.watch(0, 0, state, (batch) => events.push(...batch));
+  const queued = events.filter(({ type, phase }) => type === 'run' && phase === 'queued');
+  assert.equal(new Set(queued.map(({ runId }) => runId)).size, 3);
 });

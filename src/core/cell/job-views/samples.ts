@@ -1,7 +1,7 @@
 /** Lets a view count the stored jobs by lane, with one run that stands for each group of them. */
 import type { CellState, RunRecord } from '../state/state.ts';
 import { viewOfJob } from './view.ts';
-import type { Lane, StoredJob } from '../state/backlog/lane.ts';
+import { byDueTime, type Lane, type StoredJob } from '../state/backlog/lane.ts';
 
 /** A run, and the number of unfinished runs and stored jobs that it stands for. */
 export interface Counted {
@@ -38,6 +38,18 @@ export function jobSamples(state: CellState, wall: number): JobSample[] {
     const next = jobs.firstFrom(({ dueAt }) => dueAt <= wall)!;
     return [...samples, sample(next, jobs.size - due, false)];
   });
+}
+
+/** Returns the runs of the earliest jobs that a sample stands for. */
+export function firstRunsOf(state: CellState, sample: JobSample, countMax: number): RunRecord[] {
+  const { lane, isDue, count, run } = sample;
+  const first = state.backlog.get(run.number)!;
+  const runs: RunRecord[] = [];
+  for (const job of lane.jobs.from((other) => byDueTime(other, first) < 0)) {
+    if (runs.length >= Math.min(count, countMax)) break;
+    runs.push(cachedView(state, job, isDue));
+  }
+  return runs;
 }
 
 function cachedView(state: CellState, job: StoredJob, isDue: boolean): RunRecord {

@@ -2,7 +2,12 @@
 import { historyKeysOf, isDeleted } from '../core/deletions.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { HISTORY_PAGE_MAX } from '../../../records/limits.ts';
-import type { HistoryPage, HistoryPlace, HistoryQuery } from '../../../runtime/api/history.ts';
+import type {
+  HistoryFilter,
+  HistoryPage,
+  HistoryPlace,
+  HistoryQuery,
+} from '../../../runtime/api/history.ts';
 import { gitOf } from '../../../runtime/client/views/views.ts';
 import { cellOf, conditionsOf } from './columns.ts';
 import { byPlace } from './format.ts';
@@ -35,10 +40,9 @@ export function isAfterCursor({ after }: HistoryQuery, place: HistoryPlace): boo
   return after === undefined || byPlace(after, place) < 0;
 }
 
-export function retainedPage(state: CellState, query: HistoryQuery): HistoryPage {
-  const conditions = conditionsOf(query);
-  const [from, to] = periodOf(query);
-  const fits = (run: RunRecord): boolean => {
+export function runFilterOf(state: CellState, filter: HistoryFilter): (run: RunRecord) => boolean {
+  const conditions = conditionsOf(filter);
+  return (run) => {
     const { runId, phase, spec } = run;
     const { name, trigger } = spec;
     const git = gitOf(run).git ?? pushOf(run);
@@ -48,8 +52,19 @@ export function retainedPage(state: CellState, query: HistoryQuery): HistoryPage
       tests.some((test) => test.fits(cellOf(test.column, listed, head))),
     );
   };
+}
+
+/** @param jobs The temporary runs of stored jobs. Some may have become runs since. */
+export function retainedPage(
+  state: CellState,
+  query: HistoryQuery,
+  jobs: readonly RunRecord[] = [],
+): HistoryPage {
+  const fits = runFilterOf(state, query);
+  const [from, to] = periodOf(query);
+  const all = [...state.runs.values(), ...jobs.filter(({ number }) => !state.runs.has(number))];
   const found: (HistoryPlace & { readonly run: RunRecord })[] = [];
-  for (const run of [...state.runs.values()].sort((a, b) => b.submittedAt - a.submittedAt)) {
+  for (const run of all.sort((a, b) => b.submittedAt - a.submittedAt)) {
     const submittedAt = Math.floor(run.submittedAt);
     // The keys order the runs of one millisecond, so all of those are needed.
     if (submittedAt < (found[query.limit]?.submittedAt ?? from)) break;

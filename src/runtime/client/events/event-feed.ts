@@ -23,7 +23,7 @@ import {
   type VisibleEvent,
 } from './run-event.ts';
 import { runOrJob } from '../../../core/cell/job-views/view.ts';
-import { withStoredJobs } from './job-events.ts';
+import { eventsOfStoredJobs, withStoredJobs } from './job-events.ts';
 
 /** The number of events retained for watchers that subscribe late or reconnect. */
 const EVENTS_MAX = 50_000;
@@ -484,6 +484,7 @@ function* presentEvents(state: CellState, number: RunNumber): Generator<Kept['ev
     runOfTopic(number) === 0 ? state.runs.values() : [runOrJob(state, runOfTopic(number))];
   for (const run of runs)
     if (run !== undefined) yield* number < EVERYTHING ? finalEventOf(run) : eventsOf(run);
+  if (number === 0 || number === EVERYTHING) yield* eventsOfStoredJobs(state);
 }
 
 /**

@@ -1,13 +1,26 @@
 /** Gives watchers the same events for a stored job as for a job that was a run from the start. */
 import { taskRunOf } from '../../../core/cell/backlog/job-run.ts';
+import { runOrJob } from '../../../core/cell/job-views/view.ts';
+import { LIVE_RUNS_MAX } from '../../../core/cell/spec/limits.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { MemberEvent } from './cluster-events.ts';
+import { eventsOf, type VisibleEvent } from './run-event.ts';
 
 type Event = CellEvent | MemberEvent;
 
 export function withStoredJobs(events: readonly Event[], state: CellState): readonly Event[] {
   return state.backlog.isUsed ? events.flatMap((event) => shownAs(event, state)) : events;
+}
+
+/** Describes the stored jobs as events, unless there are more of them than could be runs. */
+export function* eventsOfStoredJobs(state: CellState): Generator<VisibleEvent> {
+  if (state.backlog.size > LIVE_RUNS_MAX) return;
+  // The numbers are copied, because entries are applied while a watcher reads.
+  for (const number of Array.from(state.backlog.jobs.from(), (job) => job.number)) {
+    const run = runOrJob(state, number);
+    if (run !== undefined) yield* eventsOf(run);
+  }
 }
 
 function shownAs(event: Event, { backlog }: CellState): Event | Event[] {

@@ -43,6 +43,9 @@ export interface QueryTools {
 /** Checks an argument, which may come from another node. */
 type Check<T> = (value: unknown) => value is T;
 
+/** What an answering function returns in the end, even if it is a generator. */
+export type Final<Result> = Result extends Generator<undefined, infer Value> ? Value : Result;
+
 export interface Query<Argument, Result> {
   readonly argument: Check<Argument>;
   /** Returns JSON data or a SkeinError. A long query is a generator that yields between slices. */
@@ -51,9 +54,9 @@ export interface Query<Argument, Result> {
   complete?(
     state: CellState,
     argument: Argument,
-    answer: Result,
+    answer: Final<Result>,
     blobs: StateBlobAccess,
-  ): Flow<Result>;
+  ): Flow<Final<Result>>;
   /** The feature that the cell must support. */
   readonly since?: NamedFeature;
   /** Set if a node acts on the answer, which must then come from a leader and not a stand-in. */

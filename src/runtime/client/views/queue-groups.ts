@@ -1,5 +1,6 @@
 /** Groups the ready modules of all runs by the reason they are waiting. */
 import { countOf, isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import { jobSamples } from '../../../core/cell/job-views/samples.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
@@ -20,15 +21,21 @@ function isStuck(reasons: readonly Reason[]): boolean {
   return reasons.some(({ code }) => code === 'unfit' || code === 'no-nodes');
 }
 
-/** Explains the queue, starting with the oldest runs because they have waited longest. */
+/**
+ * Explains the queue, starting with the oldest runs because they have waited longest. Stored jobs
+ * are only counted.
+ * @param wall The time by the wall clock, in ms since 1970.
+ */
 export function* queueExplanation(
   state: CellState,
   explainer: Explainer,
+  wall: number,
   slice: Slice,
 ): Generator<undefined, QueueExplanation> {
   const waiting = [...state.runs.values()].filter(
     (run) => !isRunFinal(run.phase) && countOf(run, 'ready') > 0,
   );
+  const stored = jobSamples(state, wall).filter(({ run }) => countOf(run, 'ready') > 0);
   const explained = waiting.slice(0, RUNS_EXPLAINED_MAX);
   const groups = new Map<string, Group>();
   for (const run of explained) {
@@ -56,7 +63,7 @@ export function* queueExplanation(
     }
   }
   return {
-    runs: waiting.length,
+    runs: stored.reduce((sum, { count }) => sum + count, waiting.length),
     explainedRuns: explained.length,
     groups: [...groups.values()].sort((a, b) => b.count - a.count).slice(0, REASONS_SHOWN_MAX),
   };

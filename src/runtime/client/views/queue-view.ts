@@ -36,7 +36,7 @@ import { describeUser } from '../../../core/cell/state/users/user.ts';
 import { isQueued, startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { commandField } from '../../../core/cell/state/names/exec-names.ts';
 import { hasPausedTask } from '../../../core/cell/state/scheduling/task-queues.ts';
-import { jobSamples, type Counted } from '../../../core/cell/job-views/samples.ts';
+import { firstRunsOf, jobSamples, type Counted } from '../../../core/cell/job-views/samples.ts';
 
 /**
  * Returns the queue summary.
@@ -52,9 +52,13 @@ export function queueView(state: CellState, now: number, wall = now): QueueView 
   const retained = (phase: 'succeeded' | 'failed'): number =>
     [...state.runs.values()].reduce((sum, run) => sum + shownCount(run, phase), 0);
   const pausedRuns = runs.filter((run) => run.paused !== null);
-  const waitingRuns = all.filter(
-    ({ run }) => openWaitsOf(run).length > 0 || groupReason(state, run).length > 0,
-  );
+  const isWaiting = (run: RunRecord): boolean =>
+    openWaitsOf(run).length > 0 || groupReason(state, run).length > 0;
+  const waitingRuns = runs.filter(isWaiting);
+  const waitingJobs = stored.filter(({ run }) => isWaiting(run));
+  const listed = waitingRuns.slice(0, RUNS_IN_QUEUE_SHOWN_MAX);
+  for (const sample of waitingJobs)
+    listed.push(...firstRunsOf(state, sample, RUNS_IN_QUEUE_SHOWN_MAX - listed.length));
   return {
     paused: state.queuePaused,
     runs: sumOf(all),
@@ -68,10 +72,8 @@ export function queueView(state: CellState, now: number, wall = now): QueueView 
         ...commandField(spec),
         paused: paused!,
       })),
-    waitingRunsCount: sumOf(waitingRuns),
-    waitingRuns: waitingRuns
-      .slice(0, RUNS_IN_QUEUE_SHOWN_MAX)
-      .map(({ run }) => waitingRun(state, run)),
+    waitingRunsCount: waitingRuns.length + sumOf(waitingJobs),
+    waitingRuns: listed.map((run) => waitingRun(state, run)),
     modules: {
       waiting: total('waiting'),
       ready: total('ready'),
