@@ -27,6 +27,7 @@ import {
  * Commands that are not run here, with the reason. pages.test.ts checks that the npm scripts exist.
  */
 const notRun: readonly (readonly [RegExp, string])[] = [
+  [/^npm run site\b/, 'it serves until it is stopped; test/e2e/site builds and serves the site'],
   [/^npm run package\b|^release\/skein /, 'test/e2e/releases/executable.e2e.ts builds and runs it'],
   [/^npm ci\b/, 'installs packages; continuous integration runs it'],
   [/^npm (?:pack|install)\b/, 'test/e2e/releases/install.e2e.ts installs it elsewhere'],
