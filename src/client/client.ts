@@ -69,7 +69,7 @@ export type CallInput<N extends OperationName> = OperationInput<N> &
   Omit<Call, 'body' | 'headers'> &
   (N extends WriteName ? { readonly requestKey: string } : unknown);
 
-interface Call extends Pick<Message, 'body' | 'headers' | 'signal' | 'isRepeatable'> {
+interface Call extends Pick<Message, 'body' | 'headers' | 'signal' | 'isRepeatable' | 'writeMs'> {
   /**
    * Ends any pause or attempt to connect, unless a node may have received the request. Use it instead
    * of `signal` if you need the response in order to undo a write.

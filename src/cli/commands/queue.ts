@@ -104,6 +104,9 @@ const resume = defineCommand({
   },
 });
 
+/** A million jobs take hundreds of log entries, and so longer than other writes may. */
+const CANCEL_MS_MAX = 15 * 60_000;
+
 const cancel = defineCommand({
   usage: 'cancel <task>',
   summary: 'Cancel all waiting jobs of a task',
@@ -119,7 +122,11 @@ const cancel = defineCommand({
       throw usageError('the name of the task is empty', 'Run `skein queue` to list the tasks.');
     const body = { reason: flags.reason };
     const before = (await askTasks(client)).tasks.find(({ name }) => name === task);
-    const answer = await write('POST /api/v1/queue/tasks/{task}:cancel', { task, body });
+    const answer = await write('POST /api/v1/queue/tasks/{task}:cancel', {
+      task,
+      body,
+      writeMs: CANCEL_MS_MAX,
+    });
     const jobs = groupedCount(answer.cancelled, 'waiting job');
     print(answer, String(answer.cancelled), `cancelled ${jobs} of ${subjectOf(task)}`);
     if (before !== undefined && before.ready > 0 && before.paused === null)

@@ -80,6 +80,8 @@ export interface Message {
   readonly signal?: AbortSignal | undefined;
   /** Set if sending the request twice does no harm, so that it may use an idle connection. */
   readonly isRepeatable?: boolean;
+  /** The timeout of a write that is known to take longer than usual. */
+  readonly writeMs?: number;
 }
 
 /** If a write failed on an idle connection, nobody would know whether the node had received it. */
@@ -164,7 +166,9 @@ export class Exchanges {
     const patience =
       method === 'GET'
         ? (this.#init.requestMs ?? REQUEST_MS)
-        : (this.#init.writeMs ?? WRITE_MS + Math.ceil((body?.length ?? 0) / WRITE_BYTES_PER_MS));
+        : (message.writeMs ??
+          this.#init.writeMs ??
+          WRITE_MS + Math.ceil((body?.length ?? 0) / WRITE_BYTES_PER_MS));
     request.setTimeout(patience);
     // The timer restarts if the client itself causes the idleness: received data is still unread,
     // or the upload is waiting for input.

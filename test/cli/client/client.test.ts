@@ -361,6 +361,15 @@ test('an upload waits for a slow source, but times out if the node stops reading
   await assert.rejects(upload(mute, Readable.from(late)), /the request timed out/);
 });
 
+test('a write can have a longer timeout of its own', async (t) => {
+  const slow = await serve(t, (_request, response) => {
+    setTimeout(() => response.setHeader('content-type', 'application/json').end('{}'), 200);
+  });
+  const client = new Client({ endpoints: () => [slow], writeMs: 20, retryForMs: 0 });
+  await assert.rejects(client.request('POST', '/api/v1/slow'), /the request timed out/);
+  assert.deepEqual(await client.request('POST', '/api/v1/slow', { writeMs: 60_000 }), {});
+});
+
 test('a request is retried after HTTP 429 only if the node marks it as retryable', async (t) => {
   const refusals = [{ retryable: true }, {}];
   const busy = await serve(t, (_request, response) => {

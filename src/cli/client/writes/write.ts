@@ -27,6 +27,8 @@ interface WriteOptions {
   readonly command?: string;
   /** Replaces the advice to repeat the command with its request key. */
   readonly advice?: string;
+  /** The timeout of a write that is known to take longer than usual. */
+  readonly writeMs?: number;
 }
 
 /** Sends a write, and prints the node's partition warning on stderr if there is one. */
