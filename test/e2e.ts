@@ -17,7 +17,6 @@ import { withTimes } from './support/times.ts';
 /** The slowest files. Those that mostly wait must run while the background tests can use their CPU time. */
 const LONG = [
   'hosts/vm/',
-  'e2e/tasks/newsletter',
   'e2e/automation/schedules',
   'hosts/',
   'e2e/web/page',

@@ -22,6 +22,7 @@ jobs:
           - cluster
           - pipelines
           - interfaces
+          - backlog
           - automation
           - web
           - python

@@ -47,6 +47,8 @@ export const PREFIXES = {
     'e2e/api/',
     'e2e/tasks/',
   ],
+  // This test needs the whole machine to end within its time limit.
+  backlog: ['e2e/tasks/newsletter.'],
   automation: [
     'features/triggers/io/',
     'features/repositories/io/',
