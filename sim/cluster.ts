@@ -531,6 +531,7 @@ export class Cluster {
     if (node.boot > 0) this.diskLost(node);
     node.disk.platter.restore(new Map(source?.disk.syncedImage()));
     this.checkers.logRetention.diskReplaced(node, source);
+    this.checkers.housekeeping.diskReplaced(node, source);
   }
 
   /** Removes a node permanently, with its log and its blobs. */

@@ -35,7 +35,7 @@ export class HousekeepingChecker implements Checker {
   readonly #cells = new LiveCells();
   /** Every node that has had a session. */
   readonly #nodes = new Set<NodeId>();
-  /** The cells that each node has been in. */
+  /** The cells that each node has been in, as far as its disk shows. */
   readonly #joined = new Map<NodeId, Set<CellId>>();
   /** The predecessors of each cell, and the cells that it has imported from. */
   readonly #sources = new Map<CellId, Set<CellId>>();
@@ -70,6 +70,11 @@ export class HousekeepingChecker implements Checker {
 
   dropping(node: NodeView): void {
     this.#cells.dropping(node);
+  }
+
+  /** The node now knows only the cells of the disk that it was given, if any. */
+  diskReplaced(node: NodeView, source?: NodeView): void {
+    this.#joined.set(node.id, new Set(source && this.#joined.get(source.id)));
   }
 
   sweeping(node: NodeView): void {
@@ -134,7 +139,8 @@ export class HousekeepingChecker implements Checker {
   }
 
   #noteHistory({ node, cell, command, first }: Applied): void {
-    const joiner = command?.type === 'sessionOpen' ? command.node : node.id;
+    // When another node replays a session's start, the disk that had the session may be gone.
+    const joiner = command?.type === 'sessionOpen' && first ? command.node : node.id;
     this.#joined.set(joiner, (this.#joined.get(joiner) ?? new Set<CellId>()).add(cell));
     if (!first) return;
     const former = node.replica?.state.lineage.former.map(({ id }) => id);

@@ -120,6 +120,17 @@ test('S32: a node cannot know what a cell needs that shares no history with its 
   besideAnotherCell({ isRelated: false, isNeededHere: true }).removed().only('S32');
 });
 
+test('S32: a node forgets its cells only if its disk is wiped', () => {
+  const afterReplacement = (isCopy: boolean): Reports => {
+    const story = besideAnotherCell({});
+    story.checker.diskReplaced(story.node, isCopy ? story.other : undefined);
+    story.node.up = false;
+    return story.removed();
+  };
+  assert.deepEqual(afterReplacement(false).excused, ['S32/unrelated-cell']);
+  afterReplacement(true).only('S32');
+});
+
 test("S32: only a run that has finished in the node's own cell gives up the last copy", () => {
   const story = ({ isFinishedHere = true, hasSecondRun = false, isRemoved = false }): Reports => {
     const one = besideAnotherCell({});
