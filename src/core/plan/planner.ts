@@ -337,6 +337,15 @@ export class Planner {
     return items;
   }
 
+  /** Claims nothing of a lower priority ahead until `startSettled`, because a run is about to come. */
+  startProposed(priority: number): void {
+    this.ahead.countStart(priority, 1);
+  }
+
+  startSettled(priority: number): void {
+    this.ahead.countStart(priority, -1);
+  }
+
   /** Number of results passed to `resultsProposed` that are still pending. */
   get pendingResultCount(): number {
     return this.pendingResults.size;

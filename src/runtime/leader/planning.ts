@@ -25,6 +25,7 @@ import { coarse, plannable } from './plannable.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { Recalls } from './ahead/recalls.ts';
+import { startPriorityOf } from './ahead/start-priority.ts';
 
 /**
  * The maximum number of claims in one log entry. An entry is applied, and its claims are sent and
@@ -118,6 +119,20 @@ export class Planning {
   /** Informs the planner that these results have been applied or never will be. */
   resultsSettled(items: readonly ResultItem[]): void {
     this.#planner.resultsSettled(this.#state, items);
+  }
+
+  /**
+   * Tells the planner of the run that a client's command starts, if any.
+   * @returns the function to call once the command has been applied or never will be.
+   */
+  commandProposed(command: Command): () => void {
+    const priority = startPriorityOf(this.#state, command);
+    if (priority === undefined) return () => undefined;
+    this.#planner.startProposed(priority);
+    return () => {
+      this.#planner.startSettled(priority);
+      this.planSoon();
+    };
   }
 
   /** @param stamp The current log time. */

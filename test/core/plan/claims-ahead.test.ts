@@ -274,6 +274,17 @@ test('queues yield to a module that needs a free slot, unless its priority is lo
   }
 });
 
+test('nothing is claimed ahead while a run of a higher priority is being committed', () => {
+  const cell = new Batch();
+  for (const priority of [4, 5, 6, 6]) cell.planner.startProposed(priority);
+  const queuedAfter = (priority: number): number => {
+    cell.planner.startSettled(priority);
+    cell.ahead();
+    return cell.queued.length;
+  };
+  assert.deepEqual([6, 6].map(queuedAfter), [0, 4]);
+});
+
 test('queues do not yield to a module that their node could not run', () => {
   const cell = filled();
   cell.submit([module('other', [], { requires: { labels: ['far'] } })], undefined, 'other');
