@@ -8,7 +8,14 @@ import { currentRequirement } from '../cell/state/scheduling/node-capacity.ts';
 import { queueIsPaused } from '../cell/state/scheduling/admission.ts';
 import { limitIsFull } from '../cell/state/scheduling/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
-import type { CellEvent, ClaimItem, Command, Limit, ResultItem } from '../cell/spec/types.ts';
+import type {
+  CellEvent,
+  ClaimItem,
+  Command,
+  Limit,
+  ResultItem,
+  RunSpec,
+} from '../cell/spec/types.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';
 import { Heap } from '../lib/collections/heap.ts';
 import type { LogIndex, NodeId } from '../lib/ids.ts';
@@ -337,13 +344,12 @@ export class Planner {
     return items;
   }
 
-  /** Claims nothing of a lower priority ahead until `startSettled`, because a run is about to come. */
-  startProposed(priority: number): void {
-    this.ahead.countStart(priority, 1);
-  }
-
-  startSettled(priority: number): void {
-    this.ahead.countStart(priority, -1);
+  /**
+   * Registers a run that was proposed to the log, so that nothing is queued in front of it.
+   * @returns the function to call once the proposal has been applied or lost.
+   */
+  runProposed(spec: RunSpec): () => void {
+    return this.ahead.proposedRuns.add(spec);
   }
 
   /** Number of results passed to `resultsProposed` that are still pending. */

@@ -25,7 +25,7 @@ import { coarse, plannable } from './plannable.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { Recalls } from './ahead/recalls.ts';
-import { startPriorityOf } from './ahead/start-priority.ts';
+import { startedSpecOf } from './ahead/started-spec.ts';
 
 /**
  * The maximum number of claims in one log entry. An entry is applied, and its claims are sent and
@@ -126,11 +126,11 @@ export class Planning {
    * @returns the function to call once the command has been applied or never will be.
    */
   commandProposed(command: Command): () => void {
-    const priority = startPriorityOf(this.#state, command);
-    if (priority === undefined) return () => undefined;
-    this.#planner.startProposed(priority);
+    const spec = startedSpecOf(this.#state, command);
+    if (spec === undefined) return () => undefined;
+    const settle = this.#planner.runProposed(spec);
     return () => {
-      this.#planner.startSettled(priority);
+      settle();
       this.planSoon();
     };
   }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { runPolicy } from '../../../src/core/cell/spec/policy.ts';
 import { isQueued } from '../../../src/core/cell/state/scheduling/queued-ahead.ts';
 import { executionsOf } from '../../../src/core/cell/state/history/execution-history.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
@@ -274,15 +275,22 @@ test('queues yield to a module that needs a free slot, unless its priority is lo
   }
 });
 
-test('nothing is claimed ahead while a run of a higher priority is being committed', () => {
+test('nothing is queued in front of a run of a higher priority that is being committed', () => {
   const cell = new Batch();
-  for (const priority of [4, 5, 6, 6]) cell.planner.startProposed(priority);
-  const queuedAfter = (priority: number): number => {
-    cell.planner.startSettled(priority);
+  const propose = (priority: number, sketch: ModuleSketch = {}) => {
+    const { spec } = cell.state.runs.get(cell.run)!;
+    const policy = { ...runPolicy(spec), priority };
+    return cell.planner.runProposed({ ...spec, policy, modules: [module('new', [], sketch)] });
+  };
+  propose(4);
+  propose(5);
+  propose(6, { requires: { labels: ['far'] } });
+  const queued = [propose(6), propose(6)].map((settle) => {
+    settle();
     cell.ahead();
     return cell.queued.length;
-  };
-  assert.deepEqual([6, 6].map(queuedAfter), [0, 4]);
+  });
+  assert.deepEqual(queued, [0, 4]);
 });
 
 test('queues do not yield to a module that their node could not run', () => {

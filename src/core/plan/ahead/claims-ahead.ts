@@ -26,6 +26,7 @@ import { leadingQueues, levelInBucket } from '../users/lines.ts';
 import type { ReadyModules } from '../ready.ts';
 import { advanceFront, frontOf, userOrder, type Front } from '../users/fronts.ts';
 import { NodeQueues, type Waiter } from './node-queues.ts';
+import { ProposedRuns } from './proposed-runs.ts';
 import { isLargeItem, ShortModules } from './short-modules.ts';
 
 export interface ClaimsAheadInit {
@@ -60,14 +61,13 @@ interface Takers {
 }
 
 export class ClaimsAhead {
+  readonly proposedRuns = new ProposedRuns();
   private readonly init: ClaimsAheadInit;
   private readonly short = new ShortModules();
   /** The modules that are queued on a node, oldest claim first. It may have stale entries. */
   private readonly queued = new Set<ModuleRecord>();
   /** The time until which each node that has returned a claim gets no claims ahead. */
   private readonly restsUntil = new Map<NodeId, number>();
-  /** The number of runs of each priority that are proposed, but not yet in the state. */
-  private readonly starts = new Map<number, number>();
   private checkAt = 0;
   private isCheckOwed = false;
   /** When to offer large items again. No event says that a link or a slot is nearly free. */
@@ -81,7 +81,7 @@ export class ClaimsAhead {
     this.short.clear();
     this.queued.clear();
     this.restsUntil.clear();
-    this.starts.clear();
+    this.proposedRuns.clear();
     this.checkAt = 0;
     this.isCheckOwed = false;
     this.offerAt = Infinity;
@@ -95,13 +95,6 @@ export class ClaimsAhead {
   /** The time at which a postponed check for recalls or offer of large items is due. */
   get nextAt(): number {
     return Math.min(this.offerAt, this.isCheckOwed ? this.checkAt : Infinity);
-  }
-
-  /** Counts a run that has been proposed (1), or whose proposal has been applied or lost (-1). */
-  countStart(priority: number, by: 1 | -1): void {
-    const count = (this.starts.get(priority) ?? 0) + by;
-    if (count > 0) this.starts.set(priority, count);
-    else this.starts.delete(priority);
   }
 
   onModule(state: CellState, module: ModuleRecord): void {
@@ -169,8 +162,6 @@ export class ClaimsAhead {
       ({ hasQueue, isAvoided, record }) =>
         hasQueue && !isAvoided && !this.restsUntil.has(record.nodeId),
     );
-    // Nodes would start claims of a lower priority before a recall could reach them.
-    const priorityMin = Math.max(0, ...this.starts.keys());
     const all = heads.map(frontOf);
     const fronts = new Heap<Front & { capacities?: Heap<NodeCapacity> }>(
       userOrder(all, queueBefore),
@@ -191,10 +182,6 @@ export class ClaimsAhead {
         const { user } = queue.run.record;
         const { level } = queue;
         queues.waiters.push({ requirement, level, needsSlot: true, run: undefined, user });
-        fronts.pop();
-        continue;
-      }
-      if (queue.priority < priorityMin) {
         fronts.pop();
         continue;
       }
@@ -229,6 +216,7 @@ export class ClaimsAhead {
       if (
         queues.hasSpace(capacity, module.requirement, durationMs) &&
         queues.delayedBy(capacity, priority, module.run).length === 0 &&
+        !this.proposedRuns.areDelayedBy(context.state, capacity.record, priority) &&
         !avoids(context, capacity, module) &&
         this.init.placer.admitAhead(context, module, capacity)
       )
