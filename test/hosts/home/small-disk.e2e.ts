@@ -301,7 +301,7 @@ test('points a chain that runs out of space to the steps of one module', options
   desk.write('pipeline.json', JSON.stringify({ modules }));
   const { code, text } = await desk.attempt('skein run pipeline.json');
   assert.equal(code, 1, text);
-  assert.match(text, /make encode and check steps of one module: see .*large-batches\.md/);
+  assert.match(text, /make encode and check steps of one module: see `skein help steps`/);
 });
 
 test('starts as many items as there are slots if space is ample', options, async (t) => {
