@@ -97,6 +97,8 @@ function hadSeveralWorkers(module: ModuleRecord): boolean {
 export class ClaimCalls {
   readonly logs = new LiveLogs();
   readonly #init: ClaimCallsInit;
+  /** The calls whose results are on their way into the log. */
+  readonly #recording = new Set<CallOf<'result'>>();
 
   constructor(init: ClaimCallsInit) {
     this.#init = init;
@@ -142,8 +144,11 @@ export class ClaimCalls {
       foundCell();
       return undefined;
     }
-    if (typeof named === 'string')
+    if (typeof named === 'string') {
+      // A result that arrived before its worker was removed may still be recorded.
+      if ([...this.#recording].some(({ claim }) => claim === call.claim)) return undefined;
       return call.op === 'progress' ? { cancelled: true, reason: named } : stale(named);
+    }
     this.#heard(named, call);
     switch (call.op) {
       case 'assignment':
@@ -289,9 +294,11 @@ export class ClaimCalls {
     if (awaitsResult(named.module, named.fence, ok)) {
       // The sender's numbers may be those of a cell that has since merged into this one.
       const item = { ...sent, ...this.#itemOf(named.module) };
+      this.#recording.add(call);
       const verdict = yield* wait<ResultVerdict | undefined>((done) =>
         this.#init.record(item, done),
       );
+      this.#recording.delete(call);
       if (verdict === undefined) return undefined;
       const [holder = this.#init.context.self] = item.holders ?? [];
       if (verdict === 'needCopies') return { nodes: this.#init.couldKeep(holder, item) };
