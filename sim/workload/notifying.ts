@@ -4,9 +4,10 @@
  */
 import { encodeValue } from '../../src/core/cell/tables/values.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
+import { valueOf } from '../../src/features/notifications/core/rows.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import { eventNames, type EventName } from '../../src/records/automation/notifications.ts';
-import { sealText } from '../../src/runtime/secrets/sealed-text.ts';
+import { openText, sealText } from '../../src/runtime/secrets/sealed-text.ts';
 import { urlOf } from '../checkers/automation/notifications.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -86,9 +87,33 @@ export class Notifying {
     const cluster = this.#cluster;
     if (this.#added === 0 || cluster.violation !== undefined) return;
     const state = () => cluster.leader()?.replica?.state;
+    this.#addUnreadableAgain();
     if (!cluster.runUntil(() => state()?.tables.outbox.rows.size === 0, DRAIN_MS, 250))
       return cluster.report('L24', `the outbox is not empty after ${DRAIN_MS} ms`);
     if (isWhole) cluster.checkers.notifications.finish(state()!);
+  }
+
+  /** Follows the advice for an address whose key only an absent node has. */
+  #addUnreadableAgain(): void {
+    const leader = this.#cluster.leader();
+    if (leader === undefined) return;
+    const { sealer, incarnation, replica } = leader;
+    for (const [key, rows] of replica!.state.tables.receivers.rows)
+      for (const row of rows) {
+        const place = { table: 'receivers', key } as const;
+        const receiver = valueOf('receivers', row);
+        if (openText(sealer, place, receiver.sealed) !== undefined) continue;
+        const sealed = sealText(sealer, place, urlOf(key));
+        const value = encodeValue('receivers', { ...receiver, sealed });
+        const request = {
+          type: 'put',
+          ...place,
+          row: row.id,
+          value,
+          write: `again ${row.id}`,
+        } as const;
+        incarnation!.process.run(() => incarnation!.runtime.write(request, () => undefined));
+      }
   }
 
   #change(): void {
