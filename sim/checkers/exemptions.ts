@@ -59,7 +59,7 @@ export const exemptions = {
     'damaged-copy': 'A node may delete a blob that a fault has damaged.',
     'several-cells': 'Only another live cell needs the blob, and another node has an intact copy.',
     'unrelated-cell':
-      'Only a cell that shares no history with those of the node needs the blob, so the node cannot know of it.',
+      'Only runs that share no history with the cells on the disk of the node need the blob, so the node cannot know of them.',
     'confirmed-off':
       'Only another cell needs the blob, and all its members were confirmed to be off.',
     'finished-run':

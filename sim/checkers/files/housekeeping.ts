@@ -37,8 +37,9 @@ export class HousekeepingChecker implements Checker {
   readonly #nodes = new Set<NodeId>();
   /** The cells that each node has been in, as far as its disk shows. */
   readonly #joined = new Map<NodeId, Set<CellId>>();
-  /** The predecessors of each cell, and the cells that it has imported from. */
-  readonly #sources = new Map<CellId, Set<CellId>>();
+  readonly #predecessors = new Map<CellId, Set<CellId>>();
+  /** The cells that each cell has imported from. */
+  readonly #imports = new Map<CellId, Set<CellId>>();
   /** The runs that each cell has finished, as `cell runId`. Retention may have removed them since. */
   readonly #finished = new Set<string>();
   /** For each node, the blobs needed when its last sweep started and the runs that needed them. */
@@ -107,8 +108,9 @@ export class HousekeepingChecker implements Checker {
       firstThatApplies({
         'damaged-copy': isDamaged,
         'several-cells': !isNeededHere && this.#hasOtherCopy(node, cid),
-        'unrelated-cell':
-          runIn(cells.filter((cell) => this.#sharesHistory(node, cell))) === undefined,
+        'unrelated-cell': !cells.some((cell) =>
+          runsIn([cell]).some((each) => this.#sharesHistory(node, cell, each)),
+        ),
         'confirmed-off': runIn(this.#cellsNotGivenUp(node)) === undefined,
         'finished-run':
           !isNeededHere && runsIn(cells).every((each) => this.#hasFinishedFor(node, each)),
@@ -124,18 +126,19 @@ export class HousekeepingChecker implements Checker {
     return isRunFinal(run.phase);
   }
 
-  /** Whether the node has been in the cell, or in one that has a predecessor or an import in common. */
-  #sharesHistory(node: NodeView, cell: CellId): boolean {
-    const own = [cellOf(node), ...(this.#joined.get(node.id) ?? [])];
-    const theirs = this.#historyOf(cell);
-    return own.some((one) => [...this.#historyOf(one as CellId)].some((id) => theirs.has(id)));
-  }
-
-  #historyOf(cell: CellId): Set<CellId> {
-    const history = new Set([cell]);
-    for (const one of history)
-      for (const earlier of this.#sources.get(one) ?? []) history.add(earlier);
-    return history;
+  /**
+   * Whether the node has been in the cell, or in one that has a predecessor or an import in common.
+   * A cell that has only imported from the node's has told it nothing, and counts on none of its
+   * copies, so the runs that such a cell or its predecessors have accepted are unrelated.
+   */
+  #sharesHistory(node: NodeView, cell: CellId, runId: string): boolean {
+    const own = [cellOf(node) as CellId, ...(this.#joined.get(node.id) ?? [])];
+    const known = reachable(own, this.#predecessors, this.#imports);
+    const isOwnRun = [...reachable([cell], this.#predecessors)].some((id) => runId.endsWith(id));
+    const theirs = isOwnRun
+      ? reachable([cell], this.#predecessors)
+      : reachable([cell], this.#predecessors, this.#imports);
+    return [...theirs].some((id) => known.has(id));
   }
 
   #noteHistory({ node, cell, command, first }: Applied): void {
@@ -144,9 +147,9 @@ export class HousekeepingChecker implements Checker {
     this.#joined.set(joiner, (this.#joined.get(joiner) ?? new Set<CellId>()).add(cell));
     if (!first) return;
     const former = node.replica?.state.lineage.former.map(({ id }) => id);
-    const sources = this.#sources.get(cell) ?? new Set(former);
-    if (command?.type === 'adopt') sources.add(command.cell);
-    this.#sources.set(cell, sources);
+    if (!this.#predecessors.has(cell)) this.#predecessors.set(cell, new Set(former));
+    if (command?.type === 'adopt')
+      this.#imports.set(cell, (this.#imports.get(cell) ?? new Set<CellId>()).add(command.cell));
   }
 
   /** An operator gives up another cell by confirming that all its members are off. */
@@ -216,6 +219,17 @@ export class HousekeepingChecker implements Checker {
     }
     return needed;
   }
+}
+
+/** Returns the cells, and all that these links lead to from them. */
+function reachable(
+  from: readonly CellId[],
+  ...links: readonly ReadonlyMap<CellId, ReadonlySet<CellId>>[]
+): Set<CellId> {
+  const cells = new Set(from);
+  for (const one of cells)
+    for (const link of links) for (const earlier of link.get(one) ?? []) cells.add(earlier);
+  return cells;
 }
 
 function cellOf({ runtime, replica }: NodeView): CellId | '' {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
-import type { CellEvent, FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
+import type { CellEvent, Command, FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
 import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import { HousekeepingChecker } from '../../../sim/checkers/files/housekeeping.ts';
@@ -30,12 +30,12 @@ class Story {
     this.applied();
   }
 
-  applied(cell = CELL, node = this.node, events: CellEvent[] = []): void {
+  applied(cell = CELL, node = this.node, events: CellEvent[] = [], command?: Command): void {
     this.checker.applied({
       node,
       cell,
       entry: entry(1, 1),
-      command: undefined,
+      command,
       reply: undefined,
       events,
       first: true,
@@ -129,6 +129,19 @@ test('S32: a node forgets its cells only if its disk is wiped', () => {
   };
   assert.deepEqual(afterReplacement(false).excused, ['S32/unrelated-cell']);
   afterReplacement(true).only('S32');
+});
+
+test('S32: a cell that has imported from the node relies on it only for imported runs', () => {
+  const target = cellId('d'.repeat(32));
+  const withRunOf = (origin: typeof CELL): Reports => {
+    const story = besideAnotherCell({ isRelated: false });
+    story.applied(target, story.other, [], { type: 'adopt', cell: CELL } as Command);
+    Object.assign(story.other.state.runs.get(1)!, { runId: runIdOf(origin, 1) });
+    story.checker.sweeping(story.node);
+    return story.removed();
+  };
+  assert.deepEqual(withRunOf(target).excused, ['S32/unrelated-cell']);
+  withRunOf(CELL).only('S32');
 });
 
 test("S32: only a run that has finished in the node's own cell gives up the last copy", () => {
