@@ -70,7 +70,13 @@ export class ChainChecker implements Checker {
     const { node, cell, events, first, inherited = [] } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    for (const { runId, requestKey } of inherited) this.#byRun.set(runId, this.#of(requestKey));
+    for (const { runId, requestKey } of inherited) {
+      const request = this.#of(requestKey);
+      this.#byRun.set(runId, request);
+      // A takeover accepts the requests that the former leader could not commit.
+      if (request.order === 0 && applied.command?.type !== 'adopt')
+        this.#accept(request, cell, state.level);
+    }
     for (const event of events) {
       if (event.type !== 'runSubmitted' && event.type !== 'module') continue;
       const run = state.runs.get(event.run);
