@@ -7,7 +7,7 @@ import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { valueOf } from '../../src/features/notifications/core/rows.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import { eventNames, type EventName } from '../../src/records/automation/notifications.ts';
-import { openText, sealText } from '../../src/runtime/secrets/sealed-text.ts';
+import { keyIdOf, sealText } from '../../src/runtime/secrets/sealed-text.ts';
 import { urlOf } from '../checkers/automation/notifications.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -98,11 +98,14 @@ export class Notifying {
     const leader = this.#cluster.leader();
     if (leader === undefined) return;
     const { sealer, incarnation, replica } = leader;
-    for (const [key, rows] of replica!.state.tables.receivers.rows)
+    const { tables, sessionOfNode } = replica!.state;
+    const online = this.#cluster.nodes.filter(({ id }) => sessionOfNode.has(id));
+    const keys = new Set([leader, ...online].flatMap((node) => node.sealer.keys));
+    for (const [key, rows] of tables.receivers.rows)
       for (const row of rows) {
         const place = { table: 'receivers', key } as const;
         const receiver = valueOf('receivers', row);
-        if (openText(sealer, place, receiver.sealed) !== undefined) continue;
+        if (keys.has(keyIdOf(receiver.sealed))) continue;
         const sealed = sealText(sealer, place, urlOf(key));
         const value = encodeValue('receivers', { ...receiver, sealed });
         const request = {

@@ -128,8 +128,8 @@ export class HousekeepingChecker implements Checker {
 
   /**
    * Whether the node has been in the cell, or in one that has a predecessor or an import in common.
-   * A cell that has only imported from the node's has told it nothing, and counts on none of its
-   * copies, so the runs that such a cell or its predecessors have accepted are unrelated.
+   * A cell that has only imported from the node's has told it nothing, so the node cannot know the
+   * runs that such a cell or its predecessors have accepted.
    */
   #sharesHistory(node: NodeView, cell: CellId, runId: string): boolean {
     const own = [cellOf(node) as CellId, ...(this.#joined.get(node.id) ?? [])];
