@@ -617,35 +617,20 @@ export const cellMutants = [
     rule: 'restored disks',
     breaks: 'A merge source relies on an import that its restored target has forgotten.',
   },
-] as const;
-
-/** Mutants of the scheduling rules, which the reference model in test/core/cell must detect. */
-export const policyMutants = [
-  {
-    name: 'limit-ignored',
-    rule: 'claims: limits',
-    breaks: 'A module is claimed although its limit is full.',
-  },
-  {
-    name: 'limit-released-early',
-    rule: 'claims: limits',
-    breaks:
-      'A permit is released as soon as its execution is asked to stop, or its node disconnects.',
-  },
-  {
-    name: 'run-pause-ignored',
-    rule: 'claims: pause',
-    breaks: 'Modules of a paused run are claimed.',
-  },
-  {
-    name: 'queue-pause-ignored',
-    rule: 'claims: pause',
-    breaks: 'Modules are claimed while the queue is paused.',
-  },
   {
     name: 'task-pause-ignored',
     rule: 'claims: pause',
     breaks: 'The jobs of a paused task are claimed.',
+  },
+  {
+    name: 'repaired-run-rerun',
+    rule: 'reruns: repaired failures',
+    breaks: '`--skip-repaired` starts a rerun although another one has succeeded or is unfinished.',
+  },
+  {
+    name: 'repair-not-recorded',
+    rule: 'reruns: repaired failures',
+    breaks: 'The cell forgets that a rerun has succeeded.',
   },
   {
     name: 'promoted-job-stays',
@@ -672,15 +657,30 @@ export const policyMutants = [
     rule: 'stored jobs: merges',
     breaks: 'A merge target imports a job that it has seen and no longer has.',
   },
+] as const;
+
+/** Mutants of the scheduling rules, which the reference model in test/core/cell must detect. */
+export const policyMutants = [
   {
-    name: 'repaired-run-rerun',
-    rule: 'reruns: repaired failures',
-    breaks: '`--skip-repaired` starts a rerun although another one has succeeded or is unfinished.',
+    name: 'limit-ignored',
+    rule: 'claims: limits',
+    breaks: 'A module is claimed although its limit is full.',
   },
   {
-    name: 'repair-not-recorded',
-    rule: 'reruns: repaired failures',
-    breaks: 'The cell forgets that a rerun has succeeded.',
+    name: 'limit-released-early',
+    rule: 'claims: limits',
+    breaks:
+      'A permit is released as soon as its execution is asked to stop, or its node disconnects.',
+  },
+  {
+    name: 'run-pause-ignored',
+    rule: 'claims: pause',
+    breaks: 'Modules of a paused run are claimed.',
+  },
+  {
+    name: 'queue-pause-ignored',
+    rule: 'claims: pause',
+    breaks: 'Modules are claimed while the queue is paused.',
   },
   {
     name: 'parallel-ignored',
