@@ -157,7 +157,7 @@ function builtHere(): Buffer {
       'sh',
       [
         '-c',
-        `for c in "${source}"/*.c; do n=$(basename "$c" .c); gcc -std=c99 -Wall -O2 -ffile-prefix-map="${source}"=. -frandom-seed=$n -c "$c" -o $n.o || exit 1; done; LC_ALL=C; export LC_ALL; gcc -Wl,--build-id=none -o lisp *.o`,
+        `for c in "${source}"/*.c; do n=$(basename "$c" .c); gcc -std=c99 -Wall -O2 -ffile-prefix-map="${source}"=. -frandom-seed=$n -c "$c" -o $n.o || exit 1; done; LC_ALL=C; export LC_ALL; gcc -o lisp *.o`,
       ],
       { cwd: folder },
     );
