@@ -25,7 +25,7 @@ import { coarse, plannable } from './plannable.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
 import { supports } from '../../core/cell/spec/level.ts';
 import { Recalls } from './ahead/recalls.ts';
-import { startedSpecOf } from './ahead/started-spec.ts';
+import { startedSpecOf, type TaskOf } from './ahead/started-spec.ts';
 
 /**
  * The maximum number of claims in one log entry. An entry is applied, and its claims are sent and
@@ -40,6 +40,7 @@ export interface PlanningInit {
   readonly assigner: Assigner;
   readonly originOf: FileSources['originOf'];
   readonly readSizes: FileSources['readSizes'];
+  readonly taskOf: TaskOf;
   /** Claims modules for the polls of HTTP workers, after each plan for the nodes. */
   dispatch(planner: Planner, now: number): void;
 }
@@ -126,7 +127,7 @@ export class Planning {
    * @returns the function to call once the command has been applied or never will be.
    */
   commandProposed(command: Command): () => void {
-    const spec = startedSpecOf(this.#state, command);
+    const spec = startedSpecOf(this.#state, command, this.#init.taskOf);
     if (spec === undefined) return () => undefined;
     const settle = this.#planner.runProposed(spec);
     return () => {

@@ -13,7 +13,7 @@ import {
   windowName,
   type WindowSizes,
 } from '../../../core/cell/backlog/window.ts';
-import type { CellEvent } from '../../../core/cell/spec/types.ts';
+import type { CellEvent, RunSpec } from '../../../core/cell/spec/types.ts';
 import { liveRunCount } from '../../../core/cell/state/state.ts';
 import { userOfCaller } from '../../../core/cell/state/users/user.ts';
 import type { WaitTimes } from '../../../core/cell/waits/status.ts';
@@ -98,8 +98,7 @@ export class Promoter implements Duty {
     const now = this.#leadership.context.now();
     const isStale = now - this.#countedAt >= RECOUNT_MS || this.#hasManyFinished;
     if (isStale && !this.#isProposing) this.#count(now, this.#times());
-    const row = triggerRow(state, name, trigger);
-    const task = row && ownRunOf(state, row);
+    const task = this.taskOf(trigger, name);
     if (task === undefined) return freeRuns;
     const key = windowName(trigger, task, userOfCaller(by, name), false);
     const window = getOrCreate(this.#windows, key, () => new Window(min));
@@ -108,6 +107,12 @@ export class Promoter implements Duty {
     if (!window.admits(limit)) return window.hasDueJobs ? 0 : freeRuns;
     window.take(limit);
     return window.runs <= window.size ? JOB_BACKLOG_MAX : PARKED_RUNS_MAX;
+  }
+
+  taskOf(trigger: string, name: string): RunSpec | undefined {
+    const state = this.#leadership.state();
+    const row = triggerRow(state, name, trigger);
+    return row && ownRunOf(state, row);
   }
 
   get #hasManyFinished(): boolean {
