@@ -36,7 +36,7 @@ export const errorCodes = {
   WORKER_NOT_FOUND: 'No HTTP worker is registered with this ID.',
   WORKER_FORBIDDEN: 'The HTTP worker was registered with another token.',
   CLAIM_NOT_FOUND: 'The text is not the ID of a claim.',
-  CLAIM_STALE: 'The claim has ended, so its result does not count.',
+  CLAIM_STALE: 'The claim has ended, so no further result counts.',
   REQUEST_INVALID: 'The request body or a query parameter is invalid.',
   REQUEST_TOO_LARGE: 'The request, a module or a value exceeds a size limit.',
   KEY_EXPIRED: 'The request key is too old for the cluster to detect a duplicate request.',
