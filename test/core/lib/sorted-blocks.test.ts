@@ -33,7 +33,7 @@ test('sorted blocks agree with a sorted array, and a changed block gets a new ve
           [sorted.length, sorted[0], sorted.at(-1)],
         );
         assert.deepEqual([...list.from(isBefore)], after);
-        assert.deepEqual([...list.backwards(isBefore)], before.toReversed());
+        assert.deepEqual([...list.backwards()], sorted.toReversed());
         assert.deepEqual(
           [list.countBefore(isBefore), list.firstFrom(isBefore)],
           [before.length, after[0]],

@@ -104,11 +104,12 @@ export class SortedBlocks<T> {
     }
   }
 
-  /** Yields the items for which `isBefore` is true, last first. The list must not change meanwhile. */
-  *backwards(isBefore: (item: T) => boolean = () => true): Generator<T, void> {
-    let [at, position] = this.#locate(isBefore);
-    for (; at >= 0; position = this.#blocks[--at]?.items.length ?? 0)
-      while (position > 0) yield this.#blocks[at]!.items[--position]!;
+  /** Yields the items, last first. The list must not change meanwhile. */
+  *backwards(): Generator<T, void> {
+    for (let at = this.#blocks.length - 1; at >= 0; at--) {
+      const { items } = this.#blocks[at]!;
+      for (let position = items.length - 1; position >= 0; position--) yield items[position]!;
+    }
   }
 
   /** Returns the block and position of `firstFrom(isBefore)`, or the position after the last block. */

@@ -6,6 +6,7 @@ import type { StoredJob } from '../../../core/cell/state/backlog/lane.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { HistoryQuery } from '../../../runtime/api/history.ts';
+import { newestJobs } from '../../../runtime/client/views/job-search.ts';
 import { historyKeysOf } from '../core/deletions.ts';
 import { isAfterCursor, periodOf, runFilterOf } from './retained-page.ts';
 
@@ -50,10 +51,5 @@ function candidatesOf(state: CellState, query: HistoryQuery): StoredJob[] {
   );
   if ([...lanes].reduce((sum, { jobs }) => sum + jobs.size, 0) <= SEARCHED_JOBS_MAX)
     return [...lanes].flatMap(({ jobs }) => [...jobs.from()]).filter(isInPeriod);
-  const newest: StoredJob[] = [];
-  for (const job of backlog.jobs.backwards()) {
-    if (lanes.has(job.lane) && isInPeriod(job)) newest.push(job);
-    if (newest.length === SEARCHED_JOBS_MAX) break;
-  }
-  return newest;
+  return newestJobs(backlog, { lanes, period: [from, to], countMax: SEARCHED_JOBS_MAX });
 }

@@ -16,6 +16,7 @@ import type { Slice } from '../../../core/lib/slice.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunList, RunListOptions } from '../../api.ts';
 import { RUNS_OF_GROUP_MAX } from '../../limits.ts';
+import { newestJobs } from './job-search.ts';
 import { filterOf, listOfRuns, type Reader } from './run-list.ts';
 import { statusOfRun } from './views.ts';
 
@@ -146,12 +147,13 @@ function pageOf(
   { after = '', limit }: Pick<Options, 'after' | 'limit'>,
 ): StoredJob[] {
   const cursor = after === '' ? undefined : (findStoredJob(state, after) ?? findRun(state, after));
-  const isReached = ({ number }: StoredJob): boolean => number <= (cursor?.number ?? Infinity);
+  const numberMax = cursor?.number ?? Infinity;
+  const isReached = ({ number }: StoredJob): boolean => number <= numberMax;
   const size = limit + 2;
   const whole = new Set([...wanted.keys()].filter((lane) => wanted.get(lane)!.found === undefined));
   const ofWholeLanes =
     [...whole].reduce((sum, { jobs }) => sum + jobs.size, 0) > FEW_JOBS_MAX
-      ? firstOf(state.backlog.jobs.backwards(isReached), size, ({ lane }) => whole.has(lane))
+      ? newestJobs(state.backlog, { lanes: whole, numberMax, countMax: size })
       : [...whole].flatMap(({ jobs }) => [...jobs.from()]).filter(isReached);
   const ofOthers = [...wanted.values()].flatMap(({ found = [] }) =>
     firstOf(found.toReversed(), size, (job) => isReached(job) && isStored(state, job)),
