@@ -60,6 +60,7 @@ export function* memberOf(
     const isRerun = one.rerunOf !== 0;
     const parent = isRerun ? state.runs.get(one.rerunOf) : resumedBy(state, one);
     if (parent !== undefined) link(members.of(parent), members.of(one), isRerun);
+    else if (!isRerun || one.spec.resumes?.isRerun === true) members.linkToRemoved(one);
     if (parent !== undefined && isRerun && members.of(one).kind === 'unknown') {
       // `--failed` is refused for a run without failures.
       if (!hasFailures(parent)) members.of(one).kind = 'explicit';
@@ -110,10 +111,11 @@ function link(parent: Member, child: Member, isSamePipeline: boolean): void {
   child.samePipeline.add(parent);
 }
 
-/** Creates one member for each run. A removed run is identified by its request key. */
+/** Creates one member for each run. A removed run is identified by its request key, or else its ID. */
 class Members {
   readonly #state: CellState;
   readonly #members = new Map<RunRecord | string, Member>();
+  readonly #removedById = new Map<string, Member>();
 
   constructor(state: CellState) {
     this.#state = state;
@@ -130,8 +132,25 @@ class Members {
       runs.find((one) => one.runId === id || hasId(this.#state, one, id)) ??
       runs.find(({ earlierRuns }) => !earlierRuns.includes(id));
     if (run !== undefined) return this.of(run);
-    return getOrCreate(this.#members, requestKey, () => newMember(undefined, id.split('-')[0]!));
+    const member = getOrCreate(this.#members, requestKey, () => removedMember(id));
+    this.#removedById.set(id, member);
+    return member;
   }
+
+  /**
+   * Links a run to the removed run whose results it was to take. Its row may have been evicted, and a
+   * resume never had one if that run was removed between its check and its acceptance.
+   */
+  linkToRemoved(run: RunRecord): void {
+    const id = run.spec.resumes?.run;
+    if (id === undefined || isLatest(id) || this.of(run).parents.size > 0) return;
+    const parent = getOrCreate(this.#removedById, id, () => removedMember(id));
+    link(parent, this.of(run), false);
+  }
+}
+
+function removedMember(id: string): Member {
+  return newMember(undefined, id.split('-')[0]!);
 }
 
 function newMember(run: RunRecord | undefined, shortId: string): Member {

@@ -136,6 +136,37 @@ test('a resume whose earlier run was removed before it reused an effect cannot b
   assert.throws(() => chain.resume(second, effects, [], { run: runId }), /RUN_NOT_FOUND/);
 });
 
+/** Removes a run, and then applies a resume of it that the leader has checked before. */
+function resumeLate({ cell }: Chain, run: number, kept: number[]): number {
+  const { runId } = cell.state.runs.get(run)!;
+  cell.apply({ type: 'remove', run });
+  cell.now += 1000;
+  const modules = kept.map((at) => ({ module: at, earlier: at, forced: false }));
+  const reply = cell.apply({
+    type: 'submit',
+    requestKey: 'late',
+    spec: { ...spec(effects), resumes: { run: runId, modules, repeated: [] } },
+  });
+  assert.ok(reply.type === 'run');
+  return reply.run;
+}
+
+test('a resume whose earlier run was removed just before its acceptance cannot be resumed', () => {
+  const chain = new Chain();
+  const late = resumeLate(chain, chain.ended(chain.submit(effects), 'b', 'c'), [0]);
+  chain.cell.apply({ type: 'cancel', run: late, reason: '' });
+  assert.throws(() => chain.resume(late, effects, []), /has been removed/);
+  assert.ok(chain.finish(chain.resume(late, effects, [], { repeated: [0] })).includes('a'));
+});
+
+test('the effects of such a resume are not repeated by another resume of the removed run', () => {
+  const chain = new Chain();
+  const first = chain.ended(chain.submit(effects), 'a', 'b', 'c');
+  const sibling = chain.ended(chain.resume(first, effects, []), 'a', 'b', 'c');
+  chain.ended(resumeLate(chain, first, []), 'c');
+  assert.throws(() => chain.resume(sibling, effects, []), /a has already succeeded/);
+});
+
 test('an explicit rerun is never refused, and its failures can be rerun', () => {
   const chain = new Chain();
   const first = chain.ended(chain.submit(effects), 'b', 'c');
