@@ -592,7 +592,7 @@ export const commands: Command[] = [
     part: 0,
     parts: 1,
     bytes: new Uint8Array([1]),
-    staleNode: node,
+    staleSession: 7,
   },
   { type: 'close', now: 3, senior: cell, upTo: 9 },
   { type: 'close', now: 3, senior: cell, upTo: 9, seniorNodes: [node] },

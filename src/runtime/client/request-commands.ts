@@ -3,7 +3,7 @@ import { supports } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
 import { decodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import { hasDelay } from '../../core/cell/waits/due-time.ts';
-import type { NodeId } from '../../core/lib/ids.ts';
+import type { SessionId } from '../../core/lib/ids.ts';
 import type { JobSettings } from '../../records/automation/job-settings.ts';
 import { requestRow } from '../../protocol/client-request.ts';
 import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
@@ -16,13 +16,13 @@ import { withoutLeadingMarks } from '../../core/lib/byte-order-mark.ts';
 /**
  * Returns the commands for a request. A large submission becomes several parts, and the last one
  * creates the run.
- * @param staleNode See the command `adopt`.
+ * @param staleSession See the command `adopt`.
  */
 export function commandsOf(
   given: ClientRequest,
   bytes: Uint8Array,
   leader: Leader,
-  staleNode?: NodeId,
+  staleSession?: SessionId,
 ): Command[] {
   const request = withStableKey(requestAtLevel(given, leader.level));
   const now = leader.stamp();
@@ -70,7 +70,7 @@ export function commandsOf(
         ...request,
         now,
         ...part,
-        ...(staleNode && { staleNode }),
+        ...(staleSession && { staleSession }),
       }));
     default:
       return [{ ...request, type: requestRow(request).command, now } as Command];

@@ -171,7 +171,7 @@ function takeTerms(state: CellState, reader: EncodedReader, events: CellEvent[])
 
 function takeHeader(
   state: CellState,
-  { cell, key, staleNode }: ImportCommand,
+  { cell, key, staleSession }: ImportCommand,
   sender: Sender,
   header: MergeHeader,
   events: CellEvent[],
@@ -187,7 +187,7 @@ function takeHeader(
       'RUN_NOT_FOUND',
       'the two logs differ before the split, so all runs must be sent',
     );
-  trackSource(state, cell, header, events, staleNode);
+  trackSource(state, cell, header, events, staleSession);
   if (!supports(state.level, 'mergeFacts')) takeReleasedKeys(state, header, events);
   else if (!supports(sender.level, 'mergeFacts')) {
     rememberForeignKeys(state, migrateForeignKeys(state, header.requests), header.requestHorizon);

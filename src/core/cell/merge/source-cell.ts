@@ -1,5 +1,5 @@
 /** Records a merge source, and the cells that it waits for, as diverged cells of the target. */
-import type { CellId, NodeId } from '../../lib/ids.ts';
+import type { CellId, NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { absentNodes, addAbsent, setDivergedCell } from '../rules/partitions/diverged-cells.ts';
 import { supports } from '../spec/level.ts';
@@ -9,19 +9,21 @@ import { namesOf } from '../state/lineage/lineage.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import type { MergeHeader } from './chunks.ts';
 
-/** @param staleNode A node of the source whose session here predates the split. */
+/** @param staleSession A session here that a node of the source opened before the split. */
 export function trackSource(
   state: CellState,
   cell: CellId,
   { absent, exclusive, requests, divergedCells: rivals }: MergeHeader,
   events: CellEvent[],
-  staleNode?: NodeId,
+  staleSession: SessionId = 0,
 ): void {
   const known = state.lineage.divergedCells.get(cell);
   // Keep waiting for these nodes even if they have a session here. The session may predate the
   // partition, so the node could be leading the other cell by now.
   const awaited = new Set(absentNodes(state));
-  if (staleNode !== undefined) awaited.add(staleNode);
+  // A late copy of the header names a session that the node has replaced by joining.
+  const stale = state.sessions.get(staleSession);
+  if (stale !== undefined) awaited.add(stale.nodeId);
   // The source cell may have copies of this cell's runs if the two share a history.
   const names = namesOf(state);
   const isRelated = names.has(cell) || requests.some((request) => names.has(request.cell));

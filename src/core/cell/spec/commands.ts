@@ -623,8 +623,8 @@ export const commands = {
       part: count,
       parts: count,
       bytes,
-      /** The source's leader, if it still has a session here from before the split. */
-      staleNode: added(10, node),
+      /** The session that the source's leader still has here from before the split. */
+      staleSession: added(10, session),
     }),
     // The chunk is in the `bytes` of the enclosing message.
     request: { position: 7, fields: { cell, key: name }, isInternal: true },

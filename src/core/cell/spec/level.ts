@@ -167,7 +167,7 @@
  *    - The warnings `filesDoubtful` and `resultsMayNotFit` in a result's remark.
  *    - The only voter has the later branch of a fork if it lacks a term that it began itself.
  *    - Modules have `failedFiles`, for which the failures of their dependencies have `holders`.
- *    - The command `adopt` has `staleNode`.
+ *    - The command `adopt` has `staleSession`.
  *    - A module that runs again keeps the status of a failed or skipped ancestor.
  *    - A module that has run in a merged cell is not claimed ahead.
  *    - A job's delay has `dueAt`, and `submit`, `submitPart`, `fire` and `waits` have `agreedWall`.
