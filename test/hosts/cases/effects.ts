@@ -77,11 +77,12 @@ const resetWorker: HostCase = {
     const brokenAt = Date.now();
     await takenOver(world, runId, worker!, contact!);
     assert.ok(worker!.alive && leader.alive);
-    const waitedMs = Math.min(
-      ...executions(cluster, runId)
-        .map((one) => Number(one.beganNs / 1_000_000n) - brokenAt)
-        .filter((ms) => ms > 0),
+    const all = executions(cluster, runId);
+    // The first execution of another node's module may also begin after the reset.
+    const repeats = all.filter((one) =>
+      all.some(({ module, fence }) => module === one.module && fence < one.fence),
     );
+    const waitedMs = Math.min(...repeats.map((one) => Number(one.beganNs / 1_000_000n) - brokenAt));
     assert.ok(
       waitedMs > ttlMs - 2 * keepaliveMs && waitedMs < 2 * ttlMs,
       `executed again after ${waitedMs} ms; the lease is ${ttlMs} ms`,
