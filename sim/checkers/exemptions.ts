@@ -64,6 +64,8 @@ export const exemptions = {
       'Only another cell needs the blob, and all its members were confirmed to be off.',
     'finished-run':
       'The run has finished in the cell of the node, and only a cell that has not learned of that needs the blob.',
+    'finished-module':
+      'The blob is part of a checkpoint in another cell, whose module has succeeded in the cell of the node.',
   },
   S35: {
     forced: 'The simulator ended the retention of the run early.',
@@ -181,7 +183,7 @@ export const exemptions = {
   },
   S260: {
     'last-copy':
-      'The disk that was restored had the job, and no other disk knew it to be committed.',
+      'The disk that was restored had the job, or had it under this ID, and no other disk knew that to be committed.',
     dropped: 'A user cancelled all waiting jobs of the task, which leaves no run of a stored one.',
   },
   S261: {

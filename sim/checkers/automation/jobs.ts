@@ -8,7 +8,7 @@
  * @invariant S261 A cell that knows of a job does not accept its key again, and starts no job whose
  *   success or cancel has reached it.
  */
-import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { findRun, findStoredJob } from '../../../src/core/cell/state/accessors.ts';
 import { findTombstone } from '../../../src/core/cell/state/lineage/tombstones.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { CellId, RunId } from '../../../src/core/lib/ids.ts';
@@ -61,6 +61,8 @@ export class JobChecker implements Checker, LedgerWatcher {
   readonly #byId = new Map<RunId, Job>();
   readonly #executing = new WeakMap<ExecutionRecord, Job>();
   readonly #cells = new Set<CellId>();
+  /** The IDs that only a restored disk had. Their jobs may survive under other IDs. */
+  readonly #lostIds = new Set<RunId>();
   #hasRestored = false;
   /** The number of jobs that were accepted as records. */
   stored = 0;
@@ -112,7 +114,16 @@ export class JobChecker implements Checker, LedgerWatcher {
       if (after.some((jobs) => jobs.has(job))) job.isLostWithDisk = false;
       else job.isLostWithDisk ||= before.some((jobs) => jobs.has(job));
       job.wasLostWithDisk ||= job.isLostWithDisk;
+      for (const id of job.ids.keys()) {
+        const hasId = (state: CellState): boolean => this.#jobWithId(state, id) === job;
+        if (lasting.some(({ marked }) => hasId(marked))) this.#lostIds.delete(id);
+        else if (replaced.some(({ whole }) => hasId(whole))) this.#lostIds.add(id);
+      }
     }
+  }
+
+  #jobWithId(state: CellState, id: RunId): Job | undefined {
+    return this.#jobOf(findRun(state, id)) ?? this.#jobs.get(findStoredJob(state, id)?.input ?? '');
   }
 
   #jobsIn(state: CellState): Set<Job | undefined> {
@@ -236,7 +247,7 @@ export class JobChecker implements Checker, LedgerWatcher {
       'S260',
       `${runId} was the ID of job ${input}, but is now ${run ? `run ${run.requestKey}` : 'unknown'}`,
       firstThatApplies({
-        'last-copy': job.wasLostWithDisk || owner.wasLostWithDisk,
+        'last-copy': job.wasLostWithDisk || owner.wasLostWithDisk || this.#lostIds.has(runId),
         dropped: owner.mayBeDropped && (run === undefined || this.#hasRestored),
       }),
     );

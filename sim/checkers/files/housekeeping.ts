@@ -10,10 +10,14 @@
  *   is short and all wall clocks agree.
  */
 import { KEEP_LAST_DEFAULT } from '../../../src/core/cell/spec/limits.ts';
-import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { findRun, moduleName } from '../../../src/core/cell/state/accessors.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
-import { isRunFinal, type RunRecord } from '../../../src/core/cell/state/state.ts';
+import {
+  isRunFinal,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../../src/core/cell/state/state.ts';
 import type { FilesRef } from '../../../src/core/cell/spec/types.ts';
 import type { CellId, Cid, NodeId } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';
@@ -26,6 +30,7 @@ import { LiveCells } from '../live-cells.ts';
 import { Receivers } from './receivers.ts';
 
 type Needed = ReadonlyMap<Cid, readonly string[]>;
+type ModuleFilter = (module: ModuleRecord) => boolean;
 
 export class HousekeepingChecker implements Checker {
   readonly #report: Report;
@@ -114,8 +119,20 @@ export class HousekeepingChecker implements Checker {
         'confirmed-off': runIn(this.#cellsNotGivenUp(node)) === undefined,
         'finished-run':
           !isNeededHere && runsIn(cells).every((each) => this.#hasFinishedFor(node, each)),
+        'finished-module':
+          !isNeededHere &&
+          !this.#neededOn(blobs, cells, Infinity, (one) => this.#hasSucceededFor(node, one)).has(
+            cid,
+          ),
       }),
     );
+  }
+
+  /** Whether a module of any cell has succeeded in the node's own cell. */
+  #hasSucceededFor(node: NodeView, module: ModuleRecord): boolean {
+    const state = this.#cells.states.get(cellOf(node) as CellId);
+    const own = (state && findRun(state, module.run.runId))?.modules ?? [];
+    return own.some((one) => one.phase === 'succeeded' && moduleName(one) === moduleName(module));
   }
 
   /** Whether the run has finished in the node's own cell. */
@@ -198,8 +215,14 @@ export class HousekeepingChecker implements Checker {
   /**
    * Returns the blobs that live runs need, each with the IDs of those runs.
    * @param since Runs that ended at or after this wall time also count as live.
+   * @param isDone Selects the modules whose checkpoints do not count.
    */
-  #neededOn(shelf: BlobDisk, cells: Iterable<CellId>, since = Infinity): Needed {
+  #neededOn(
+    shelf: BlobDisk,
+    cells: Iterable<CellId>,
+    since = Infinity,
+    isDone?: ModuleFilter,
+  ): Needed {
     const needed = new Map<Cid, string[]>();
     const add = (cid: Cid, run: string): void =>
       void needed.set(cid, [...(needed.get(cid) ?? []), run]);
@@ -210,7 +233,7 @@ export class HousekeepingChecker implements Checker {
         // A finished run still needs its result packs.
         for (const cid of packsOf(run.modules).keys()) add(cid, run.runId);
         if (isRunFinal(run.phase) && run.finishedAt < since) continue;
-        for (const { cid, kind } of refsOf(run, this.#receivers)) {
+        for (const { cid, kind } of refsOf(run, this.#receivers, isDone)) {
           add(cid, run.runId);
           for (const file of kind === 'tree' ? listedIn(shelf, cid) : [])
             if (!this.#receivers.canResend(file)) add(file, run.runId);
@@ -255,7 +278,11 @@ function listedIn(shelf: BlobDisk, cid: Cid): Cid[] {
   }
 }
 
-function* refsOf(run: RunRecord, receivers: Receivers): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
+function* refsOf(
+  run: RunRecord,
+  receivers: Receivers,
+  isDone?: ModuleFilter,
+): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
   // Of files on a share, only the list is stored.
   for (const { cid, kind, share } of submittedBlobs(run.spec))
     yield { cid, kind: share === undefined ? kind : 'file' };
@@ -263,7 +290,7 @@ function* refsOf(run: RunRecord, receivers: Receivers): Generator<Pick<FilesRef,
     const { outcome, checkpoint } = module;
     for (const ref of Object.values(outcome?.files ?? {}))
       if (!run.streams || !receivers.hasResult(run, module, ref.cid)) yield ref;
-    if (checkpoint !== null) yield checkpoint.files;
+    if (checkpoint !== null && isDone?.(module) !== true) yield checkpoint.files;
   }
   for (const cid of logsOf(run)) yield { cid, kind: 'file' };
 }
