@@ -23,9 +23,19 @@ import { HomeHost, type HostDisk } from './home-host.ts';
 export const DOCKER_ADDRESS = '172.17.0.1';
 const PROGRAM = resolve(import.meta.dirname, '../../../dist/node.js');
 const USERS = { desk: 'ada', tower: 'ben', mini: 'cleo' } as const;
-/** No account of the real machine is likely to have this ID or the next ones. */
-const FIRST_UID = 42_001;
 const LOG_LINES_SHOWN = 40;
+/** One process may have this many clusters at a time. */
+const HOMES_MAX = 8;
+let homeCount = 0;
+
+/**
+ * Returns the first of three user IDs that no other cluster has, and the real machine is unlikely to.
+ * All hosts see the same processes, and a starting node kills those that its user has started from a
+ * data directory with the same path. The IDs stay below 2^21, which is the limit of tar.
+ */
+function newFirstUid(): number {
+  return 1_000_000 + 3 * ((process.pid % 32_768) * HOMES_MAX + (homeCount++ % HOMES_MAX));
+}
 
 type HostName = keyof typeof USERS;
 
@@ -73,10 +83,11 @@ export async function makeHome(
     rmSync(root, { recursive: true, force: true, maxRetries: 5 });
   });
   lan.setMulticast(false);
+  const firstUid = newFirstUid();
   const create = (name: HostName, index: number): Promise<HomeHost> => {
     const link = lan.host(index);
     lan.addInterface(link, 'docker0', `${DOCKER_ADDRESS}/16`);
-    const account = { user: USERS[name], uid: FIRST_UID + index };
+    const account = { user: USERS[name], uid: firstUid + index };
     const program = programs[name] ?? PROGRAM;
     return HomeHost.create({ name, link, program, prepare, disk: join(root, name), ...account });
   };
