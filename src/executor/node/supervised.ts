@@ -497,6 +497,7 @@ export class SupervisedExecutions {
     // If the supervisor died while starting, it ran no module. That is reported as a lack of
     // resources on the node.
     const code = couldWork ? 'SUPERVISOR_LOST' : 'NODE_EXHAUSTED';
+    const hasLeftFiles = couldWork && this.#told.size > 0;
     // An execution that has already exited is unaffected, because its files have left the
     // supervisor's directory.
     for (const active of this.#told.values())
@@ -504,6 +505,8 @@ export class SupervisedExecutions {
     const parked = [...this.#parked];
     this.#parked.clear();
     for (const active of parked) this.#resume(active);
+    // Only a new supervisor deletes its files, and no module starts one while they fill the disk.
+    if (hasLeftFiles && this.#ensure()) this.#link.retireWhenIdle();
   }
 
   // ── Ending executions ──

@@ -88,7 +88,12 @@ class Supervisor {
       isolateModules({ user, env: environmentOfUser(supervisorEnvironment(process.env), user) });
     const folder = supervisorDirectoryPath(init.workDir, init.boot);
     const root = new SupervisorDirectory(folder);
-    root.ensure();
+    try {
+      root.ensure();
+    } catch {
+      // The directories of an earlier supervisor may have filled the disk, and only this one can
+      // delete them. Each job tries again, and reports the error.
+    }
     const sender =
       (kind: string) =>
       (id: number, head: object = {}): void =>

@@ -79,9 +79,15 @@ export class StablePaths {
     const removals = readdirSync(parent)
       .filter((name) => NAME.test(name))
       .map(async (name) => {
-        // The rename frees the path at once.
-        renameSync(join(parent, name), join(this.#folder, name));
-        await removeModuleTree(join(this.#folder, name));
+        let path = join(parent, name);
+        try {
+          // The rename frees the path at once.
+          renameSync(path, join(this.#folder, name));
+          path = join(this.#folder, name);
+        } catch {
+          // It can fail on a full disk.
+        }
+        await removeModuleTree(path);
       });
     await Promise.allSettled(removals);
   }

@@ -51,6 +51,9 @@ async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2', m
       }
     },
   );
+  t.after(() => {
+    if (!t.passed) process.stderr.write(desk.log);
+  });
   await desk.start(`skein ${flags} --share nas=/opt/nas`);
   const calls = (): string[] => fs.readFileSync(desk.path('calls'), 'utf8').trim().split('\n');
   return { desk, calls, record: 'echo $SKEIN_MODULE >> /home/ada/calls' };
@@ -78,6 +81,26 @@ test(
     assert.match(text, /may be incomplete, because share nas was full/);
   },
 );
+
+for (const [what, mount, problem] of [
+  ['disk', mountTmpfs, false],
+  ['quota', mountWithQuota, lacksQuotas && 'no Btrfs volume can be made'],
+] as const)
+  test(
+    `recovers if its supervisor is killed while a command has filled the ${what}`,
+    { ...options, skip: homeProblem || problem },
+    async (t) => {
+      const { desk, record } = await smallNode(t, 80, '--slots 2', mount);
+      desk.write('a.mkv', randomBytes(2 * MIB));
+      // Small files use up the space that a new directory would need.
+      const fill = `${FILL}; for i in $(seq 300); do echo > f$i || break; done 2> /dev/null`;
+      // The node needs a second to notice, and then accepts no modules.
+      const kill = 'sleep 3; pkill -KILL -U $(id -u) -f "dist/[s]upervisor.js"; sleep 60';
+      const once = `[ -e /home/ada/calls ] || { ${record}; ${fill}; ${kill}; }`;
+      await desk.run(`timeout 120 skein exec --shell '${once}; cat {} > {.}.mp4' ::: a.mkv`);
+      await desk.run('cmp a.mkv a.mp4');
+    },
+  );
 
 const lacksHandBrake = spawnSync('HandBrakeCLI', ['--version']).error !== undefined;
 
