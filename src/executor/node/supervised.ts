@@ -52,6 +52,9 @@ import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
 import { executionDirectoryPath } from '../workdir/working-directory.ts';
 import { stringify } from '../../core/lib/values/output-values.ts';
 
+/** A supervisor that keeps dying without any work is replaced only this often. */
+const IDLE_LOSSES_MAX = 2;
+
 export interface SupervisedEvents {
   /** Called when an execution has ended, successfully or not. */
   readonly ended: (active: ActiveExecution, outcome: Outcome) => void;
@@ -76,6 +79,8 @@ export class SupervisedExecutions {
   #deadline = Number.POSITIVE_INFINITY;
   /** The deadline that the supervisor has. It is not updated while there is no execution. */
   #deadlineSent = Number.POSITIVE_INFINITY;
+  /** The supervisors that were lost in a row while they had no executions. */
+  #idleLosses = 0;
 
   constructor(init: ExecutorInit, events: SupervisedEvents) {
     this.#init = init;
@@ -497,7 +502,7 @@ export class SupervisedExecutions {
     // If the supervisor died while starting, it ran no module. That is reported as a lack of
     // resources on the node.
     const code = couldWork ? 'SUPERVISOR_LOST' : 'NODE_EXHAUSTED';
-    const hasLeftFiles = couldWork && this.#told.size > 0;
+    this.#idleLosses = this.#told.size > 0 ? 0 : this.#idleLosses + 1;
     // An execution that has already exited is unaffected, because its files have left the
     // supervisor's directory.
     for (const active of this.#told.values())
@@ -506,7 +511,8 @@ export class SupervisedExecutions {
     this.#parked.clear();
     for (const active of parked) this.#resume(active);
     // Only a new supervisor deletes its files, and no module starts one while they fill the disk.
-    if (hasLeftFiles && this.#ensure()) this.#link.retireWhenIdle();
+    if (couldWork && this.#idleLosses <= IDLE_LOSSES_MAX && this.#ensure())
+      this.#link.retireWhenIdle();
   }
 
   // ── Ending executions ──

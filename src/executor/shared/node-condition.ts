@@ -3,10 +3,9 @@
  * the code is NODE_EXHAUSTED: the module is requeued without using an attempt, and the node takes
  * no work for a while.
  */
-import { existsSync, lstatSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync } from 'node:fs';
 import { systemErrorName } from '../../core/lib/system-error.ts';
-import { errorMessage, isSkeinError, tryOr, type ErrorCode } from '../../errors.ts';
+import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
 
 /**
  * Messages for the system errors that are the node's fault. After such an error, the module may
@@ -28,19 +27,10 @@ const lacks: Readonly<Record<string, string>> = {
 /** Returns the message for an error that is the node's fault, or undefined for any other. */
 function lackOf(error: unknown): string | undefined {
   const code = systemErrorName(error);
-  const { path, syscall } = error as NodeJS.ErrnoException;
+  const { path } = error as NodeJS.ErrnoException;
   if (code === 'ENOENT' && path === process.execPath && !existsSync(path))
     return `${path} was removed while this node was running, probably by an upgrade: restart the node`;
-  // A recursive `mkdir` reports ENOENT instead of an error that Node.js does not know, such as EDQUOT.
-  if (code === 'ENOENT' && syscall === 'mkdir' && path !== undefined && isVacant(path))
-    return `${path} could not be created, probably because the disk quota is exceeded`;
   return Object.hasOwn(lacks, code) ? lacks[code] : undefined;
-}
-
-/** Whether the path's directory exists, and has no entry of that name. */
-function isVacant(path: string): boolean {
-  const isAbsent = (): boolean => lstatSync(path, { throwIfNoEntry: false }) === undefined;
-  return existsSync(`${dirname(path)}/.`) && tryOr(isAbsent, false);
 }
 
 /** Returns the error code for a failure to start an execution or to move its files. */

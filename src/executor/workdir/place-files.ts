@@ -1,7 +1,7 @@
 /**
  * Recreates files from blobs, preserving permissions, timestamps, symlinks, directories and holes.
  */
-import { constants, mkdirSync, statSync, type Stats } from 'node:fs';
+import { constants, statSync, type Stats } from 'node:fs';
 import { chmod, copyFile, link, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
@@ -16,6 +16,7 @@ import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 import { COPIED_BYTES_MAX, copyIfSmall, FILES_PER_TURN } from './copy-small.ts';
 import { placedMode, refuseSymlinks } from './isolation/hand-over.ts';
 import { isIsolated } from './isolation/module-user.ts';
+import { makePath } from './make-path.ts';
 
 /**
  * Blobs of at least this size take long enough to copy that they could change meanwhile. They are
@@ -35,7 +36,7 @@ export async function makeDirectories(folders: readonly string[]): Promise<void>
   refuseSymlinks(folders);
   for (const [at, folder] of [...new Set(folders)].entries()) {
     if ((at + 1) % FILES_PER_TURN === 0) await setImmediate();
-    mkdirSync(folder, { recursive: true, mode: placedMode() });
+    makePath(folder, placedMode());
   }
 }
 

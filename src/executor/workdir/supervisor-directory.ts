@@ -3,11 +3,12 @@
  * may delete it while the node runs. It is then recreated for new executions, but running ones have
  * lost their files.
  */
-import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { DiskPressure } from './disk-pressure.ts';
 import { grantAccess } from './isolation/hand-over.ts';
+import { makePath } from './make-path.ts';
 
 export class SupervisorDirectory {
   readonly path: string;
@@ -37,7 +38,7 @@ export class SupervisorDirectory {
    */
   ensure(): number {
     if (existsSync(this.#mark)) return performance.now();
-    mkdirSync(this.path, { recursive: true, mode: 0o700 });
+    makePath(this.path, 0o700);
     for (const path of [dirname(this.path), this.path]) grantAccess(path, 'enter');
     closeSync(openSync(this.#mark, 'w'));
     this.#madeAt = performance.now();

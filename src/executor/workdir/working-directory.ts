@@ -18,6 +18,7 @@ import type { CacheCopy } from './cache-copies/layout.ts';
 import { DirectoryPool } from './directory-pool.ts';
 import { removeModuleTree } from './isolation/hand-over.ts';
 import { isIsolated } from './isolation/module-user.ts';
+import { makePath } from './make-path.ts';
 
 export interface ExecutionDirectory {
   readonly path: string;
@@ -112,7 +113,7 @@ export function makeExecutionDirectory(
 ): ExecutionDirectory {
   const pool = isProgram ? spareOfPrograms : spare;
   if (!pool.take(path)) {
-    mkdirSync(path, { recursive: true, mode: 0o700 });
+    makePath(path, 0o700);
     for (const name of KEPT_FOLDERS) mkdirSync(join(path, name));
     pool.learn(path);
   }
@@ -151,7 +152,7 @@ export function makeExecutionDirectory(
 export function makeBareDirectory(path: string, pool?: DirectoryPool): ExecutionDirectory {
   const work = join(path, 'work');
   if (pool?.take(path) !== true) {
-    mkdirSync(path, { recursive: true, mode: 0o700 });
+    makePath(path, 0o700);
     mkdirSync(work);
     pool?.learn(path);
   }

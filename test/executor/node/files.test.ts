@@ -286,9 +286,10 @@ test('a module still succeeds if the supervisor dies while its outputs are store
   own.shelf = executorFileStore(one.store);
   const outcome = one.execute('printf kept > o', { outputs: [{ name: 'o', pattern: 'o' }] });
   await started.promise;
-  process.kill(one.executor.supervisorPid!, 'SIGKILL');
-  while (one.executor.supervisorPid !== undefined) await setImmediate();
-  // The next module starts a new supervisor, which deletes the old one's directory.
+  const killed = one.executor.supervisorPid!;
+  process.kill(killed, 'SIGKILL');
+  while (one.executor.supervisorPid === killed) await setImmediate();
+  // The next module runs in a new supervisor, which deletes the old one's directory.
   assert.equal((await one.execute('true')).ok, true);
   go.resolve();
   const ended = await outcome;

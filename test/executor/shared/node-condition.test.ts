@@ -1,6 +1,5 @@
 /** A node's lack of resources does not count as a failure of the module. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import test from 'node:test';
 import { codeOfError, messageOfError } from '../../../src/executor/shared/node-condition.ts';
 import { systemError } from '../../support/system-errors.ts';
@@ -24,15 +23,6 @@ test('classifies disk errors and resource exhaustion as node conditions, and the
     assert.equal(code(name), 'MODULE_SPAWN', name);
   assert.equal(codeOfError(new Error('no such thing')), 'MODULE_SPAWN');
   assert.match(messageOfError(Object.assign(new Error(), { code: 'ENOSPC' })), /no space is left/);
-});
-
-test('takes ENOENT from `mkdir` for an exceeded quota only if the parent exists', () => {
-  const code = (...names: string[]): string => {
-    const path = join(import.meta.dirname, ...names);
-    return codeOfError(Object.assign(systemError('ENOENT'), { syscall: 'mkdir', path }));
-  };
-  assert.equal(code('new'), 'NODE_EXHAUSTED');
-  assert.equal(code('missing', 'new'), 'MODULE_SPAWN');
 });
 
 test("removal of the node's working directory is not reported as a command failure", async (t) => {
