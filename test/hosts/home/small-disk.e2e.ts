@@ -52,7 +52,7 @@ async function smallNode(t: TestContext, diskMib: number, flags = '--slots 2', m
     },
   );
   t.after(() => {
-    if (!t.passed) process.stderr.write(desk.log);
+    if (!('passed' in t && t.passed === true)) process.stderr.write(desk.log);
   });
   await desk.start(`skein ${flags} --share nas=/opt/nas`);
   const calls = (): string[] => fs.readFileSync(desk.path('calls'), 'utf8').trim().split('\n');
