@@ -185,6 +185,8 @@ export const exemptions = {
     'last-copy':
       'The disk that was restored had the job, or had it under this ID, and no other disk knew that to be committed.',
     dropped: 'A user cancelled all waiting jobs of the task, which leaves no run of a stored one.',
+    reissued:
+      "A restored node gave the job's ID to another request, and the job's own run has been removed. S222 allows the same for other runs.",
   },
   S261: {
     'dropped-key':

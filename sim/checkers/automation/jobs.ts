@@ -63,6 +63,8 @@ export class JobChecker implements Checker, LedgerWatcher {
   readonly #cells = new Set<CellId>();
   /** The IDs that only a restored disk had. Their jobs may survive under other IDs. */
   readonly #lostIds = new Set<RunId>();
+  /** The IDs that a restored node had forgotten, and has given to another request. */
+  readonly #reissuedIds = new Set<RunId>();
   #hasRestored = false;
   /** The number of jobs that were accepted as records. */
   stored = 0;
@@ -153,10 +155,15 @@ export class JobChecker implements Checker, LedgerWatcher {
       const job = event.type === 'runFinal' && this.#jobOf(state.runs.get(event.run));
       if (job) job.hasFailed ||= event.phase === 'failed';
     }
+    const accepted = command?.type === 'fire' && this.#jobs.get(command.job?.input ?? '');
+    const newId = reply?.type === 'run' && !reply.duplicate ? reply.runId : undefined;
+    if (newId !== undefined && this.#hasRestored && command?.type !== 'adopt') {
+      const earlier = this.#byId.get(newId);
+      if (earlier !== undefined && earlier !== accepted) this.#reissuedIds.add(newId);
+    }
     if (!first) return;
     this.#cells.add(cell);
     const position = positionOf(applied);
-    const accepted = command?.type === 'fire' && this.#jobs.get(command.job?.input ?? '');
     if (accepted && reply?.type === 'run' && !reply.duplicate) {
       this.stored += Number(!state.runs.has(reply.run));
       this.#accepted(accepted, { ...position, runId: reply.runId });
@@ -241,7 +248,8 @@ export class JobChecker implements Checker, LedgerWatcher {
     const { input, unique } = job.settings;
     if (found === job || (unique !== undefined && found?.settings.unique === unique)) return;
     const owner = this.#byId.get(runId) ?? job;
-    const isRemoved = this.#removals.has(runId) || findTombstone(state, owner.requestKey);
+    const isRemoved =
+      this.#removals.has(runId) || findTombstone(state, owner.requestKey) !== undefined;
     if (run === undefined && isRemoved) return;
     this.#report(
       'S260',
@@ -249,6 +257,7 @@ export class JobChecker implements Checker, LedgerWatcher {
       firstThatApplies({
         'last-copy': job.wasLostWithDisk || owner.wasLostWithDisk || this.#lostIds.has(runId),
         dropped: owner.mayBeDropped && (run === undefined || this.#hasRestored),
+        reissued: isRemoved && this.#reissuedIds.has(runId),
       }),
     );
   }
@@ -265,14 +274,16 @@ export class JobChecker implements Checker, LedgerWatcher {
       debounce !== undefined &&
       runs.every(({ phase }) => phase === 'cancelled') &&
       others.some(({ settings }) => settings.debounce === debounce);
-    const hasOnlyJoined =
-      unique !== undefined && [...job.ids.keys()].every((runId) => this.#byId.get(runId) !== job);
-    if (isReplaced || (hasOnlyJoined && runs.length === 0)) return;
+    const ownIds = [...job.ids.keys()].filter((runId) => this.#byId.get(runId) === job);
+    const hasJoined = unique !== undefined && ownIds.length < job.ids.size && runs.length === 0;
+    if (isReplaced || (hasJoined && ownIds.length === 0)) return;
+    // The request of a lost job may have been sent again, and have joined another job.
+    const isLost = job.isLostWithDisk || (hasJoined && ownIds.every((id) => this.#lostIds.has(id)));
     const endings = runs.map(({ phase, reason }) => `${phase}: ${reason}`).join('; ');
     this.#report(
       'S260',
       `job ${input} was accepted as ${[...job.ids.keys()].join()}, but never ran (${endings || 'it has no run'})`,
-      job.isLostWithDisk ? 'last-copy' : undefined,
+      isLost ? 'last-copy' : undefined,
     );
   }
 }
