@@ -32,6 +32,10 @@ export interface SentJob {
 interface Job extends SentJob {
   /** The IDs that callers got. The value is true if no disk had been restored yet. */
   readonly ids: Map<RunId, boolean>;
+  /** The IDs of the jobs with the same `unique` value that its request has joined. */
+  readonly joinedIds: Set<RunId>;
+  /** Its IDs that a restored node had forgotten, and has given to another request. */
+  readonly reissuedIds: Set<RunId>;
   readonly acceptances: (Position & { readonly runId: RunId })[];
   readonly successes: (Position & { readonly runId: RunId })[];
   /** The entries that cancelled it as a record, with all waiting jobs of its task. */
@@ -52,6 +56,15 @@ export function inputOf({ input }: Execution['params']): string {
   return typeof input === 'string' ? input : '';
 }
 
+/** Whether a state knows that a job has been removed, and has no copy of it. */
+function isGone(state: CellState, { requestKey }: Job): boolean {
+  return (
+    findTombstone(state, requestKey) !== undefined &&
+    state.backlog.withKey(requestKey).length === 0 &&
+    [...state.runs.values()].every((run) => run.requestKey !== requestKey)
+  );
+}
+
 export class JobChecker implements Checker, LedgerWatcher {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
@@ -63,8 +76,6 @@ export class JobChecker implements Checker, LedgerWatcher {
   readonly #cells = new Set<CellId>();
   /** The IDs that only a restored disk had. Their jobs may survive under other IDs. */
   readonly #lostIds = new Set<RunId>();
-  /** The IDs that a restored node had forgotten, and has given to another request. */
-  readonly #reissuedIds = new Set<RunId>();
   #hasRestored = false;
   /** The number of jobs that were accepted as records. */
   stored = 0;
@@ -80,6 +91,8 @@ export class JobChecker implements Checker, LedgerWatcher {
     this.#jobs.set(job.settings.input, {
       ...job,
       ids: new Map(),
+      joinedIds: new Set(),
+      reissuedIds: new Set(),
       acceptances: [],
       successes: [],
       drops: [],
@@ -156,10 +169,12 @@ export class JobChecker implements Checker, LedgerWatcher {
       if (job) job.hasFailed ||= event.phase === 'failed';
     }
     const accepted = command?.type === 'fire' && this.#jobs.get(command.job?.input ?? '');
-    const newId = reply?.type === 'run' && !reply.duplicate ? reply.runId : undefined;
-    if (newId !== undefined && this.#hasRestored && command?.type !== 'adopt') {
-      const earlier = this.#byId.get(newId);
-      if (earlier !== undefined && earlier !== accepted) this.#reissuedIds.add(newId);
+    if (reply?.type === 'run' && command?.type !== 'adopt') {
+      const owner = this.#byId.get(reply.runId);
+      if (accepted && state.requests.get(accepted.requestKey)?.isJoined)
+        accepted.joinedIds.add(reply.runId);
+      else if (this.#hasRestored && !reply.duplicate && owner !== accepted)
+        owner?.reissuedIds.add(reply.runId);
     }
     if (!first) return;
     this.#cells.add(cell);
@@ -248,8 +263,7 @@ export class JobChecker implements Checker, LedgerWatcher {
     const { input, unique } = job.settings;
     if (found === job || (unique !== undefined && found?.settings.unique === unique)) return;
     const owner = this.#byId.get(runId) ?? job;
-    const isRemoved =
-      this.#removals.has(runId) || findTombstone(state, owner.requestKey) !== undefined;
+    const isRemoved = this.#removals.has(runId) || findTombstone(state, owner.requestKey);
     if (run === undefined && isRemoved) return;
     this.#report(
       'S260',
@@ -257,7 +271,7 @@ export class JobChecker implements Checker, LedgerWatcher {
       firstThatApplies({
         'last-copy': job.wasLostWithDisk || owner.wasLostWithDisk || this.#lostIds.has(runId),
         dropped: owner.mayBeDropped && (run === undefined || this.#hasRestored),
-        reissued: isRemoved && this.#reissuedIds.has(runId),
+        reissued: job.reissuedIds.has(runId) && isGone(state, job),
       }),
     );
   }
@@ -274,16 +288,19 @@ export class JobChecker implements Checker, LedgerWatcher {
       debounce !== undefined &&
       runs.every(({ phase }) => phase === 'cancelled') &&
       others.some(({ settings }) => settings.debounce === debounce);
-    const ownIds = [...job.ids.keys()].filter((runId) => this.#byId.get(runId) === job);
-    const hasJoined = unique !== undefined && ownIds.length < job.ids.size && runs.length === 0;
-    if (isReplaced || (hasJoined && ownIds.length === 0)) return;
+    const hasOnlyJoined =
+      unique !== undefined && [...job.ids.keys()].every((runId) => this.#byId.get(runId) !== job);
+    if (isReplaced || (hasOnlyJoined && runs.length === 0)) return;
     // The request of a lost job may have been sent again, and have joined another job.
-    const isLost = job.isLostWithDisk || (hasJoined && ownIds.every((id) => this.#lostIds.has(id)));
+    const isLostAndJoined =
+      runs.length === 0 &&
+      job.joinedIds.size > 0 &&
+      [...job.ids.keys()].every((runId) => job.joinedIds.has(runId) || this.#lostIds.has(runId));
     const endings = runs.map(({ phase, reason }) => `${phase}: ${reason}`).join('; ');
     this.#report(
       'S260',
       `job ${input} was accepted as ${[...job.ids.keys()].join()}, but never ran (${endings || 'it has no run'})`,
-      isLost ? 'last-copy' : undefined,
+      job.isLostWithDisk || isLostAndJoined ? 'last-copy' : undefined,
     );
   }
 }
