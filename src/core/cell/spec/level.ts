@@ -460,6 +460,8 @@ export const featureLevels = {
   storedJobs: 10,
   /** A trigger can keep the keys of its callers for a stated time. */
   keptKeys: 10,
+  /** An upgrade from below level 6 records triggers' results in the same order on every member. */
+  orderedResults: 10,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -654,7 +654,10 @@ export interface CellState {
   readonly editedKeys: Set<string>;
   /** The run whose two records are being merged, so that its ending may still change, or null. */
   merging: RunRecord | null;
-  /** Derived: the finished runs, in the order in which they ended. */
+  /**
+   * Derived: the finished runs, roughly in the order in which they ended. A member that has read a
+   * snapshot may have another order, so the reducer must not depend on it.
+   */
   readonly finished: Map<RunNumber, RunRecord>;
   /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
   readonly cache: ResultCache<ModuleRecord>;

@@ -6,6 +6,7 @@ import {
   skipSentence,
   triggerColumns,
 } from '../../../../src/features/triggers/cli/trigger-text.ts';
+import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Outcome, Reply } from '../../../../src/core/cell/spec/types.ts';
 import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
@@ -73,6 +74,20 @@ test('an upgrade records the results of the runs that are still kept', () => {
   retireAll(clock);
   assert.deepEqual(results(clock), ['succeeded']);
   assert.ok(clock.view().succeededAt! >= clock.wall);
+});
+
+test('an upgrade gives the same state on a member that has started from a snapshot', () => {
+  const leader = nightly({}, 5);
+  const first = newest(leader).number;
+  leader.put(cron('1 3 * * *'), undefined, 'other');
+  leader.pass(MINUTE);
+  // Both runs end in the same millisecond, so a snapshot does not tell which was first.
+  assert.notEqual(end(leader, succeeded()), first);
+  end(leader, succeeded(), first);
+  const member = copy(leader);
+  for (const { cell } of [leader, member]) cell.apply({ type: 'level', level: LEVEL });
+  assert.equal(leader.cell.state.tables.triggerTimes.rows.size, 2);
+  assert.equal(stateHash(member.cell.state), stateHash(leader.cell.state));
 });
 
 test('a merge keeps the results of both sides and the later success', () => {

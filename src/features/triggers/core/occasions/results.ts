@@ -121,5 +121,8 @@ export function resultOf(runs: readonly RunRecord[]): RunResult | undefined {
 
 /** Records the results of the runs that finished before the log's level allowed it. */
 export function recordEarlierResults(state: CellState): void {
-  for (const run of state.finished.values()) recordResult(state, run);
+  const runs = [...state.finished.values()];
+  if (supports(state.level, 'orderedResults'))
+    runs.sort((a, b) => a.finishedAt - b.finishedAt || a.number - b.number);
+  for (const run of runs) recordResult(state, run);
 }
