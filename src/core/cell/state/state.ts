@@ -661,7 +661,7 @@ export interface CellState {
   readonly finished: Map<RunNumber, RunRecord>;
   /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
   readonly cache: ResultCache<ModuleRecord>;
-  /** Derived: the finished runs whose full spec is kept, in the order in which they ended. */
+  /** Derived: the finished runs whose full spec is kept, in no fixed order. */
   readonly sources: Map<RunNumber, RunRecord>;
   /** Derived: the total size of the specs in `sources`. */
   sourceBytes: number;

@@ -10,6 +10,7 @@ import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Outcome, Reply } from '../../../../src/core/cell/spec/types.ts';
 import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
+import type { CellState } from '../../../../src/core/cell/state/state.ts';
 import { triggerIdOf } from '../../../../src/core/cell/state/trigger-runs.ts';
 import { presentTrigger } from '../../../../src/features/triggers/http/trigger-views.ts';
 import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';
@@ -76,18 +77,30 @@ test('an upgrade records the results of the runs that are still kept', () => {
   assert.ok(clock.view().succeededAt! >= clock.wall);
 });
 
-test('an upgrade gives the same state on a member that has started from a snapshot', () => {
+/** Upgrades a leader from level 5, and a member whose snapshot lists two runs in another order. */
+function upgradeBoth(level: number): CellState[] {
   const leader = nightly({}, 5);
   const first = newest(leader).number;
   leader.put(cron('1 3 * * *'), undefined, 'other');
   leader.pass(MINUTE);
   // Both runs end in the same millisecond, so a snapshot does not tell which was first.
-  assert.notEqual(end(leader, succeeded()), first);
+  end(leader, succeeded());
   end(leader, succeeded(), first);
-  const member = copy(leader);
-  for (const { cell } of [leader, member]) cell.apply({ type: 'level', level: LEVEL });
-  assert.equal(leader.cell.state.tables.triggerTimes.rows.size, 2);
-  assert.equal(stateHash(member.cell.state), stateHash(leader.cell.state));
+  const cells = [leader.cell, copy(leader).cell];
+  const [here, there] = cells.map(({ state }) => [...state.finished.keys()]);
+  assert.notDeepEqual(here, there);
+  for (const cell of cells) cell.apply({ type: 'level', level });
+  return cells.map(({ state }) => state);
+}
+
+test('an upgrade gives the same state on a member that has started from a snapshot', () => {
+  const [leader, member] = upgradeBoth(LEVEL).map((state) => stateHash(state));
+  assert.equal(member, leader);
+});
+
+test('a log that rose to level 9 records the results in the order that 0.6.0 used', () => {
+  for (const { tables, finished } of upgradeBoth(9))
+    assert.deepEqual([...tables.triggerTimes.rows.keys()], [...finished.values()].map(triggerIdOf));
 });
 
 test('a merge keeps the results of both sides and the later success', () => {
