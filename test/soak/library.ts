@@ -28,10 +28,9 @@ async function convert(t: TestContext, library: FilmLibrary, command: string): P
   const { code, text } = await conversion;
   assert.equal(code, 0, text);
   library.assertConverted();
-  assert.ok(
-    library.repeatedShare <= 0.02,
-    `${library.repeatedShare} of the executions were repeated`,
-  );
+  const repeats = `${(100 * library.repeatedShare).toFixed(1)} % of the executions were repeated`;
+  t.diagnostic(repeats);
+  assert.ok(library.repeatedShare <= 0.02, repeats);
 }
 
 export const libraryCases: readonly SoakCase[] = (

@@ -26,6 +26,11 @@ const REMEMBERED_MAX = 256;
 /** A refused item would come back at once, so it first waits in its slot. The wait doubles each time. */
 const REFUSAL_FIRST_MS = 5000;
 const REFUSAL_MS_MAX = 120_000;
+/** An idle node waits this long for the space of an item, and measures it at this interval. */
+const SPACE_WAIT_MS = 5000;
+const SPACE_CHECK_MS = 250;
+/** The wait counts towards an item's timeout, and may take at most 1 % of it. */
+const WAITING_TIMEOUT_MS_MIN = 100 * SPACE_WAIT_MS;
 /** Directories and logs take space too, so an item cannot have used quite all that was free. */
 const USED_UP_FACTOR = 1.01;
 
@@ -99,13 +104,17 @@ export class SpaceAdmission {
   readonly #oversized = new Map<string, Oversized>();
   /** By run, the sizes of the module whose last item has found no space here. */
   readonly #stuck = new Map<string, ItemSizes>();
+  /** Whether an item has waited for space in vain, and none has fitted since. */
+  #hasWaitedInVain = false;
+  /** The end of an item's wait for space. It is a time, because a cancel abandons the wait. */
+  #waitEndsAt = -Infinity;
 
   constructor(init: SpaceAdmissionInit) {
     this.#init = init;
     this.#slots = new ItemSlots({
       context: init.context,
       changed: init.changed,
-      isIdle: () => this.#admitted.size === 0,
+      isIdle: () => this.#isIdle,
       freeBytes: () => init.housekeeper.workBytes - this.#promisedBytes(),
       measure: (bytes, mayEvict) =>
         init.housekeeper.freeForWork(() => bytes() + this.#promisedBytes(), mayEvict),
@@ -142,6 +151,8 @@ export class SpaceAdmission {
     const wanted = (): number => need() + this.#promisedBytes(request);
     // The caller may abandon this flow, whereas a sweep must run to its end.
     yield* wait((done) => run(housekeeper.freeForWork(wanted), { done }));
+    const isWorthWaiting = sizes.isMeasured && oversized === undefined && this.#mayWait(execution);
+    if (isWorthWaiting && wanted() > housekeeper.workBytes) yield* this.#waitForSpace(wanted);
     const excess = housekeeper.excessRefusal(sizes.resultOf(request));
     if (excess !== '') return { error: { code: 'NODE_EXHAUSTED', message: excess }, counts: true };
     const idleBytes = this.#idleBytes(request);
@@ -149,13 +160,14 @@ export class SpaceAdmission {
       return yield* this.#refuse(execution, oversized, idleBytes);
     const free = Math.max(0, housekeeper.workBytes - this.#promisedBytes(request));
     const fits = need() <= free;
-    if (!fits && this.#admitted.size > 0) {
+    if (!fits && !this.#isIdle) {
       const cpu = Math.max(1, execution.cpu ?? execution.spec.requires.cpu);
       this.#slots.declined({ cpu, bytes: () => need() + totalSize(request.absent) });
       const message = `it may write ${sizeText(need())}, and the running items leave ${sizeText(free)}`;
       return { error: { code: SPACE_TAKEN, message }, counts: false };
     }
-    if (!fits && sizes.isMeasured) isShort();
+    if (fits) this.#hasWaitedInVain = false;
+    else if (sizes.isMeasured) isShort();
     const admitted = new Admitted(request, sizes, free);
     if (request.copiedBytes > idleBytes) this.#lackingCopySpace.add(admitted);
     this.#admitted.set(execution.fence, admitted);
@@ -197,6 +209,31 @@ export class SpaceAdmission {
       trimOldest(this.#stuck.set(runId, sizes), REMEMBERED_MAX);
     }
     if (admitted !== undefined) this.recheck();
+  }
+
+  get #isIdle(): boolean {
+    return this.#admitted.size === 0 && this.#init.context.now() >= this.#waitEndsAt;
+  }
+
+  #mayWait({ spec: { timeoutMs } }: Execution): boolean {
+    const hasTime = timeoutMs === 0 || timeoutMs >= WAITING_TIMEOUT_MS_MIN;
+    return hasTime && this.#isIdle && !this.#hasWaitedInVain;
+  }
+
+  /** Results that are being delivered free their space soon. An item would fill the disk before that. */
+  *#waitForSpace(wanted: () => number): Flow {
+    const { context, housekeeper, isShort } = this.#init;
+    const lacksSpace = (): boolean => this.#admitted.size === 0 && wanted() > housekeeper.workBytes;
+    const endsAt = context.now() + SPACE_WAIT_MS;
+    this.#waitEndsAt = endsAt;
+    while (lacksSpace() && context.now() < endsAt) {
+      isShort();
+      yield* wait((done) => void context.after(SPACE_CHECK_MS, done));
+      const measurement = housekeeper.freeForWork(wanted, context.now() >= endsAt);
+      yield* wait((done) => run(measurement, { done }));
+    }
+    this.#waitEndsAt = -Infinity;
+    this.#hasWaitedInVain ||= lacksSpace();
   }
 
   *#refuse({ spec }: Execution, item: Oversized, idleBytes: number): Flow<Refusal> {
