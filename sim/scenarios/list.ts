@@ -36,6 +36,7 @@ import { streamKills } from './streams/stream-kills.ts';
 import { fullDiskStubs } from './streams/full-disk-stubs.ts';
 import { outOfSpace } from './streams/out-of-space.ts';
 import { streamStalled } from './streams/stream-stalled.ts';
+import { waitForSpace } from './streams/wait-for-space.ts';
 import { lastingFiles } from './storage/lasting-files.ts';
 import { shutMidMerge } from './merges/shut-mid-merge.ts';
 import { twinComesLate } from './merges/twin-comes-late.ts';
@@ -271,6 +272,7 @@ export const scenarios: readonly Scenario[] = [
   streamStalled,
   fullDiskStubs,
   outOfSpace,
+  waitForSpace,
   cacheAgeApart,
   expiredApart,
   withdrawnApart,

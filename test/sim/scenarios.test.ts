@@ -135,6 +135,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'stream-apart',
   'stream-kills',
   'stream-stalled',
+  'wait-for-space',
   'full-disk-stubs',
   'out-of-space',
   'temporary-nodes',

@@ -58,6 +58,8 @@ export class Library implements SimReceiver {
       {
         name: 'encode',
         cache: true,
+        // Only an item with time to spare waits for space.
+        timeoutMs: 0,
         env: { [RESULT_BYTES_VARIABLE]: String(resultBytes), [UNIQUE_FILES_VARIABLE]: '1' },
         foreach: {
           source: { type: 'list', values: Array.from({ length: films }, (_, at) => at) },
