@@ -50,7 +50,7 @@ export interface BullMq {
   ) => Closable;
   readonly Queue: new (
     queue: string,
-    options: Options,
+    options: Options & { readonly streams?: { readonly events: { readonly maxLen: number } } },
   ) => Closable & {
     add(name: string, data: unknown, opts: JobOptions): Promise<Job>;
     getDelayedCount(): Promise<number>;

@@ -8,6 +8,12 @@ import { join } from 'node:path';
 import { connectionTo, loadBullMq, MODULES } from './bullmq-api.ts';
 import { RedisServer } from './redis.ts';
 
+/**
+ * A job adds four events to BullMQ's stream, which keeps only 10,000 by default. It must hold those of
+ * the largest burst, 10,000 jobs, or a listener that falls behind waits forever for a result.
+ */
+const EVENTS_MAX = 50_000;
+
 export interface Calls {
   /** The processes that serve the calls, without their children. */
   readonly pids: readonly number[];
@@ -29,7 +35,8 @@ export async function startBullMqCalls(
   const workers = slots.map((count) =>
     fork(join(import.meta.dirname, 'bullmq-worker.ts'), [`${redis.port}`, `${count}`, processor]),
   );
-  const [queue, events] = [new Queue(MODULES, options), new QueueEvents(MODULES, options)];
+  const queue = new Queue(MODULES, { ...options, streams: { events: { maxLen: EVENTS_MAX } } });
+  const events = new QueueEvents(MODULES, options);
   await Promise.all([events.waitUntilReady(), ...workers.map((one) => once(one, 'message'))]);
 
   const waiting = new Map<string, (result: unknown) => void>();
