@@ -10,10 +10,10 @@ import { buildLivePage, buildSimulator, buildSimulatorStyle } from './simulator.
 
 const PROGRAM = 'src/web/main.tsx';
 /**
- * Longer files are stored only in compressed form. The uncompressed simulator would be half of the
- * total, and no browser requests it.
+ * Longer files are stored only in compressed form, which keeps the package small. No browser requests
+ * them uncompressed, and a node decompresses them for any other client.
  */
-const PLAIN_LENGTH_MAX = 16_000;
+const PLAIN_LENGTH_MAX = 4000;
 
 /**
  * Makes every lazily loaded chunk import the main program. esbuild then emits the whole first page
