@@ -10,6 +10,7 @@ export const RELEASES = [
   { commit: 'be7634bb', level: 7 },
   { commit: 'fa4cb333', level: 8 },
   { commit: '9c162002', level: 9 },
+  { commit: '0beb7b6d3', level: 10 },
 ] as const;
 
 export const LAST_RELEASE: { readonly commit: string; readonly level: number } = RELEASES.at(-1)!;
