@@ -159,7 +159,7 @@
  *      code `noSpace`.
  *    - The `failures` of an assignment's dependencies may be longer than a name.
  *    - A held run does not restart an effectful module after its duplicate has failed.
- * 10: Version 0.7.0.
+ * 10: Commit 0beb7b6d3, version 0.7.0.
  *    - The `shareResults` of an `invocation` have `markers`.
  *    - Modules have `fixedPath`, and nodes advertise the tool `skein:fixed-path`.
  *    - `independentRows` in a module, and the sentences `rowsSkipped` and `rowsNotPublished`.
@@ -179,8 +179,15 @@
  *      `cancelJobs`, sections of snapshots, merge chunks, `wasStored` in runs, and the table
  *      `droppedFailures`.
  *    - Triggers have `keepKeysMs`, and snapshots and merges carry the kept keys.
+ * 11: Version 0.8.0.
  */
-export const LEVEL = 10;
+export const LEVEL = 11;
+
+/**
+ * The level of the previous release. A node refuses peers below it, and only `src/upgrade` reads
+ * what was stored below it.
+ */
+export const LEVEL_MIN = 10;
 
 /** The level that introduced each feature. */
 export const featureLevels = {
