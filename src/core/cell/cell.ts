@@ -220,8 +220,9 @@ function genesis(state: CellState, command: CommandOf<'genesis'>): Applied {
   return { reply: ok, events: [] };
 }
 
+/** The cell's own level is accepted, because a new log states its level even if that is the lowest. */
 function raise(state: CellState, level: number): Applied {
-  if (level <= state.level)
+  if (level < state.level)
     return rejected('REQUEST_INVALID', `this cell is already at level ${state.level}`);
   return { reply: ok, events: raiseLevel(state, level) };
 }

@@ -299,7 +299,7 @@ function* readHeader(
       averages.set(pair.text(), pair.number());
   }
   const runs = reader.count();
-  if (format > SNAPSHOT_FORMAT_MIN) state.level = reader.count();
+  state.level = format > SNAPSHOT_FORMAT_MIN ? reader.count() : 0;
   if (state.level > LEVEL)
     throw newer(`has level ${state.level}, but this version supports levels up to ${LEVEL}`);
   const lineage = reader.remaining > 0 ? reader.listOrNull() : null;

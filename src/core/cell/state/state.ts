@@ -6,6 +6,7 @@
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { assert } from '../../lib/assert.ts';
+import { LEVEL_MIN } from '../spec/level.ts';
 import type {
   CellId,
   Fence,
@@ -766,7 +767,7 @@ export function createCell(hooks: CellHooks): CellState {
     founder: '',
     appliedIndex: 0,
     now: 0,
-    level: 0,
+    level: LEVEL_MIN,
     established: false,
     closedFor: '',
     lineage: emptyLineage(),
