@@ -1,6 +1,5 @@
 /** `skein runs rerun RUN…`: submits finished runs again. */
 import type { GitFacts, Json } from '../../core/cell/spec/types.ts';
-import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { Client } from '../../client/client.ts';
@@ -114,8 +113,6 @@ async function submitRerun(
     return await write('POST /api/v1/runs/{run}:rerun', { ...target, body });
   } catch (error) {
     if (isSkeinError(error, 'RUN_REPAIRED')) return error.message;
-    if (isSkeinError(error) && /Unrecognized key.*"skipRepaired"/.test(error.message))
-      throw needsNewer('--skip-repaired');
     throw error;
   }
 }

@@ -12,7 +12,6 @@ import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { remoteBlobStore } from '../../client/submission/remote-blobs.ts';
 import { nativeNodeLines } from '../client/submission/native-nodes.ts';
-import { olderNodeWarnings } from '../client/submission/older-nodes.ts';
 import { withReaderNode } from '../client/submission/reader-node.ts';
 import { RunUpload } from '../client/submission/run-upload.ts';
 import { sameWorkWarnings } from '../client/submission/same-work.ts';
@@ -226,8 +225,7 @@ async function submit(
       const { warnings = [], ...accepted } = await upload.submit(() =>
         sendWithFallback(submitted, send, warn),
       );
-      for (const warning of [...warnings, ...(await olderNodeWarnings(client, spec))])
-        warn(warning);
+      for (const warning of warnings) warn(warning);
       return { accepted, spec: submitted, upload };
     } catch (error) {
       if (

@@ -1,7 +1,5 @@
 /** Looks at shares through the node that a client is connected to. */
 import { randomUUID } from 'node:crypto';
-import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
-import { isSkeinError } from '../../errors.ts';
 import { shareAccess, type ShareResults } from '../../features/shares/io/share-access.ts';
 import type { ShareAccess } from '../../pipeline/files/params/param-files.ts';
 import type { Client } from '../client.ts';
@@ -10,9 +8,7 @@ export function remoteShares(client: Client): ShareAccess {
   const ask: Parameters<typeof shareAccess>[0] = async (question) => {
     const input = { body: { ...question, id: randomUUID() }, isRepeatable: true };
     for (;;) {
-      const { results } = await client
-        .call('POST /api/v1/shares:list', input)
-        .catch(explainOlderNode);
+      const { results } = await client.call('POST /api/v1/shares:list', input);
       if (results !== undefined) return results as ShareResults;
     }
   };
@@ -21,9 +17,4 @@ export function remoteShares(client: Client): ShareAccess {
     return Buffer.concat((await content.toArray()) as Uint8Array[]);
   };
   return shareAccess(ask, bytesOf, async () => (await client.call('GET /api/v1/nodes', {})).nodes);
-}
-
-function explainOlderNode(error: unknown): never {
-  const lacksRoute = isSkeinError(error, 'REQUEST_INVALID') && error.data['status'] === 404;
-  throw lacksRoute ? needsNewer('a file on a share') : error;
 }

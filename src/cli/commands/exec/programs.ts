@@ -1,6 +1,5 @@
 /** Keeps the command of `skein exec` away from the nodes that lack its programs. */
 import { absenceTool, isProgramTool, SANDBOX_TOOL } from '../../../core/cell/spec/builtin-tools.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { requiresOf } from '../../../core/cell/spec/lists/foreach-spec.ts';
 import { fits, requirementOf } from '../../../core/cell/spec/matching.ts';
@@ -47,8 +46,6 @@ export async function withRequiredPrograms(
     client.call('GET /api/v1/nodes'),
     searchNodes(client, wanted),
   ]);
-  if (nodes.some(({ level }) => level !== undefined && !supports(level, 'requiredPrograms')))
-    return spec;
   const suitable = new Map(suitableNodes(nodes, spec).map(({ nodeId, name }) => [nodeId, name]));
   const installed = answers
     .filter(({ nodeId }) => suitable.has(nodeId))

@@ -1,5 +1,4 @@
 /** Adapts the run of `skein exec` to the nodes of its cluster, and submits it. */
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { isSkeinError } from '../../../errors.ts';
@@ -14,8 +13,6 @@ import type { Job, Session } from './session.ts';
 import { shareResultsOf, testedAmong } from './share-results.ts';
 import { sendsFiles, withUmask } from './umask.ts';
 
-const UNGUARDED =
-  'warning: an item that runs again may find its own half-written result on the share, until Skein is upgraded on all nodes';
 const NOTHING_TO_KEEP =
   'warning: --keep-file has no effect, because no item is on a share; each attempt starts in a new working directory';
 
@@ -60,9 +57,6 @@ export async function adaptToNodes(
       ...(markers.length > 0 && { markers }),
     };
     spec = withInvocations(spec, { shareResults });
-    const feature = markers.length > 0 ? 'shareMarkers' : 'shareResults';
-    if (nodes.some(({ level }) => level !== undefined && !supports(level, feature)))
-      say(io, UNGUARDED);
   }
   const programs = sentPrograms(io.cwd, job);
   const { isRequired, messages } = choosePlatform(programs, job, spec, nodes);

@@ -2,7 +2,6 @@
  * Decides how the user's umask reaches the files that a command replaces. A replaced file gets the
  * mode that the command left, which must not depend on a setting of the node.
  */
-import { supports } from '../../../core/cell/spec/level.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { NodeJson } from '../../../http/views/cluster.ts';
@@ -22,8 +21,7 @@ export function sendsFiles({ plan: { local } }: Job): boolean {
  */
 export function withUmask(job: Job, spec: RunSpec, nodes: readonly NodeJson[]): RunSpec {
   const umask = userUmask();
-  const isKnown = nodes.every(({ level }) => level !== undefined && supports(level, 'execUmask'));
-  if (umask === undefined || !isKnown || !sendsFiles(job)) return spec;
+  if (umask === undefined || !sendsFiles(job)) return spec;
   if (job.flags.container !== undefined || namesShare(job, nodes)) return spec;
   return withInvocations(spec, { umask });
 }

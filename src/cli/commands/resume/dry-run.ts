@@ -4,20 +4,13 @@ import type { DryRunJson, DryRunModuleJson } from '../../../http/views/dry-run.t
 import type { Client } from '../../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';
 import { isHumanReadable, printList, type Format } from '../../output/output.ts';
-import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
-import { isSkeinError } from '../../../errors.ts';
 
-export async function dryRunOf(
+export function dryRunOf(
   client: Client,
   spec: RunSpec,
   query: { resolve?: 'false' } = {},
 ): Promise<DryRunJson> {
-  try {
-    return await client.call('POST /api/v1/runs:preview', { body: { spec }, query });
-  } catch (error) {
-    const lacksRoute = isSkeinError(error, 'REQUEST_INVALID') && error.data['status'] === 404;
-    throw lacksRoute ? needsNewer('`--dry-run`') : error;
-  }
+  return client.call('POST /api/v1/runs:preview', { body: { spec }, query });
 }
 
 const totals: Readonly<Record<DryRunModuleJson['action'], string>> = {

@@ -1,6 +1,5 @@
 /** `skein trigger add FILE`, for one pipeline or for all tasks of a file. This file has the compiler. */
 import { resolve } from 'node:path';
-import { olderNodeWarnings } from '../../../cli/client/submission/older-nodes.ts';
 import { uploading } from '../../../cli/client/submission/uploading.ts';
 import type { Session } from '../../../cli/command.ts';
 import { loadSource, pipelineSource } from '../../../cli/commands/run.ts';
@@ -9,10 +8,8 @@ import type { writeOptions } from '../../../cli/options.ts';
 import { oneLine } from '../../../cli/output/format.ts';
 import { unplaceableWarnings } from '../../../cli/output/unplaceable-lines.ts';
 import { givenParams } from '../../../cli/params.ts';
-import { sendSpec } from '../../../client/submission/post-run.ts';
 import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
-import { isSkeinError, usageError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import { runWarnings } from '../../../pipeline/check/warnings.ts';
 import { compileRegistration, type Registration } from '../../../pipeline/compile/registration.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
@@ -137,7 +134,6 @@ async function prepare(
     warn: (warning) => line(io.stderr, `warning: ${oneLine(warning)}`),
   });
   for (const warning of unplaceableWarnings(registration.spec)) line(io.stderr, warning);
-  doubts.push(...(await olderNodeWarnings(client, registration.spec)));
   for (const doubt of runWarnings(registration.spec, doubts)) line(io.stderr, `warning: ${doubt}`);
   return { name, pipeline, before, registration, copied };
 }
@@ -151,14 +147,6 @@ function register(
     file === '-'
       ? undefined
       : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
-  return sendSpec(registration.spec, (spec) => {
-    const body = { name, id, ...registration, spec, ...(waiting === true && { waiting }) };
-    return write('POST /api/v1/triggers', { body: { ...body, path } }).catch((error: unknown) => {
-      if (isSkeinError(error) && /Unrecognized key.*"waiting"/.test(error.message))
-        throw needsNewer('--waiting');
-      // An older node does not record the path.
-      if (!isSkeinError(error) || !/Unrecognized key.*"path"/.test(error.message)) throw error;
-      return write('POST /api/v1/triggers', { body });
-    });
-  });
+  const body = { name, id, ...registration, path, ...(waiting === true && { waiting }) };
+  return write('POST /api/v1/triggers', { body });
 }
