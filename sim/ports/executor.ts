@@ -3,7 +3,7 @@
  * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
 import { SIGNAL_SPREAD_MS } from '../../src/records/limits.ts';
-import { ALL_UNREAD } from '../../src/core/cell/cache/released/scope.ts';
+import { ALL_UNREAD } from '../../src/upgrade/state/cache/scope.ts';
 import { LOG_INDEX_INLINE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
 import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';

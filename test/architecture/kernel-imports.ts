@@ -11,7 +11,7 @@ export const registries: Readonly<Record<string, RegExp>> = {
 };
 
 /** The number of imports in `kernelImports`. Lower it when you remove one, and never raise it. */
-export const KERNEL_IMPORTS = 89;
+export const KERNEL_IMPORTS = 87;
 
 /**
  * All other imports, from a file below `src` to files below `src/features`. This list only shrinks. The reducer's calls
@@ -33,8 +33,6 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
     'triggers/core/progress.ts',
     'triggers/core/withdrawals.ts',
   ],
-  'core/cell/merge/migration.ts': ['triggers/core/occasions/results.ts'],
-  'core/cell/merge/released/runs.ts': ['notifications/core/causes.ts'],
   'core/cell/merge/removals.ts': ['history/core/deletions.ts'],
   'core/cell/merge/runs.ts': ['notifications/core/causes.ts', 'triggers/core/occasions/results.ts'],
   'core/cell/rules/partitions/carried-claims.ts': ['http-workers/core/registrations.ts'],

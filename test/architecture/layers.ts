@@ -11,6 +11,8 @@ export function featureOf(file: string): string | undefined {
 export function layerOf(file: string): string {
   const part = FEATURE_FILE.exec(file)?.[2];
   if (part !== undefined) return part === 'start.ts' ? 'src/start' : `src/${part}`;
+  // The code for old data inside a cell's state is a part of the reducer.
+  if (file.startsWith('src/upgrade/state/')) return 'src/core';
   const [top = '', next] = file.split('/');
   return top === 'src' ? `src/${next}` : top;
 }

@@ -22,9 +22,7 @@ import { rowRules } from './rules/table-rows.ts';
 import { deadlineRules } from './rules/run-deadline.ts';
 import { uploadRules } from './rules/requests/uploads.ts';
 import { commands, type CommandOf } from './spec/commands.ts';
-import { supports } from './spec/level.ts';
 import { NAME_LENGTH_MAX, NOW_MAX_MS } from './spec/limits.ts';
-import { raiseLevel } from './merge/migration.ts';
 import { ok, type Applied, rejected } from './spec/reply.ts';
 import { results } from './rules/results.ts';
 import { addAbsent, divergedCellRules } from './rules/partitions/diverged-cells.ts';
@@ -104,7 +102,10 @@ function applyPrepared(
     return rejected('CELL_CLOSED', `this cell is merging into cell ${movingTo}`);
   // A cell that closed after a merge is frozen, because the merge target has already imported its
   // state.
-  if (state.closedFor !== '' && (movingTo !== '' || isRefusedWhenClosed(state, command))) {
+  if (
+    state.closedFor !== '' &&
+    (movingTo !== '' || commands[command.type].whenClosed !== 'apply')
+  ) {
     return rejected('CELL_CLOSED', `this cell was closed and merged into cell ${state.closedFor}`);
   }
   // A takeover edits runs between entries, which a replica that starts from a snapshot does not see.
@@ -128,11 +129,6 @@ export function skip(state: CellState, index: LogIndex): void {
     `entry ${index} cannot follow ${state.appliedIndex}`,
   );
   state.appliedIndex = index;
-}
-
-function isRefusedWhenClosed({ level }: CellState, { type }: Command): boolean {
-  const { whenClosed } = commands[type];
-  return whenClosed === 'refuse' || (whenClosed === 'refuseRow' && supports(level, 'tables'));
 }
 
 type Founded = Exclude<Command['type'], 'genesis'>;
@@ -224,7 +220,8 @@ function genesis(state: CellState, command: CommandOf<'genesis'>): Applied {
 function raise(state: CellState, level: number): Applied {
   if (level < state.level)
     return rejected('REQUEST_INVALID', `this cell is already at level ${state.level}`);
-  return { reply: ok, events: raiseLevel(state, level) };
+  state.level = level;
+  return { reply: ok, events: [] };
 }
 
 /**

@@ -2,15 +2,14 @@
 import { Hasher } from '../lib/hash.ts';
 import { isForkBuild } from './secrets/builds.ts';
 import { trustScopeOf } from './secrets/trust.ts';
-import { supports } from './spec/level.ts';
 import { originOf } from './state/lineage/lineage.ts';
 import type { CellState, RunRecord } from './state/state.ts';
 import { isTaskModule } from './spec/task-modules.ts';
 
 /** Returns the value of `RunRecord.tokenId` for a run that this actor submits now. */
-export function tokenIdOf({ level, tables }: CellState, actorName: string): string {
+export function tokenIdOf({ tables }: CellState, actorName: string): string {
   const rows = tables.tokens.rows.get(actorName);
-  return supports(level, 'tokenIds') && rows?.length === 1 ? rows[0]!.id : '';
+  return rows?.length === 1 ? rows[0]!.id : '';
 }
 
 /**

@@ -8,7 +8,6 @@ import { runOfEntry, type CellId, type LogIndex, type NodeId } from '../lib/ids.
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
-import { supports } from './spec/level.ts';
 import { NOW_MAX_MS } from './spec/limits.ts';
 import {
   advanceEvents,
@@ -18,7 +17,6 @@ import {
 } from './state/lineage/lineage.ts';
 import { forgetAfter } from './state/lineage/term-history.ts';
 import type { Fork } from './merge/fork.ts';
-import { raiseLevel } from './merge/migration.ts';
 import { addAbsent } from './rules/partitions/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 import { rankDuplicatesAgain } from './rules/requests/duplicates.ts';
@@ -77,9 +75,9 @@ export function succeed(state: CellState, succession: Succession): void {
   state.cellId = succession.cellId;
   state.closedFor = '';
   lineage.importedUpTo = 0;
-  raiseLevel(state, succession.level);
+  state.level = Math.max(state.level, succession.level);
   lineage.mergingInto = '';
-  if (supports(state.level, 'mergeFacts')) lineage.earlierLeader = succession.earlierLeader ?? '';
+  lineage.earlierLeader = succession.earlierLeader ?? '';
   leapFences(state);
   advanceEvents(state, 0);
   // Decide which cell will be the target of a later merge. If the successor leaves the runs to the

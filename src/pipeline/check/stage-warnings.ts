@@ -1,11 +1,11 @@
 /** Warns where one `foreach` follows another, and its items do not get what they would over a table. */
-import { textsIn } from '../../core/cell/cache/released/scope.ts';
 import { isRecord } from '../../records/json.ts';
 import type { PipelineOutput } from '../fields/module/files.ts';
 import { fileParam, tableParam } from '../fields/module/items/foreach.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { rewrittenModule } from '../reusable/rewrite-module.ts';
 import { quote } from '../text/problems.ts';
+import { textsIn } from '../../core/cell/cache/references.ts';
 
 type Modules = ReadonlyMap<string, PipelineModule>;
 

@@ -36,10 +36,10 @@ import { usesTables } from '../../core/cell/spec/lists/rows.ts';
 import { filesOfParam } from '../../core/cell/spec/files/files.ts';
 import { shareTool } from '../../core/cell/spec/shares/share-path.ts';
 import { hasNewerTable } from '../../core/cell/spec/lists/table-outputs.ts';
-import { textsIn } from '../../core/cell/cache/released/scope.ts';
 import { CPUS_VARIABLE } from '../../core/cell/cache/cpu-count.ts';
 import { scriptOf } from '../../records/actions.ts';
 import { namesFinalErrors } from '../../core/cell/spec/task-modules.ts';
+import { textsIn } from '../../core/cell/cache/references.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its

@@ -27,7 +27,7 @@ export function retainedBy(run: RunRecord, index: number): BlobRoot[] {
 export function countedRoots(state: CellState, run: RunRecord, index: number): CountedRoot[] {
   const roots = retainedBy(run, index);
   if (index !== SUBMITTED) return roots;
-  const striped = stripedLists(state, run);
+  const striped = stripedLists(run);
   return withoutUnsent(state, run, roots).flatMap((root): CountedRoot[] => {
     if (!root.tree || !striped.has(root.cid)) return [root];
     return Array.from({ length: STRIPES }, (_, stripe) => ({

@@ -14,9 +14,8 @@ import {
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
 import { itemBase } from '../../core/cell/spec/files/item-files.ts';
 import { itemFileOf } from '../../core/lib/paths/item-file.ts';
-import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { ERROR_MESSAGE_LENGTH_MAX, FOREACH_ITEMS_MAX } from '../../core/cell/spec/limits.ts';
 import { namesLengthMax } from '../../core/cell/spec/files/file-names.ts';
-import { foreachItemsMax } from '../../core/cell/spec/lists/long-lists.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';
 import { awaitsStop } from '../../core/cell/state/scheduling/permits.ts';
@@ -196,10 +195,10 @@ export function* decisionOf(
     inputsHash: inputsHashOfModule(state, module),
     problem: '',
   };
-  const columns = booleanColumnsOf(state.level, run, specOf(module));
+  const columns = booleanColumnsOf(run, specOf(module));
   const { condition } = withBooleanColumns(specOf(module), columns);
   const context = yield* contextOf(module, slice);
-  const items = (): readonly ConditionItem[] => itemsOf(module, foreachItemsMax(state.level));
+  const items = (): readonly ConditionItem[] => itemsOf(module, FOREACH_ITEMS_MAX);
   try {
     return {
       ...decision,

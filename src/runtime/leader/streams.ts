@@ -103,7 +103,7 @@ export class Streams implements Duty {
     for (const { shortage } of sessions.all())
       for (const runId of shortage?.crowdedBy ?? []) {
         const run = findRun(state(), runId);
-        if (run !== undefined && !run.streams && canStream(state(), run)) runs.add(run);
+        if (run !== undefined && !run.streams && canStream(run)) runs.add(run);
       }
     return runs;
   }

@@ -1,7 +1,7 @@
 /** Goal: the exact functions, the contexts of an execution, `home` and `secrets` compile correctly. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { hasNewerFields } from '../../../src/core/cell/cache/released/scope.ts';
+import { hasNewerFields } from '../../../src/upgrade/state/cache/scope.ts';
 import { cacheScope } from '../../../src/core/cell/cache/scope.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';
-import { seesItsPlace } from '../../../src/core/cell/cache/legacy-key.ts';
+import { seesItsPlace } from '../../../src/upgrade/state/cache/legacy-key.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { runSpecSchema } from '../../../src/http/server/schemas.ts';

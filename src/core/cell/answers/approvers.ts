@@ -1,7 +1,6 @@
 /** Decides who may answer a wait: the approvers that it names, within the scope of their tokens. */
 import type { Answer } from '../../../records/automation/wait.ts';
 import { mutant } from '../../lib/mutants.ts';
-import type { RunSpec } from '../spec/types.ts';
 import { moduleName } from '../state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { tokenValueOf } from '../tokens/rows.ts';
@@ -43,15 +42,4 @@ function approverProblem(state: CellState, module: ModuleRecord, { by, token }: 
   return isAmbiguous && !mutant(state.hooks, 'ambiguous-approver-accepted')
     ? `a merge has left several tokens named ${by}, so none of them counts as an approver; revoke the others with \`skein token revoke ${by} --id ID\``
     : '';
-}
-
-/**
- * Whether a run that a node made from a trigger has lost the approvers of one of its modules. An
- * older node drops them if it encodes the stored run again.
- */
-export function dropsApprovers(stored: RunSpec, given: RunSpec): boolean {
-  const guarded = new Set(
-    stored.modules.flatMap(({ name, wait }) => (wait?.approvers ? name : [])),
-  );
-  return given.modules.some(({ name, wait }) => guarded.has(name) && !wait?.approvers);
 }

@@ -33,7 +33,7 @@ export function hasDeadlines({ lanes }: Backlog): boolean {
 }
 
 /** Returns the spec that the job's run was given when the job was accepted. */
-export function specOfJob(level: number, job: StoredJob): RunSpec {
+export function specOfJob(job: StoredJob): RunSpec {
   const { template } = job.lane;
   const { name, trigger, version, isTrusted, hasDelay } = template;
   const { input, delayMs, dueAt, occasion, time } = job;
@@ -49,15 +49,15 @@ export function specOfJob(level: number, job: StoredJob): RunSpec {
   });
   const work = workOfChanges(given, base);
   const firing = { name, trigger, kind: 'manual', occasion, time, work, queued: false } as const;
-  const spec = firedRun(level, given, { ...firing, version });
-  return withAlignedValues(isTrusted ? markedTrusted(spec, version.id) : spec, level);
+  const spec = firedRun(given, { ...firing, version });
+  return withAlignedValues(isTrusted ? markedTrusted(spec, version.id) : spec);
 }
 
 /** Returns a new record that is not part of the state. Its delay has been open since its acceptance. */
 export function runOfJob(state: CellState, job: StoredJob): RunRecord {
   const { number, at, lane } = job;
   const { hasLegacyKeys, startedBy, tokenId, slotsMax, user } = lane.template;
-  const spec = specOfJob(state.level, job);
+  const spec = specOfJob(job);
   const home = originOf(state, number);
   const run: Writable<RunRecord> = newRun(
     home,

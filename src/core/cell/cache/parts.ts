@@ -9,12 +9,12 @@ import { contentText, filesOf, filesOfParam } from '../spec/files/files.ts';
 import { itemBase } from '../spec/files/item-files.ts';
 import { SOURCE_VARIABLE } from '../spec/files/source.ts';
 import type { FilesRef, ModuleSpec, RunSpec } from '../spec/types.ts';
-import { filesText, paramDigest, sorted } from './released/parts.ts';
-import { level5Fields } from './released/scope.ts';
+import { releasedFields } from '../../../upgrade/state/cache/scope.ts';
 import { cacheScope, withheldFile } from './scope.ts';
 import { getsTypes, typeOfParam } from '../spec/python-number-types.ts';
 import { CPUS_TOOL } from '../spec/builtin-tools.ts';
 import { wholeCpus } from './cpu-count.ts';
+import { sorted, paramDigest, filesText } from './part-texts.ts';
 
 /** The kinds of part. They are hashed, so renaming one invalidates stored keys. */
 export const cachePartKinds = [
@@ -95,7 +95,7 @@ export function specParts(spec: RunSpec, template: number): CachePart[] {
     ),
     part('outputs', '', jsonText(outputs)),
     ...sorted<unknown>({ ...settings, ...runFields }).map(([name, value]) =>
-      (level5Fields.includes(name) ? part : newPart)('setting', name, jsonText(value)),
+      (releasedFields.includes(name) ? part : newPart)('setting', name, jsonText(value)),
     ),
     ...sorted<unknown>(derived).map(([name, value]) => part('setting', name, jsonText(value))),
     ...nameParts('module', module.name, scope.namesModule),

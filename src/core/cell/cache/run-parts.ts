@@ -29,7 +29,6 @@ import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { CONTEXT_BITS } from './context-bits.ts';
 import { hasSameList, isPaired, itemsPairedWith } from './pairs.ts';
 import { newPart, part, resourceParts, specParts, type CachePart } from './parts.ts';
-import { filesText, itemText, listModules, sorted } from './released/parts.ts';
 import { cacheScope, visibleTrigger } from './scope.ts';
 import { imagesUsedBy } from '../images/pins.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
@@ -42,6 +41,7 @@ import { appliedConversions } from '../spec/lists/cell-conversions.ts';
 import { hasSameGroups } from '../spec/lists/groups.ts';
 import { booleanColumnsOf } from '../state/lists/boolean-columns.ts';
 import { getsFilesOf } from '../state/failed-files/rule.ts';
+import { itemText, sorted, filesText, listModules } from './part-texts.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -77,7 +77,7 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
   return [
     part('item', '', itemTextOf(module)),
     ...itemTypeParts(module),
-    ...conversionParts(state, module),
+    ...conversionParts(module),
     ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
     ...selectedNameParts(module),
     ...resources,
@@ -103,11 +103,11 @@ function itemTypeParts(module: ModuleRecord): CachePart[] {
 }
 
 /** A row whose TRUE or FALSE is tested as a boolean does other work than with the same text. */
-function conversionParts({ level }: CellState, module: ModuleRecord): CachePart[] {
+function conversionParts(module: ModuleRecord): CachePart[] {
   const { conversions } = cacheScope(module.run.spec, module.template);
   if (conversions.length === 0) return [];
   const item = itemSource(module);
-  const columns = booleanColumnsOf(level, module.run, specOf(module));
+  const columns = booleanColumnsOf(module.run, specOf(module));
   const inEffect = conversions.filter(
     ({ column, isPending }) => !isPending || columns.includes(column),
   );

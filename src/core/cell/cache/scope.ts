@@ -8,19 +8,14 @@ import type { ModuleTemplate } from '../../../records/module.ts';
 import { restOf, type RunRest } from '../../../records/run.ts';
 import { declaredParams } from '../spec/files/source.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
-import {
-  level5Scope,
-  mentionsIndex,
-  namesAfter,
-  NEEDS_REFERENCE,
-  textsIn,
-} from './released/scope.ts';
+import { releasedScope } from '../../../upgrade/state/cache/scope.ts';
 import { tableParams } from '../spec/lists/rows.ts';
 import {
   conversionsIn,
   withoutConversions,
   type CellConversion,
 } from '../spec/lists/cell-conversions.ts';
+import { NEEDS_REFERENCE, namesAfter, mentionsIndex, textsIn } from './references.ts';
 
 /**
  * The fields that are not hashed as they are, because they cannot change the result of a successful
@@ -194,7 +189,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
   const { name: _name, needs: _needs, ...own } = withoutConversions(module);
   const fields = without(own, unhashedModuleFields);
   // A node of level 5 may run any module that is not strict, so such a module is given the same.
-  const given = level5Scope(spec, template);
+  const given = releasedScope(spec, template);
   const isStrict = module.strictCache === true;
   const isFunction = bundleHashOf(module.action) !== undefined;
   const texts = textsIn([fields, spec.env]);

@@ -5,7 +5,6 @@ import { mutant } from '../../lib/mutants.ts';
 import { triggerRow, triggerValueOf } from '../occasions/rows.ts';
 import { withTrustOfVersion } from '../secrets/trust.ts';
 import { JOB_UPDATES_TOOL } from '../spec/builtin-tools.ts';
-import { supports } from '../spec/level.ts';
 import { requirementOf } from '../spec/matching.ts';
 import { withTools } from '../spec/python-number-types.ts';
 import { specProblem } from '../spec/run-spec.ts';
@@ -52,7 +51,7 @@ export function updateJob(state: CellState, run: RunRecord): void {
 export function withCodeOfRerun(state: CellState, spec: RunSpec, before: RunRecord): RunSpec {
   const { occasion } = spec;
   if (occasion === undefined || !hasTriggerCode(before)) return spec;
-  if (!supports(state.level, 'jobUpdates') || submittedTaskOf(spec) === undefined) return spec;
+  if (submittedTaskOf(spec) === undefined) return spec;
   const { edit = 0, versions = [] } = before.spec.occasion?.code ?? {};
   const code = { edit, versions: versions.slice(-1).map(({ id }) => ({ id, fence: 0 })) };
   const own = { ...spec, occasion: { ...occasion, code } };

@@ -8,26 +8,23 @@ import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { CONTEXT_BITS } from '../cache/context-bits.ts';
-import { subjectOf, type CachePart } from '../cache/parts.ts';
-import { level5Scope, PARAMS_FILE, PIPELINE_FILE } from '../cache/released/scope.ts';
+import type { CachePart } from '../cache/parts.ts';
 import { hashParts, ownParts, sharedParts, silentNeeds } from '../cache/run-parts.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { usesPins } from '../images/pins.ts';
-import { isCached, platformText, releasedHits, type CacheHit } from '../rules/reuse/cache.ts';
+import { isCached, platformText, type CacheHit } from '../rules/reuse/cache.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
 import { isForkBuild } from '../secrets/builds.ts';
 import { trustScopeOf } from '../secrets/trust.ts';
-import { supports } from '../spec/level.ts';
-import { declaredParams } from '../spec/files/source.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { indexOfItem } from '../spec/lists/foreach-spec.ts';
 import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 import { currentEpoch } from '../state/cache/epochs.ts';
-import { earlierResource } from './released-resources.ts';
 import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
 import type { Platform } from './platforms.ts';
+import { gapInParts, releasedHits } from '../../../upgrade/state/cache/keys.ts';
 
 /** The parts of a key that only the executing node knows. */
 export interface NodeFacts {
@@ -38,7 +35,7 @@ export interface NodeFacts {
 }
 
 const PREFIX = 'k';
-/** The number of hex digits in a hash. A key of level 4 has no other characters. */
+/** The number of hex digits in a hash. */
 const HASH_LENGTH = 32;
 const PACKAGES_START = PREFIX.length + 1 + HASH_LENGTH;
 /** The number of hex digits that identify a work. A collision only costs a cache miss. */
@@ -106,7 +103,7 @@ function keysOf(
   if (inputsHashOfModule(state, module) === '') return undefined;
   if (images.length === 0 && usesPins(spec)) return undefined;
   if (usesPackages(spec) ? !/^[\da-f]{16}$/.test(packages) : packages !== '') return undefined;
-  const node = new Hasher().text(platformText(state, capabilities, module.requirement));
+  const node = new Hasher().text(platformText(capabilities, module.requirement));
   if (spec.secrets !== undefined && !mutant(state.hooks, 'cache-ignores-secrets'))
     node.text(facts.secretsVersion ?? secretsVersion(state, spec.secrets));
   // A run with limited secrets must not depend on a result that another user has made.
@@ -220,9 +217,8 @@ export function hitsOf(
   facts: NodeFacts = {},
 ): CacheHit[] {
   if (state.cache.size === 0) return [];
-  const platform = platformText(state, session.capabilities, module.requirement);
+  const platform = platformText(session.capabilities, module.requirement);
   const released = releasedHits(state, module, platform, facts.images);
-  if (!supports(state.level, 'lookups')) return released;
   const keys = keysOf(state, module, session, facts);
   if (keys === undefined) return [];
   const hits: CacheHit[] = [];
@@ -246,30 +242,8 @@ export function gapInReleasedKey(
   module: ModuleRecord,
   source: ModuleRecord,
 ): string | undefined {
-  if (usesPackages(specOf(module))) return 'the installed packages';
-  const { spec } = module.run;
-  const scope = level5Scope(spec, module.template);
-  const isLevel5 = source.cacheKey.length > HASH_LENGTH;
-  const unread = isLevel5 ? Number(source.cacheKey[0]) : 0;
-  const hasAllParams = !isLevel5 || (scope.hasParamsFile && (unread & PARAMS_FILE) === 0);
-  const maker = source.reusedFrom === 0 ? source.run : state.runs.get(source.reusedFrom);
-  const origin = maker ?? source.run;
-  const isLeftOut = ({ kind, name, isNew }: CachePart): boolean =>
-    isNew === true ||
-    (kind === 'parameter' && !hasAllParams && !scope.usesParam(name)) ||
-    (kind === 'pipeline-file' && (unread & PIPELINE_FILE) !== 0 && !scope.usesPipelineFile) ||
-    (kind === 'index' && isLevel5 && !scope.usesIndex && source.item !== module.item) ||
-    (kind === 'name' && name === 'pipeline' && origin.spec.name !== spec.name);
-  const gap =
-    sharedOf(state, module).parts.find(isLeftOut) ?? ownParts(state, module).find(isLeftOut);
-  if (gap !== undefined) return subjectOf(gap);
-  // The earlier execution may have had what this one lacks.
-  const resource = earlierResource(state, maker, specOf(module).action);
-  if (resource !== undefined) return resource;
-  const removed = Object.keys(declaredParams(origin.spec.params)).find(
-    (name) => !Object.hasOwn(spec.params, name),
-  );
-  return hasAllParams || removed === undefined ? undefined : `parameter ${removed}`;
+  const parts = [...sharedOf(state, module).parts, ...ownParts(state, module)];
+  return gapInParts(state, module, source, parts);
 }
 
 const packagesByRun = new WeakMap<RunRecord, readonly string[]>();

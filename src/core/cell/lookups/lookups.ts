@@ -14,7 +14,6 @@ import { basisOf, isCached } from '../rules/reuse/cache.ts';
 import { isResumed } from '../rules/reuse/resume.ts';
 import { canTake, resultForImages } from '../rules/reuse/reuse.ts';
 import { REPLACED_KEYS_MAX, type Lookup } from '../spec/commands.ts';
-import { supports } from '../spec/level.ts';
 import type { ClaimItem, Command, Outcome, ResultItem } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
 import { LOST_FILES_TEXT } from '../state/dependency-results.ts';
@@ -49,7 +48,6 @@ const undecided: Lookup = { at: 0, basis: '', key: '', earlier: 'none', source: 
 
 /** Adds the lookups to a command that is about to be proposed. */
 export function withLookups(state: CellState, command: Command): Command {
-  if (!supports(state.level, 'lookups')) return command;
   const { type } = command;
   if (type !== 'results' && type !== 'claimBatch' && type !== 'reuse' && type !== 'workerClaim')
     return command;
@@ -191,16 +189,14 @@ export function hasReusableResult(
   session: SessionRecord,
   images: readonly ImagePin[],
 ): boolean {
-  const lookup = supports(state.level, 'lookups')
-    ? lookUp(state, module, session, { images })
-    : undefined;
+  const lookup = lookUp(state, module, session, { images });
   return resultForImages(state, module, session, images, lookup) !== undefined;
 }
 
 /** Returns the digests of the installed packages with which a claimed module need not start. */
 export function reusablePackages(state: CellState, module: ModuleRecord, fence: Fence): string[] {
   const spec = specOf(module);
-  if (!supports(state.level, 'lookups') || !isCached(spec) || !usesPackages(spec)) return [];
+  if (!isCached(spec) || !usesPackages(spec)) return [];
   const session = sessionOfFence(state, module, fence);
   if (session === undefined || mustExecute(module)) return [];
   return storedPackages(state, module)

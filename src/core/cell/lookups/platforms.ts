@@ -20,7 +20,7 @@ const offlineByState = new WeakMap<CellState, { index: number; all: readonly Off
 export function platformsFor(state: CellState, { requirement }: ModuleRecord): Platform[] {
   const current = currentRequirement(state, requirement);
   const online = [...state.sessions.values()].filter((one) => sessionFits(one, current));
-  return distinct(state, requirement, [...online, ...offlinePlatformsFor(state, requirement)]);
+  return distinct(requirement, [...online, ...offlinePlatformsFor(state, requirement)]);
 }
 
 /** Returns the last known platforms of the offline members that would fit a requirement. */
@@ -29,7 +29,7 @@ export function offlinePlatformsFor(state: CellState, requirement: Requirement):
   const fitting = offlinePlatforms(state).filter(
     ({ nodeId, capabilities }) => allowsNode(current, nodeId) && fits(current, capabilities),
   );
-  return distinct(state, requirement, fitting);
+  return distinct(requirement, fitting);
 }
 
 function offlinePlatforms(state: CellState): readonly OfflinePlatform[] {
@@ -42,9 +42,9 @@ function offlinePlatforms(state: CellState): readonly OfflinePlatform[] {
   return all;
 }
 
-function distinct(state: CellState, requirement: Requirement, nodes: Platform[]): Platform[] {
+function distinct(requirement: Requirement, nodes: Platform[]): Platform[] {
   const byText = new Map<string, Platform>();
   for (const node of nodes)
-    getOrCreate(byText, platformText(state, node.capabilities, requirement), () => node);
+    getOrCreate(byText, platformText(node.capabilities, requirement), () => node);
   return [...byText.values()];
 }

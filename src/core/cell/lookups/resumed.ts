@@ -9,11 +9,10 @@ import type { CachePart } from '../cache/parts.ts';
 import { receivedParts } from '../cache/run-parts.ts';
 import { mayUseIndex, cacheScope } from '../cache/scope.ts';
 import { earlierResult, entryOf, type EarlierResult } from '../rules/reuse/resume.ts';
-import { supports } from '../spec/level.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { namesOfModule } from '../state/names/legacy-names.ts';
+import { namesOfModule } from '../../../upgrade/state/legacy-names.ts';
 import type { CellState, Expansion, ModuleRecord, RunRecord } from '../state/state.ts';
 import { filesOf } from '../spec/files/files.ts';
 import { scriptOf } from '../../../records/actions.ts';
@@ -27,7 +26,6 @@ export function resumedResult(
 ): EarlierResult {
   const entry = entryOf(module);
   if (entry === undefined) return undefined;
-  if (!supports(state.level, 'lookups')) return earlierResult(state, module, images);
   const { run, template } = module;
   const source = earlierResult(
     state,

@@ -4,7 +4,6 @@
  */
 import { CLAIMS_PER_BATCH_MAX } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 
 /**
@@ -23,12 +22,12 @@ export function leapFences(state: CellState): void {
  * source cell.
  */
 export function raiseFences(state: CellState, { modules }: RunRecord): void {
-  const { lineage, appliedIndex, hooks, level } = state;
+  const { lineage, appliedIndex, hooks } = state;
   if (mutant(hooks, 'fences-not-raised')) return;
   let highest = 0;
   for (const { fence, hedge } of modules) highest = Math.max(highest, fence, hedge?.fence ?? 0);
   // If the merge is aborted, the source cell continues from its highest fence, so leave a gap.
-  const beyond = 1 + (supports(level, 'fenceSpread') ? spreadOf(state) : 0);
+  const beyond = 1 + spreadOf(state);
   const shift = Math.floor(highest / CLAIMS_PER_BATCH_MAX) + beyond - appliedIndex;
   lineage.fenceShift = Math.max(lineage.fenceShift, shift);
 }

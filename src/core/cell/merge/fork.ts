@@ -4,17 +4,11 @@
  * side of a partition. See src/runtime/forks/DESIGN.md.
  */
 import type { CellId, LogIndex, NodeId } from '../../lib/ids.ts';
-import { LEVEL, supports } from '../spec/level.ts';
 import { termAt, type CellTerms, type TermStart } from '../state/lineage/term-history.ts';
 
 export interface Branch {
   readonly node: NodeId;
   readonly history: readonly CellTerms[];
-  /**
-   * The node's protocol level.
-   * @default LEVEL
-   */
-  readonly level?: number;
 }
 
 export interface Fork {
@@ -36,7 +30,6 @@ interface Side {
   readonly terms: CellTerms;
   /** Whether the node still writes this log, and has not continued in another cell. */
   readonly isCurrent: boolean;
-  readonly level: number;
 }
 
 /** Returns the fork between two nodes' logs, if there is one. Both nodes get the same answer. */
@@ -49,8 +42,8 @@ export function findFork(one: Branch, other: Branch): Fork | undefined {
   return forks.sort((a, b) => (a.cell < b.cell ? -1 : 1))[0];
 }
 
-function sideOf({ node, history, level = LEVEL }: Branch, terms: CellTerms): Side {
-  return { node, terms, level, isCurrent: history.at(-1) === terms };
+function sideOf({ node, history }: Branch, terms: CellTerms): Side {
+  return { node, terms, isCurrent: history.at(-1) === terms };
 }
 
 function forkOf(one: Side, other: Side): Fork | undefined {
@@ -99,8 +92,6 @@ function laterAt(index: LogIndex, one: Side, other: Side): Side {
  * began itself. It has then returned to a snapshot with its memory, which needs no election.
  */
 function hasForgotten(side: Side, missing: TermStart): boolean {
-  // An older version would wait for its peer to leave, and so neither would.
-  if (!supports(side.level, 'forgottenTerms')) return false;
   return missing.soleVoter === side.node && side.isCurrent && isAlone(side);
 }
 

@@ -16,7 +16,6 @@ import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { runIdOf } from '../spec/run-id.ts';
-import { supports } from '../spec/level.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellEvent, Reply } from '../spec/types.ts';
 import { mergeAuditLog, readAuditEntries } from '../state/audit.ts';
@@ -54,13 +53,6 @@ import {
   withOrigins,
 } from './origins.ts';
 import {
-  migrateImported,
-  takeLegacyFlags,
-  takeReleasedKeys,
-  takeReleasedRun,
-} from './released/import.ts';
-import { migrateForeignKeys } from './released/removed-runs.ts';
-import {
   discardIfRemoved,
   hasExpiredRunOf,
   pauseUnknownToSource,
@@ -76,13 +68,19 @@ import { importRun, mergeRun } from './runs.ts';
 import { importsFrom, trackSource } from './source-cell.ts';
 import { fateOf } from './fate.ts';
 import { settleRequests } from '../rules/requests/duplicates.ts';
-import { deriveFacts, earlierInLog } from './released/facts.ts';
 import { debounceAfterMerge } from './debounce.ts';
-import { migrateRepair, recordRepair } from '../state/requests/repairs.ts';
+import { recordRepair } from '../state/requests/repairs.ts';
 import { cancelGoneRun, takeJob, takeKeys, takeRemaining } from './stored-jobs.ts';
 import { promoteRequest } from '../rules/backlog/promote.ts';
 import { readOrigin } from '../backlog/sections.ts';
 import { doubtedCells, noteSeen } from '../state/backlog/seen.ts';
+import {
+  completeRepair,
+  convertOlderRun,
+  lacksTombstones,
+  takeOlderFlags,
+  takeOlderKeys,
+} from '../../../upgrade/state/merge/older-source.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 
@@ -133,15 +131,11 @@ function unpack(
   const what = reader.text();
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
-  if (what === 'terms' && supports(state.level, 'termHistory'))
-    return takeTerms(state, reader, events);
-  if (what === 'job' && supports(state.level, 'storedJobs'))
-    return takeJob(state, command.cell, sender, reader, events);
-  if (what === 'keys' && supports(state.level, 'keptKeys')) return takeKeys(state, sender, reader);
-  if (what === 'remaining' && supports(state.level, 'storedJobs'))
-    return takeRemaining(state, reader, events);
-  if (what === 'tables' && supports(state.level, 'tables'))
-    takeTables(state, command.cell, reader, events);
+  if (what === 'terms') return takeTerms(state, reader, events);
+  if (what === 'job') return takeJob(state, command.cell, sender, reader, events);
+  if (what === 'keys') return takeKeys(state, sender, reader);
+  if (what === 'remaining') return takeRemaining(state, reader, events);
+  if (what === 'tables') takeTables(state, command.cell, reader, events);
   else if (what === 'run') {
     const refusal = takeRun(state, command, sender, reader, events);
     if (refusal !== undefined) return refusal;
@@ -176,11 +170,7 @@ function takeHeader(
   header: MergeHeader,
   events: CellEvent[],
 ): Reply {
-  if (
-    key === HEADER_KEYS.changedRuns &&
-    supports(sender.level, 'mergeFacts') &&
-    hasExpiredRunOf(state, header)
-  )
+  if (key === HEADER_KEYS.changedRuns && !lacksTombstones(sender) && hasExpiredRunOf(state, header))
     return refuse('RUN_NOT_FOUND', 'runs have expired here, so all runs must be sent');
   if (key === HEADER_KEYS.changedRuns && differsBeforeSplit(state, cell, header))
     return refuse(
@@ -188,20 +178,15 @@ function takeHeader(
       'the two logs differ before the split, so all runs must be sent',
     );
   trackSource(state, cell, header, events, staleSession);
-  if (!supports(state.level, 'mergeFacts')) takeReleasedKeys(state, header, events);
-  else if (!supports(sender.level, 'mergeFacts')) {
-    rememberForeignKeys(state, migrateForeignKeys(state, header.requests), header.requestHorizon);
-    removeObsolete(state, events);
-    for (const run of state.runs.values()) guardEffects(state, run, events);
-  } else {
+  if (lacksTombstones(sender)) takeOlderKeys(state, header, events);
+  else {
     const requests = header.requests.map((request) => requestWithFreeId(state, request));
     rememberForeignKeys(state, requests, header.requestHorizon);
     pauseUnknownToSource(state, header, events);
   }
   for (const [node, name] of header.nodeNames)
     if (!state.nodeNames.has(node)) state.nodeNames.set(node, name);
-  if (!supports(Math.min(sender.level, state.level), 'tables'))
-    takeLegacyFlags(state, sender, header, events);
+  takeOlderFlags(state, sender, header, events);
   advanceEvents(state, sender.position);
   return ok;
 }
@@ -230,7 +215,6 @@ function takeTables(
   settleStatuses(state);
   rememberWrites(state, writes);
   state.sharedRevision = state.appliedIndex;
-  if (!supports(state.level, 'mergeFacts')) return;
   for (const { triggers } of importsFrom(state, cell))
     for (const id of triggerIds(state)) if (!ownTriggers.has(id)) triggers.add(id);
   for (const run of state.runs.values()) pauseReruns(state, run, events);
@@ -263,15 +247,9 @@ function takeRun(
   // A run from before the partition has its time from this cell's clock, so that needs no shift.
   const { submittedAt } = run;
   if (!mutant(state.hooks, 'foreign-times-kept')) shiftTimes(run, state.now - sender.now);
-  if (!supports(state.level, 'mergeFacts'))
-    return takeReleasedRun(state, sender, homes, run, events);
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
-  migrateImported(state, sender, run, own);
-  if (!supports(sender.level, 'mergeFacts')) {
-    deriveFacts(state, run);
-    Object.assign(run, { earlierRuns: own?.earlierRuns ?? earlierInLog(state, run, homes[0]) });
-  }
+  convertOlderRun(state, sender, run, homes[0], own);
   pauseReruns(state, run, events);
   // A job that was cancelled here as a record has left no tombstone, and its run may have succeeded.
   const wasHere = isGone ? submittedAt < tombstoneHorizon(state) : known !== undefined;
@@ -292,9 +270,9 @@ function takeRun(
   // The old ID remains as an alias unless another run has it.
   if (own === undefined && homes !== sent && !free.includes(sent[0]))
     events.push({ type: 'runAdopted', run: number, lostId: runIdOf(sent[0].cell, sent[0].number) });
-  // A source below level 6 has recorded no results.
+  // The source's tables may lack the result.
   noteResult(state, merged);
-  if (!supports(sender.level, 'repairs')) migrateRepair(state, merged);
+  completeRepair(state, sender, merged);
   recordRepair(state, merged);
   oweFinalStatus(state, merged);
   pauseOvertaken(state, merged, events);

@@ -2,7 +2,6 @@
 import { Hasher } from '../../lib/hash.ts';
 import type { CellId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
 import { isSameOrigin, numberOf, originOf, originsOf } from '../state/lineage/lineage.ts';
 import { findTombstone, tombstoneHorizon } from '../state/lineage/tombstones.ts';
@@ -24,8 +23,7 @@ export function isIdTaken(
   requestKey: string,
   submittedAt: number,
 ): boolean {
-  if (!supports(state.level, 'displacedIds') || mutant(state.hooks, 'taken-id-shared'))
-    return false;
+  if (mutant(state.hooks, 'taken-id-shared')) return false;
   const number = numberOf(state, home);
   if (number === undefined || !isSameOrigin(originOf(state, number), home)) return false;
   const ownKey = requestKeyAt(state, number);

@@ -2,7 +2,6 @@
 import type { CellId, NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { absentNodes, addAbsent, setDivergedCell } from '../rules/partitions/diverged-cells.ts';
-import { supports } from '../spec/level.ts';
 import type { CellEvent } from '../spec/types.ts';
 import type { Imports } from '../state/lineage/lineage-state.ts';
 import { namesOf } from '../state/lineage/lineage.ts';
@@ -41,7 +40,7 @@ export function trackSource(
       // resumes those runs if the merge is aborted.
       yields: known?.yields ?? true,
       over: false,
-      imports: known === undefined ? noImports(state) : known.imports,
+      imports: known === undefined ? noImports() : known.imports,
     }),
   );
   const { after } = state.lineage.divergedCells.get(cell)!;
@@ -53,15 +52,12 @@ export function trackSource(
           after,
           since: state.now,
           absent: rival.absent.filter(isAbsent),
-          imports: after === 0 ? undefined : noImports(state),
+          imports: after === 0 ? undefined : noImports(),
         }),
       );
     // Combine the node lists. A cell that resumed its own log after an aborted merge may have
     // recorded only some nodes of its merge target.
-    else if (
-      supports(state.level, 'mergedAbsentNodes') &&
-      state.lineage.divergedCells.has(rival.cell)
-    )
+    else if (state.lineage.divergedCells.has(rival.cell))
       addAbsent(state, rival.cell, rival.absent.filter(isAbsent));
   for (const id of [cell, ...rivals.map((rival) => rival.cell)])
     state.lineage.divergedCells.get(id)?.imports?.sources.add(cell);
@@ -70,8 +66,7 @@ export function trackSource(
       if (isRunFinal(state.runs.get(run)?.phase ?? 'cancelled')) runs.delete(run);
 }
 
-function noImports({ level }: CellState): Imports | undefined {
-  if (!supports(level, 'mergeFacts')) return undefined;
+function noImports(): Imports {
   return { sources: new Set(), runs: new Set(), triggers: new Set() };
 }
 

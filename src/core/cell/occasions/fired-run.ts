@@ -1,7 +1,6 @@
 /** Marks a run as one that a trigger has started. */
 import type { Build } from '../../../records/automation/repository.ts';
 import type { TriggerKind } from '../../../records/automation/trigger.ts';
-import { supports } from '../spec/level.ts';
 import type { RunSpec } from '../spec/types.ts';
 import type { Work } from './subject.ts';
 import { submittedTaskOf } from '../spec/submitted-task.ts';
@@ -23,17 +22,15 @@ export interface Firing {
   readonly isBackfill?: boolean;
 }
 
-export function firedRun(level: number, given: RunSpec, firing: Firing): RunSpec {
+export function firedRun(given: RunSpec, firing: Firing): RunSpec {
   const { name, trigger, kind, occasion: id, time, work, queued, build, isBackfill } = firing;
   const { occasion: _ignored, ...own } = given;
   const { id: version, count: edit } = firing.version;
-  const isJob = supports(level, 'jobUpdates') && !build && submittedTaskOf(given) !== undefined;
+  const isJob = !build && submittedTaskOf(given) !== undefined;
   const code = isJob && { code: { edit, versions: [{ id: version, fence: 0 }] } };
   return {
     ...own,
-    ...(supports(level, 'triggerResults') && {
-      occasion: { trigger, id, ...work, queued, rerunOf: '', ...(build && { build }), ...code },
-    }),
+    occasion: { trigger, id, ...work, queued, rerunOf: '', ...(build && { build }), ...code },
     trigger: { name, kind, time, queued, ...(isBackfill === true && { backfill: true }) },
   };
 }

@@ -1,7 +1,6 @@
 /** Decides which builds of a followed repository may take the place of which others. */
 import type { Build } from '../../../records/automation/repository.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { isFired, refOf } from '../state/trigger-runs.ts';
 
@@ -12,12 +11,8 @@ export function isPushBuild(build: Build | undefined): boolean {
 }
 
 /** Whether only a newer push may replace a run. Other runs skip a deployment that is for pushes. */
-export function isProtectedPush({ level, hooks }: CellState, { spec }: RunRecord): boolean {
-  return (
-    supports(level, 'protectedPushes') &&
-    isPushBuild(spec.occasion?.build) &&
-    !mutant(hooks, 'manual-run-replaces-push')
-  );
+export function isProtectedPush({ hooks }: CellState, { spec }: RunRecord): boolean {
+  return isPushBuild(spec.occasion?.build) && !mutant(hooks, 'manual-run-replaces-push');
 }
 
 /** Whether a new run waits for an earlier one that its concurrency group would let it cancel. */

@@ -6,7 +6,6 @@ import { jsonProblem } from '../../lib/json-text.ts';
 import { sortedByName } from '../../lib/values/output-values.ts';
 import { forgetDerived, replaceOutcome } from '../rules/partitions/foreign-results.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { supports } from '../spec/level.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { Outcome, PackRef } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
@@ -79,8 +78,7 @@ export function unpack(state: CellState, { run, cid, content }: CommandOf<'unpac
     if (module.outcome?.packedValues?.cid !== cid) continue;
     const outcome = withValues(module.outcome, packs);
     // A pack has the order of its writer's memory, which not every snapshot would keep.
-    const keepsOrder = outcome.keepsOrder === true && supports(state.level, 'oneForm');
-    const values = keepsOrder ? outcome.values : sortedByName(outcome.values);
+    const values = outcome.keepsOrder === true ? outcome.values : sortedByName(outcome.values);
     replaceOutcome(state, module, { ...outcome, values });
     forgetDerived(state, module);
   }

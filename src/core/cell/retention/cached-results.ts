@@ -1,7 +1,6 @@
 /** Decides when cached results expire, and which runs and files they retain until then. */
 import type { LogIndex } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { rankingOf } from './series.ts';
 import { cacheAgeOf, hasCacheAge } from './settings.ts';
@@ -17,7 +16,7 @@ export function withExpiredResults(
   state: CellState,
   ageOf: (finishedAt: number) => number,
 ): RunRecord[] {
-  if (!supports(state.level, 'retention') || state.cache.size === 0) return [];
+  if (state.cache.size === 0) return [];
   const { runs, kept } = rankingOf(state);
   const found: RunRecord[] = [];
   for (const oldestFirst of [runs.map(({ run }) => run), kept.toReversed()]) {

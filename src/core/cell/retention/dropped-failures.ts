@@ -2,7 +2,6 @@
 import { TRIGGERS_MAX } from '../../../records/automation/trigger-limits.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import { deployedTaskOf } from '../occasions/deployed-task.ts';
-import { supports } from '../spec/level.ts';
 import { repairOf } from '../state/requests/repairs.ts';
 import { queueNameOf } from '../state/scheduling/task-queues.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
@@ -21,7 +20,7 @@ const SHOWN_MS = 24 * 3_600_000;
 
 /** Counts a run that retention is about to remove, if it is a failed job that is not old yet. */
 export function noteDroppedFailure(state: CellState, run: RunRecord): void {
-  if (run.phase !== 'failed' || !supports(state.level, 'storedJobs')) return;
+  if (run.phase !== 'failed') return;
   const task = queueNameOf(run.spec);
   if (deployedTaskOf(state, task) === undefined || repairOf(state, run) !== undefined) return;
   if (state.now - run.finishedAt >= retentionAgeOf(state, run)) return;

@@ -6,14 +6,12 @@ import { EXPIRED_RESULTS_MAX } from '../../../records/limits.ts';
 import type { ResultExpiry } from '../../../records/retention.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import { Hasher } from '../../lib/hash.ts';
-import { supports } from '../spec/level.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
 import { cacheAgeOf } from './settings.ts';
 
 /** Records that the cached results of a run expire now. The items of a module share one row. */
 export function recordExpiry(state: CellState, run: RunRecord): void {
-  if (!supports(state.level, 'cacheAge')) return;
   const cached = run.modules.filter(({ cacheKey }) => cacheKey !== '');
   const templates = [...new Set(cached.map(({ template }) => template))];
   const expiry = {

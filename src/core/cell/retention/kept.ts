@@ -5,7 +5,6 @@
  */
 import { KEEP_REASON_LENGTH_MAX } from '../../../records/retention.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { supports } from '../spec/level.ts';
 import { KEPT_BYTES_MAX, KEPT_MODULES_MAX, KEPT_RUNS_MAX } from '../spec/limits.ts';
 import { ok, rejected, type Applied } from '../spec/reply.ts';
 import { runIdOf } from '../spec/run-id.ts';
@@ -64,8 +63,6 @@ export function keptRuns(state: CellState): RunRecord[] {
 /** Keeps or releases a run. */
 export function keep(state: CellState, command: CommandOf<'keep'>): Applied {
   const { run: number, on, reason, write = `${state.cellId} ${state.appliedIndex}` } = command;
-  if (!supports(state.level, 'retention'))
-    return rejected('REQUEST_INVALID', 'this cell cannot keep runs yet');
   const run = state.runs.get(number);
   if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
   const table = state.tables.keptRuns;

@@ -6,7 +6,6 @@
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { LogIndex } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { isBackfilled, triggerIdOf } from '../state/trigger-runs.ts';
 import { copiesAt } from '../tables/combined.ts';
@@ -76,8 +75,6 @@ function seriesOf({ tables }: CellState, run: RunRecord): string {
 export function keepLastOf(state: CellState, run: RunRecord): number {
   const { trigger, retention } = run.spec;
   if (mutant(state.hooks, 'last-runs-expire')) return 0;
-  // In an older log, only the removal of a run expires its cached results.
-  if (!supports(state.level, 'retention')) return 0;
   if (trigger === undefined) return retention?.keepLast ?? 0;
   if (!state.tables.triggers.rows.has(trigger.name) && !isRecentlyRemoved(state, run)) return 0;
   return retention?.keepLast ?? clusterRetention(state).keepLast;

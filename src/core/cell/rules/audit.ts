@@ -2,7 +2,6 @@
 import type { AuditDetails, Change } from '../../../records/access.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
 import { addAuditEntry, isValidChange } from '../state/audit.ts';
@@ -14,7 +13,7 @@ import { auditDetails } from '../state/names/audit-details.ts';
  * establish a cell: a new node that was only stopped once must still be free to join any cluster.
  */
 export function audit(state: CellState, changes: readonly Change[]): Applied {
-  if (!supports(state.level, 'access') || !changes.every((change) => isValidChange(change)))
+  if (!changes.every((change) => isValidChange(change)))
     return rejected('REQUEST_INVALID', 'the audit entries are not valid');
   for (const change of changes) addEntry(state, change, auditDetails(state, change));
   state.sharedRevision = state.appliedIndex;
@@ -24,7 +23,7 @@ export function audit(state: CellState, changes: readonly Change[]): Applied {
 /** Applies a command, and records the audit entry that it carries unless the command is refused. */
 export function applyAudited(state: CellState, command: Command, apply: () => Applied): Applied {
   const change = 'audit' in command ? command.audit : undefined;
-  if (change === undefined || !supports(state.level, 'access')) return apply();
+  if (change === undefined) return apply();
   if (!isValidChange(change)) return rejected('REQUEST_INVALID', 'the audit entry is not valid');
   const details = auditDetails(state, change, command);
   const applied = apply();
@@ -39,6 +38,5 @@ export function applyAudited(state: CellState, command: Command, apply: () => Ap
 }
 
 function addEntry(state: CellState, change: Change, details: AuditDetails | undefined): void {
-  const hasDetails = details !== undefined && supports(state.level, 'auditDetails');
-  addAuditEntry(state.audit, { ...change, ...(hasDetails && { details }), at: state.now });
+  addAuditEntry(state.audit, { ...change, ...(details && { details }), at: state.now });
 }

@@ -18,7 +18,7 @@ import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { dropClaim, editModule, editRun, keepPast, setClaim } from '../state/mutate.ts';
 import { nodeProblem, queueProblem } from '../state/scheduling/node-capacity.ts';
 import { ownFailure } from './executions/outcome.ts';
-import { keepsTimes, readyAt } from '../state/history/execution-history.ts';
+import { readyAt } from '../state/history/execution-history.ts';
 import { isExclusive } from '../spec/policy.ts';
 import { type Applied, rejected } from '../spec/reply.ts';
 import { byPosition } from './reuse/cache.ts';
@@ -56,7 +56,7 @@ export function claimProblem(
   if (admission !== '') return admission;
   if (mustRunAlone(state, module) && session.claims.size > 0) return 'the module must run alone';
   if (!ahead) return nodeProblem(state, module.requirement, session);
-  if (!mayQueue(state, module)) return 'the module cannot be claimed ahead';
+  if (!mayQueue(module)) return 'the module cannot be claimed ahead';
   return queueProblem(state, module.requirement, session);
 }
 
@@ -142,9 +142,9 @@ function takeClaim(
   holder: NodeId,
 ): void {
   inheritCheckpoint(state, module);
-  setClaim(state, module, session, fence, withInterruptionWarning(state, module, ''), holder);
+  setClaim(state, module, session, fence, withInterruptionWarning(module, ''), holder);
   const writable = editModule(state, module);
-  if (keepsTimes(state)) writable.readyAt = Math.max(readyAt(module), module.notBefore);
+  writable.readyAt = Math.max(readyAt(module), module.notBefore);
   writable.hedged = false;
   writable.notBefore = 0;
   if (module.run.phase === 'queued') {

@@ -14,8 +14,7 @@ import {
   releaseBehind,
 } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
-import { foreachItemsMax } from '../spec/lists/long-lists.ts';
+import { ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK, FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
 import { ownFailure } from './executions/outcome.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
@@ -64,7 +63,7 @@ export function applyDecision(
 ): void {
   const { run, index } = module;
   const isSound = Number.isInteger(under) && under >= 0 && under <= ALL_STATUSES_MASK;
-  if (problem !== '' || !isSound || items.length > foreachItemsMax(state.level)) {
+  if (problem !== '' || !isSound || items.length > FOREACH_ITEMS_MAX) {
     const message = problem === '' ? sentence('conditionInvalid') : problem;
     if (module.phase === 'expanded') return failList(state, module, message, events);
     dropKeptEvent(state, module);

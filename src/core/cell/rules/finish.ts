@@ -7,13 +7,12 @@
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import { assert } from '../../lib/assert.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
-import { foreachItemsMax } from '../spec/lists/long-lists.ts';
 import {
   FINISHED_MODULES_MAX,
   LIVE_MODULES_MAX,
   REASON_LENGTH_MAX,
   ALL_STATUSES_MASK,
+  FOREACH_ITEMS_MAX,
 } from '../spec/limits.ts';
 import {
   CANCELLED,
@@ -142,16 +141,15 @@ function closeModule(
 ): void {
   assert(isFinal(phase) && !isFinal(module.phase), 'a module must end exactly once');
   assert(module.session === 0, 'a final module must not have a live claim');
-  const warned = withFailedValuesWarning(state, module, phase, coded(note));
-  const whole = withFailedFilesWarning(state, module, phase, warned);
-  const noted = phase === 'succeeded' ? withMissingRows(state, module, whole) : whole;
+  const warned = withFailedValuesWarning(module, phase, coded(note));
+  const whole = withFailedFilesWarning(module, phase, warned);
+  const noted = phase === 'succeeded' ? withMissingRows(module, whole) : whole;
   setPhase(state, module, phase, withLeftOutWarning(module, noted));
   const writable = editModule(state, module);
   writable.finishedAt = state.now;
   writable.notBefore = 0;
   if (module.earlier.length > 0) writable.earlier = [];
-  const mayContinue =
-    phase === 'failed' || (phase === 'cancelled' && supports(state.level, 'repeats'));
+  const mayContinue = phase === 'failed' || phase === 'cancelled';
   if (!mayContinue) writable.checkpoint = null;
   if (phase !== 'succeeded') dropKeptEvent(state, module);
   events.push(moduleEvent(state, module));
@@ -268,7 +266,7 @@ function isOvertaken(module: ModuleRecord): boolean {
 }
 
 function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
-  const [phase, note] = skippedAs(state, module);
+  const [phase, note] = skippedAs(module);
   stopClaims(state, module, events);
   endItems(state, module, phase, note, events);
   closeModule(state, module, phase, note, events);
@@ -294,7 +292,7 @@ export function begin(
       events.push(moduleEvent(state, module));
       return false;
     }
-    closeModule(state, module, ...skippedAs(state, module), events);
+    closeModule(state, module, ...skippedAs(module), events);
     return true;
   }
   if (verdict === 'ask') {
@@ -351,7 +349,7 @@ function expand(
   const count =
     nodes?.length === 0
       ? { problem: sentence('noMatchingNode') }
-      : (nodes?.length ?? countItems(run, spec, foreachItemsMax(state.level)));
+      : (nodes?.length ?? countItems(run, spec, FOREACH_ITEMS_MAX));
   const problem = typeof count !== 'number' ? count.problem : capacityProblem(state, run, count);
   if (typeof count !== 'number' || problem !== '') {
     const code = nodes?.length === 0 ? NODE_UNAVAILABLE : 'MODULE_FOREACH';
@@ -469,7 +467,7 @@ function skipItems(
   for (const item of itemsOf(run, expansion)) {
     run.flow!.answers.set(item.index, itemsUnder[item.item] ?? 0);
     if (judge(item) === 'run') continue;
-    closeModule(state, item, ...skippedAs(state, item), events);
+    closeModule(state, item, ...skippedAs(item), events);
     expansion.open--;
   }
 }
@@ -520,7 +518,7 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
     specOf(item).foreach!.failFast &&
     !mutant(state.hooks, 'fail-fast-ignored')
   ) {
-    const note = sentence('failFast', { module: titleInLog(state, item) });
+    const note = sentence('failFast', { module: titleInLog(item) });
     for (const other of itemsOf(run, expansion))
       if (!isFinal(other.phase)) cancelModule(state, other, note, events);
   }
@@ -553,7 +551,7 @@ function endListIfDone(state: CellState, template: ModuleRecord, events: CellEve
   }
   const failed = itemsOf(run, expansion).filter((other) => other.phase === 'failed');
   const first = failed.find(isFault) ?? failed[0]!;
-  const message = failuresText(state, first, expansion.failed);
+  const message = failuresText(first, expansion.failed);
   setOutcome(state, template, ownFailure('MODULE_FOREACH', message), 0);
   endModule(state, template, 'failed', message, events);
 }
@@ -561,8 +559,8 @@ function endListIfDone(state: CellState, template: ModuleRecord, events: CellEve
 /**
  * Describes `count` failed modules: the name and error code of the first, and the number of others.
  */
-function failuresText(state: CellState, failed: ModuleRecord, count: number): string {
-  const module = titleInLog(state, failed);
+function failuresText(failed: ModuleRecord, count: number): string {
+  const module = titleInLog(failed);
   const code = failed.outcome?.error?.code ?? '';
   const first =
     code === '' ? sentence('failed', { module }) : sentence('failedWithCode', { module, code });
@@ -587,8 +585,7 @@ export function resumeItems(state: CellState, template: ModuleRecord, events: Ce
     if (isIndependent) holdRows(state, itemsOf(run, expansion), events);
     return;
   }
-  const count =
-    expansion.nodes?.length ?? countItems(run, specOf(template), foreachItemsMax(state.level));
+  const count = expansion.nodes?.length ?? countItems(run, specOf(template), FOREACH_ITEMS_MAX);
   if (count !== expansion.count) {
     const before = expansion.count;
     const message =
@@ -635,7 +632,7 @@ export function decideRows(
     const hasActed = specOf(row).effectful && row.fence !== 0;
     if (isFinal(row.phase) || hasActed || judge(row) === 'run') continue;
     stopClaims(state, row, events);
-    endModule(state, row, ...skippedAs(state, row), events);
+    endModule(state, row, ...skippedAs(row), events);
   }
   if (template.phase === 'expanded') resumeItems(state, template, events);
 }
@@ -749,21 +746,21 @@ function endDoneRun(state: CellState, run: RunRecord, events: CellEvent[]): void
     case 'stopped':
       return endRun(state, run, ending!.phase, ending!.reason, events);
     case 'failed':
-      return endRun(state, run, 'failed', faultsText(state, run), events);
+      return endRun(state, run, 'failed', faultsText(run), events);
     case 'succeeded':
       return endRun(state, run, 'succeeded', '', events);
   }
 }
 
 /** Describes the failures that have failed a run. */
-export function faultsText(state: CellState, run: RunRecord): string {
+export function faultsText(run: RunRecord): string {
   // If a `foreach` module has failed items, count only the items and not the module itself.
   const all = run.modules.filter(
     (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,
   );
   const [first] = all;
   assert(first !== undefined, 'a failed run must have a failed module or item');
-  return failuresText(state, first, all.length);
+  return failuresText(first, all.length);
 }
 
 function endRun(
@@ -825,7 +822,7 @@ export function cancelRun(
   code: CancelCode = '',
 ): void {
   const { flow } = run;
-  if (supports(state.level, 'mergeFacts')) editRun(state, run).cancelCode ||= code;
+  editRun(state, run).cancelCode ||= code;
   const outcome = decideCleanUp({
     hasConditions: flow !== null,
     isAllowed: cleansUp && mayCleanUp(state, run),
@@ -919,7 +916,7 @@ function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellE
   for (const module of run.modules) {
     if (module.item !== -1 || module.phase !== 'waiting' || module.waitingOn > 0) continue;
     if (judge(module) !== 'skip') continue;
-    closeModule(state, module, ...skippedAs(state, module), events);
+    closeModule(state, module, ...skippedAs(module), events);
     releaseChildren(state, module, events);
   }
   releaseWaves(state, run, events);

@@ -54,7 +54,7 @@ export function invalidate(state: CellState, { items }: CommandOf<'invalidate'>)
  * rule.
  */
 export function invalidateProblem(state: CellState, module: ModuleRecord): string {
-  const blocksRun = isAwaitedLeftOver(state, module) && openModules(module.run) === 0;
+  const blocksRun = isAwaitedLeftOver(module) && openModules(module.run) === 0;
   if (!mustRebuildIfLost(module) && !blocksRun) return 'its outputs are no longer needed';
   return presentHolders(state, module).length > 0 ? 'a live node still has its outputs' : '';
 }
@@ -68,7 +68,7 @@ export function invalidateOne(
 ): void {
   const { run } = module;
   const spec = specOf(module);
-  if (isAwaitedLeftOver(state, module))
+  if (isAwaitedLeftOver(module))
     return failRun(state, run, sentence('lostLeftOver', { loss, module: spec.name }), events);
   if (spec.effectful)
     return failRun(
@@ -175,8 +175,7 @@ function reopen(
   Object.assign(writable, { outcome: null, holders: [], valuesDigest: null, reusedFrom: 0 });
   if (module.item !== -1) return reopenItem(state, module, loss, events);
   const holdsWaves = run.waves !== null && reopenWave(run.waves, module.index);
-  if (run.flow !== null)
-    run.flow.statuses[module.index] = statusWhileOpen(module, run.flow, state.level);
+  if (run.flow !== null) run.flow.statuses[module.index] = statusWhileOpen(module, run.flow);
   setPhase(state, module, restPhase(module), note);
   events.push(moduleEvent(state, module));
   holdChildren(state, module, events);
@@ -205,8 +204,7 @@ function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: 
       generation: template.generation + 1,
     });
     holdsWaves = run.waves !== null && reopenWave(run.waves, template.index);
-    if (run.flow !== null)
-      run.flow.statuses[template.index] = statusWhileOpen(template, run.flow, state.level);
+    if (run.flow !== null) run.flow.statuses[template.index] = statusWhileOpen(template, run.flow);
     setPhase(
       state,
       template,

@@ -9,7 +9,6 @@ import type { Capabilities } from '../../../records/capabilities.ts';
 import { OFFLINE_NODE_LENGTH_MAX, OFFLINE_NODES_MAX } from '../../../records/limits.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { supports } from '../spec/level.ts';
 import { SHORT_LIVED_MS } from '../spec/limits.ts';
 import type { CellState, SessionRecord } from '../state/state.ts';
 import { sleeperOf } from '../tables/sleepers.ts';
@@ -61,11 +60,7 @@ export function isTemporary(state: CellState, node: NodeId): boolean {
 
 /** Whether the cell lists its nodes, and this one is not among them. */
 export function isUnlisted(state: CellState, node: NodeId): boolean {
-  return (
-    supports(state.level, 'tables') &&
-    !state.sessionOfNode.has(node) &&
-    !state.tables.nodes.rows.has(node)
-  );
+  return !state.sessionOfNode.has(node) && !state.tables.nodes.rows.has(node);
 }
 
 /**
@@ -73,7 +68,6 @@ export function isUnlisted(state: CellState, node: NodeId): boolean {
  * a removal on the other side of a partition.
  */
 export function recordArrival(state: CellState, session: SessionRecord): void {
-  if (!supports(state.level, 'tables')) return;
   const table = state.tables.nodes;
   if (session.capabilities.temporary === true) return deleteRows(table, session.nodeId);
   const [first] = table.rows.get(session.nodeId) ?? [];
@@ -95,7 +89,6 @@ export function recordArrival(state: CellState, session: SessionRecord): void {
  * @param stopped Whether the node left gracefully.
  */
 export function recordDeparture(state: CellState, session: SessionRecord, stopped: boolean): void {
-  if (!supports(state.level, 'tables')) return;
   const table = state.tables.nodes;
   const { nodeId, member, capabilities } = session;
   const rows = table.rows.get(nodeId) ?? [];
@@ -138,11 +131,9 @@ function basicsOf(state: CellState, session: SessionRecord, stopped: boolean): V
 /** Encodes the record of a node that goes offline. Until then, its session has its capabilities. */
 function departed(state: CellState, session: SessionRecord, stopped: boolean): string {
   const basics = basicsOf(state, session, stopped);
-  if (!supports(state.level, 'everyNode')) return encodeValue('nodes', basics);
   const record = { ...basics, capabilities: lasting(session.capabilities) };
   const value = encodeValue('nodes', record);
   if (value.length > OFFLINE_NODE_LENGTH_MAX) return encodeValue('nodes', basics);
-  if (!supports(state.level, 'offlinePlatforms')) return value;
   // A node looks for most tools only on demand, so its last session may not list all of them.
   const current = session.capabilities.tools;
   const all = { ...joinedNode(state, session.nodeId)?.tools, ...current };

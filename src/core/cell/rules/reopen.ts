@@ -123,7 +123,7 @@ export function reopenRun(
     if (flow !== null)
       flow.statuses[at] = isFinal(template.phase)
         ? statusOfEnded(template, flow)
-        : statusWhileOpen(template, flow, state.level);
+        : statusWhileOpen(template, flow);
     if (waves !== null && !isFinal(template.phase)) waves.open[waves.of[at]!]!++;
   }
   if (waves !== null) nextWave(Object.assign(waves, { current: 0 }));

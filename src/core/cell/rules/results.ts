@@ -6,7 +6,6 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { foreignImage, isMixed, recordUse, REUSE_REQUESTED } from '../images/pins.ts';
-import { supports } from '../spec/level.ts';
 import { isForWorkers, liveFences, sessionOf, specOf } from '../state/accessors.ts';
 import { worksInRounds } from '../streams/receivers.ts';
 import { readRoundReport, ROUND_OUTPUT, type RoundReport } from '../streams/round-report.ts';
@@ -20,7 +19,7 @@ import {
   requeueClaim,
   undoLoss,
 } from './executions/attempts.ts';
-import { byPosition, isCached, rememberResult, storeResult } from './reuse/cache.ts';
+import { byPosition, isCached, storeResult } from './reuse/cache.ts';
 import { keepHolders, lacksCopies } from '../state/files/copies.ts';
 import { claimEnded } from './executions/claim-ended.ts';
 import { endModule, failRun, maybeEndRun } from './finish.ts';
@@ -183,7 +182,7 @@ function underLastFence(
   if (isOneOfTwo(module, item.fence)) {
     if (
       !kept.outcome.ok &&
-      !endsBoth(state, module, kept.outcome) &&
+      !endsBoth(module, kept.outcome) &&
       !mutant(state.hooks, 'hedge-failure-counted')
     ) {
       endOneOfTwo(
@@ -225,8 +224,8 @@ function isCopiedFailure(
  * Whether a failure ends both executions of a hedged module. A failure listed in `retry.never`
  * does, because the other execution would fail in the same way.
  */
-function endsBoth({ level }: CellState, module: ModuleRecord, outcome: Outcome): boolean {
-  return supports(level, 'neverEndsHedges') && isNeverRetried(specOf(module).retry, outcome);
+function endsBoth(module: ModuleRecord, outcome: Outcome): boolean {
+  return isNeverRetried(specOf(module).retry, outcome);
 }
 
 /**
@@ -370,7 +369,7 @@ function withUntypedWarning(state: CellState, module: ModuleRecord, remark = '')
 }
 
 function withInstallWarning(state: CellState, module: ModuleRecord, remark: string): string {
-  if (module.nodeId === '' || !supports(state.level, 'installWarnings')) return remark;
+  if (module.nodeId === '') return remark;
   const session = sessionOf(state, module.nodeId);
   if (session === undefined || !sharesInstalls(specOf(module), session.capabilities)) return remark;
   const warning = sentence('warning', {
@@ -404,8 +403,7 @@ function succeed(
   const { spec } = module.run;
   learnDuration(state, spec.name, specOf(module).name, kept.outcome.durationMs);
   recordUse(state, module, item.outcome.images);
-  if (!supports(state.level, 'lookups')) rememberResult(state, module, item.outcome);
-  else storeResult(state, module, item.lookup);
+  storeResult(state, module, item.lookup);
   const remark = withInstallWarning(
     state,
     module,

@@ -1,6 +1,5 @@
 /** Removes finished runs. `../retention` decides which ones. */
 import type { RunNumber } from '../../lib/ids.ts';
-import { supports } from '../spec/level.ts';
 import { forgetResult, forgetResultsOf } from './reuse/cache.ts';
 import { isKept } from '../retention/kept.ts';
 import { producedBlobRefs } from '../state/files/blob-refs.ts';
@@ -14,7 +13,6 @@ import { mutant } from '../../lib/mutants.ts';
 import { addTombstones, type Tombstone } from '../state/lineage/tombstones.ts';
 import { isRejected, specOf } from '../state/accessors.ts';
 import { FAILURE } from '../state/conditions.ts';
-import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
 import { deleteSummaryOf } from '../../../features/history/core/deletions.ts';
 import { weightOf } from '../retention/load.ts';
 import { recordExpiry } from '../retention/expired-results.ts';
@@ -56,8 +54,7 @@ export function removeRun(state: CellState, number: RunNumber): Applied {
 /** @param asked Whether a user deleted the run. */
 export function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent {
   const blobs = asked ? [...producedBlobRefs(run)] : [];
-  if (!supports(state.level, 'mergeFacts')) rememberIfDuplicate(state, run);
-  else if (!mutant(state.hooks, 'removal-forgotten'))
+  if (!mutant(state.hooks, 'removal-forgotten'))
     addTombstones(state, [
       tombstoneOf(state, run, originsOf(state, run.number), asked ? 'deleted' : 'expired'),
     ]);

@@ -25,7 +25,7 @@ export function recordStart(
   agoMs: number,
   events: CellEvent[],
 ): void {
-  if (!wasQueued(state, module)) return;
+  if (!wasQueued(module)) return;
   const writable = editModule(state, module);
   writable.attempt = module.failures + 1;
   const startedAt = agoMs > 0 ? Math.floor(state.now - agoMs) : state.now;

@@ -9,8 +9,6 @@ import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { supports } from '../spec/level.ts';
-import { exceedsLegacyLimits } from '../spec/lists/long-lists.ts';
 import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
 import {
@@ -62,8 +60,6 @@ import { waitsForPush } from '../occasions/replacement.ts';
 import { findRun } from '../state/accessors.ts';
 import { recordRepeat, withOccasion } from '../../../features/triggers/core/occasions/results.ts';
 import { repeatProblem } from '../../../features/triggers/core/occasions/stand-ins.ts';
-import { runsOnEveryNode } from '../spec/lists/foreach-spec.ts';
-import { EVERY_NODE_FEATURE, needsNewer } from '../spec/versioned-fields.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 import { replaceDelayed } from './requests/debounce.ts';
 import { joinUnfinishedJob } from './requests/unique.ts';
@@ -129,20 +125,15 @@ function* prepareSpec(
   assert(state.cellId !== '', 'the cell must be initialised before a submit');
   const checked = yield* checkInSlices(spec, slice);
   if ('code' in checked) return checked;
-  if (!supports(state.level, 'longLists') && exceedsLegacyLimits(spec))
-    return { code: 'LIMIT_EXCEEDED', message: 'a list is too long until all nodes are upgraded' };
   const before = spec.resumes && findRun(state, spec.resumes.run);
   const unrepeatable = before && (repeatProblem(before) ?? resumeProblem(before));
   if (unrepeatable !== undefined) return unrepeatable;
-  if (!supports(state.level, 'everyNode') && spec.modules.some(runsOnEveryNode))
-    return { code: 'REQUEST_INVALID', message: needsNewer(EVERY_NODE_FEATURE).message };
   return yield* newRunInSlices(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
       spec: withAlignedValues(
         withOccasion(state, withRepairs(state, withDueTime(spec, agreedWall), before), before),
-        state.level,
       ),
       requestKey,
       at: timeAfter(state, now),
@@ -202,16 +193,14 @@ export function submit(
     );
   const refusal = refusalOf(state, run, by);
   if (refusal !== undefined) return refused(refusal);
-  if (supports(state.level, 'mergeFacts'))
-    editRun(state, run).earlierRuns = earlierRunsOf(state, requestKey);
+  editRun(state, run).earlierRuns = earlierRunsOf(state, requestKey);
   state.runs.set(run.number, run);
   indexRun(state, run);
   indexLiveRun(state, run);
-  if (supports(state.level, 'tables')) reclaimId(state, run.number);
+  reclaimId(state, run.number);
   const writable = editRun(state, run);
   writable.turn = lastTurn(state, run);
-  if (legacyKeys === true && supports(state.level, 'requestIdempotency'))
-    writable.legacyKeyPrefix = run.runId;
+  if (legacyKeys === true) writable.legacyKeyPrefix = run.runId;
   if (by !== undefined) {
     const change = submissionOf(run, by, type === 'rerun' ? 'runs.rerun' : 'runs.submit');
     if (audit(state, [change]).reply.type === 'ok')
@@ -234,7 +223,7 @@ export function submit(
   if (replaces) replaceOthers(state, run, events);
   replaceDelayed(state, run, events);
   expandFirst(state, run, events);
-  if (supports(state.level, 'mergeFacts')) recordRerun(state, run, events, kindOf(command));
+  recordRerun(state, run, events, kindOf(command));
   // An interrupted merge may have brought a cancel or a pause without its run.
   if (hasFacts(state, requestKey)) settleRequest(state, run, events);
   return { reply: { type: 'run', run: run.number, runId: run.runId, duplicate: false }, events };
@@ -243,7 +232,7 @@ export function submit(
 /** Returns why a new run must be refused, however few others there are. */
 export function refusalOf(state: CellState, run: RunRecord, by?: Actor): Reply | undefined {
   // An actor that cannot be recorded is ignored, which must not drop a slot limit.
-  if (by?.cap !== undefined && !(supports(state.level, 'slotLimits') && isValidActor(by)))
+  if (by?.cap !== undefined && !isValidActor(by))
     return refuse('REQUEST_INVALID', 'the slot limit of the token cannot be recorded');
   const invalid = oversizedProblem(run.spec, by) ?? buildRefusal(run.spec);
   if (invalid !== undefined) return refuse('REQUEST_INVALID', invalid);

@@ -19,7 +19,6 @@ import { describeUnusable } from '../secrets/lookup.ts';
 import { buryLimits, mergeSecrets } from '../secrets/merge.ts';
 import { resealRow } from '../secrets/reseal.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { supports } from '../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { lowerAllMemory } from '../state/scheduling/raised-memory.ts';
 import { ok, refuse, type Applied, rejected } from '../spec/reply.ts';
@@ -47,8 +46,7 @@ type Delete = Omit<CommandOf<'delete'>, 'type' | 'now'>;
 
 export function put(state: CellState, command: Put): Applied {
   const { table: name, key, value } = command;
-  if (!isWritable(state, name) || !supports(state.level, 'tables'))
-    return unknownTable(state, name);
+  if (!isWritable(state, name)) return unknownTable(state, name);
   if (name === 'nodes') return invalid('a node is added to this table by joining the cluster');
   if (name.startsWith('trigger')) return invalid(`${name} is written by the command \`trigger\``);
   if (!isValidKey(name, key))
@@ -121,15 +119,14 @@ export function putRow(
 }
 
 export function remove(state: CellState, { table: name, key, row }: Delete): Applied {
-  if (!isWritable(state, name) || !supports(state.level, 'tables'))
-    return unknownTable(state, name);
+  if (!isWritable(state, name)) return unknownTable(state, name);
   if (name === 'nodes' && state.sessionOfNode.has(key as NodeId)) {
     const message = `${state.nodeNames.get(key as NodeId) ?? key} is online, or was a few seconds ago`;
     return rejected('NODE_ONLINE', message);
   }
   const table = state.tables[name];
   if (!table.rows.has(key)) return { reply: ok, events: [] };
-  if (name === 'secrets' && supports(state.level, 'limitedSecrets')) buryLimits(table, key, row);
+  if (name === 'secrets') buryLimits(table, key, row);
   deleteRows(table, key, row === '' ? undefined : row);
   if (mutant(state.hooks, 'tombstones-dropped')) table.tombstones.clear();
   return { reply: ok, events: changed(state, name, [key]) };

@@ -24,7 +24,7 @@ import { valuesBytes } from '../rules/summary.ts';
 import { isHedgeable } from '../rules/executions/hedges.ts';
 import { fenceAt, originOf, publicIdOf, readLineage } from '../state/lineage/lineage.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
-import { LEVEL, supports } from '../spec/level.ts';
+import { LEVEL } from '../spec/level.ts';
 import {
   FOREACH_ITEMS_MAX,
   SNAPSHOT_FORMAT,
@@ -80,7 +80,7 @@ import { isWorkerHolder } from '../../lib/worker-ids.ts';
 import { sessionById } from '../state/accessors.ts';
 import { holderOfRun, indexRun } from '../state/requests/duplicates.ts';
 import { chargeUser } from '../state/users/slots.ts';
-import { codesOfOldNote } from '../state/notes/note-codes.ts';
+import { codesOfOldNote } from '../../../upgrade/state/note-codes.ts';
 import { weightOf } from '../retention/load.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { opaqueLength } from '../../lib/values/output-values.ts';
@@ -556,7 +556,7 @@ export function* readRun(
   if (run.flow !== null)
     run.flow = readRunConditions(run, new EncodedReader(reader.list(), 'flow'));
   if (reader.remaining > 0) run.shared = reader.flag();
-  if (reader.remaining > 0 && supports(state.level, 'tables')) readMergeFields(run, reader.list());
+  if (reader.remaining > 0) readMergeFields(run, reader.list());
   reader.end();
   if (summary) state.sharedParts.share(run);
   return run;

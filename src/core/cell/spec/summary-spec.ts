@@ -84,7 +84,6 @@ export function summarySpec(
   spec: RunSpec,
   itemNames: (position: number) => ModuleSummary = () => noDescription,
   conditions: (position: number) => ModuleSummary = () => noDescription,
-  keepsEffectful = false,
 ): RunSpec {
   const words = keptDescriptions(spec.modules);
   const modules = spec.modules.map((module, position) =>
@@ -95,7 +94,7 @@ export function summarySpec(
       ...(module.independentRows && { independentRows: module.independentRows }),
       ...itemNames(position),
       ...conditions(position),
-      ...(keepsEffectful && module.effectful && { wasEffectful: true }),
+      ...(module.effectful && { wasEffectful: true }),
     }),
   );
   const { name, params, bundles } = spec;

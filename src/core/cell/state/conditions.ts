@@ -22,7 +22,6 @@ import {
 } from './state.ts';
 import type { Condition, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { earlyNeeds, independentNeeds } from '../spec/lists/independent-rows.ts';
-import { supports } from '../spec/level.ts';
 import { awaitedRows } from './lists/row-waits.ts';
 
 /**
@@ -198,8 +197,7 @@ export function statusOfEnded(module: ModuleRecord, flow: RunConditions): number
  * Returns the status of a module that has to run again. It keeps a failure or skip that it will
  * have in any case, because a dependant that is already running may end first, and must pass that on.
  */
-export function statusWhileOpen(module: ModuleRecord, flow: RunConditions, level: number): number {
-  if (!supports(level, 'rebuildStatuses')) return 0;
+export function statusWhileOpen(module: ModuleRecord, flow: RunConditions): number {
   const { first = 0, count = 0 } = module.run.expansions.get(module.index) ?? {};
   if (module.run.modules.slice(first, first + count).some(isFault)) return FAILURE;
   const above = worst(flow, countingNeeds(specOf(module)));

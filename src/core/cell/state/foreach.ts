@@ -263,7 +263,7 @@ export function forgetGathered(template: ModuleRecord): void {
 /**
  * Returns the number of items of a `foreach` module, or why its list is invalid. The dependencies
  * must have ended. A list of nodes does not follow from the run, so it has no length here.
- * @param max The limit, which is `foreachItemsMax` of the cell's level for anything that is stored.
+ * @param max The limit, which is `FOREACH_ITEMS_MAX` for anything that is stored.
  */
 export function countItems(
   run: RunRecord,

@@ -3,19 +3,12 @@
  * and mark its run as changed, so that the next snapshot encodes it again. Call `editModule`
  * before the first change, because views in progress keep what the module was.
  */
-import { supports } from '../spec/level.ts';
-import { storedLength, withoutTail, workerTail } from './files/execution-log.ts';
+import { storedLength, workerTail } from './files/execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import {
-  EARLIER_CLAIMS_MAX,
-  EARLIER_EXECUTIONS_MAX,
-  NOTE_LENGTH_MAX,
-  SUMMARY_TAILS_LENGTH_MAX,
-  TAILS_PER_RUN_LENGTH_MAX,
-} from '../spec/limits.ts';
-import { keepsTimes, historyWith } from './history/execution-history.ts';
+import { EARLIER_CLAIMS_MAX, EARLIER_EXECUTIONS_MAX, NOTE_LENGTH_MAX } from '../spec/limits.ts';
+import { historyWith } from './history/execution-history.ts';
 import { noteStreamEdit } from './module-filter.ts';
 import { lowerMemory } from './scheduling/raised-memory.ts';
 import { releasePermits, takePermits } from './scheduling/permits.ts';
@@ -86,7 +79,7 @@ export function setPhase(
     }
   const writable = editModule(state, module);
   if (phase === 'ready' || phase === 'waiting') lowerMemory(state, module);
-  if (phase === 'ready' && keepsTimes(state)) writable.readyAt = state.now;
+  if (phase === 'ready') writable.readyAt = state.now;
   if (module.workerClaim !== null && isFinal(phase)) endWorkerClaim(state, module, phase);
   writable.phase = phase;
   writeNote(state, writable, coded(note));
@@ -97,13 +90,9 @@ export function setNote(state: CellState, module: ModuleRecord, note: Note): voi
   writeNote(state, editModule(state, module), coded(note));
 }
 
-function writeNote(
-  { level, hooks }: CellState,
-  module: Writable<ModuleRecord>,
-  given: CodedNote,
-): void {
+function writeNote({ hooks }: CellState, module: Writable<ModuleRecord>, given: CodedNote): void {
   const kept = mutant(hooks, 'note-codes-dropped') ? coded(given.note) : given;
-  module.noteCodes = codesToKeep(level, module.phase, kept);
+  module.noteCodes = codesToKeep(module.phase, kept);
   module.note = clip(given.note, NOTE_LENGTH_MAX);
 }
 
@@ -131,9 +120,8 @@ export function keepPast(
   end: ExecutionEnd,
   outcome?: Outcome,
 ): void {
-  if (fence === module.fence && wasQueued(state, module)) return;
-  if (keepsTimes(state))
-    editModule(state, module).past = historyWith(state, module, fence, end, outcome);
+  if (fence === module.fence && wasQueued(module)) return;
+  editModule(state, module).past = historyWith(state, module, fence, end, outcome);
 }
 
 /** Reserves (`by` is 1) or releases (`by` is -1) the CPU and memory of a claim. */
@@ -314,7 +302,7 @@ export function dropClaim(
         session: hedge.session,
         nodeId: hedge.nodeId,
         startedAt: hedge.startedAt,
-        ...(keepsTimes(state) ? { readyAt: hedge.startedAt } : {}),
+        readyAt: hedge.startedAt,
       });
   }
   return id;
@@ -343,20 +331,14 @@ export function keepExecution(
   module: ModuleRecord,
   execution: EarlierExecution,
 ): void {
-  const { run, executions } = module;
-  const lengthMax = state.finished.has(run.number)
-    ? SUMMARY_TAILS_LENGTH_MAX
-    : TAILS_PER_RUN_LENGTH_MAX;
-  const fits =
-    supports(state.level, 'packs') || run.tailsLength + storedLength(execution) <= lengthMax;
-  const kept = fits ? execution : withoutTail(execution);
+  const { executions } = module;
   const isKnown = executions.some(({ fence }) => fence === execution.fence);
   setExecutions(
     state,
     module,
     isKnown
-      ? executions.map((each) => (each.fence === execution.fence ? kept : each))
-      : [...executions.slice(1 - EARLIER_EXECUTIONS_MAX), kept],
+      ? executions.map((each) => (each.fence === execution.fence ? execution : each))
+      : [...executions.slice(1 - EARLIER_EXECUTIONS_MAX), execution],
   );
 }
 

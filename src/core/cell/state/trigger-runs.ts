@@ -6,7 +6,6 @@ import type { CellEvent } from '../spec/types.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
 import { isInTransit } from './lineage/lineage.ts';
 import { liveRunsWith } from './accessors.ts';
-import { supports } from '../spec/level.ts';
 
 /** Whether a trigger made this run for an occasion, as opposed to a user who repeats such a run. */
 export function isFired({ requestKey, spec }: RunRecord): boolean {
@@ -79,9 +78,9 @@ function unfinishedRunsOf(state: CellState, id: string): RunRecord[] {
 }
 
 /** Whether a run counts towards its trigger's limit. A backlog of jobs must not stop its webhooks. */
-export function fillsTrigger({ level }: CellState, run: RunRecord): boolean {
+export function fillsTrigger(run: RunRecord): boolean {
   const isJob = run.spec.trigger?.kind === 'manual' && !isQueued(run) && refOf(run) === undefined;
-  return !isJob || !supports(level, 'jobBacklog');
+  return !isJob;
 }
 
 /** The run that each queued run was last found to wait for, which saves a scan per claim. */

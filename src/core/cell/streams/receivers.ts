@@ -1,11 +1,10 @@
 /** Says who receives the results of a run's items: the client, a publisher, or nobody. */
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { filesOf } from '../spec/files/files.ts';
-import { supports } from '../spec/level.ts';
 import type { RunSpec } from '../spec/run-types.ts';
 import { openNeeds } from '../state/accessors.ts';
 import { intermediateFiles } from '../state/files/copies.ts';
-import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { isRunFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';
 
 /** An output of a `foreach` module that only one publisher consumes. */
 export interface StreamedOutput {
@@ -47,8 +46,8 @@ export function outputsOfPublisher({ run, index }: ModuleRecord): StreamedOutput
 }
 
 /** Whether some files of a live run could be dropped before it ends. */
-export function canStream({ level }: CellState, run: RunRecord): boolean {
-  if (!supports(level, 'streams') || isRunFinal(run.phase)) return false;
+export function canStream(run: RunRecord): boolean {
+  if (isRunFinal(run.phase)) return false;
   return run.spec.delivers === true || streamedOutputs(run.spec).length > 0;
 }
 

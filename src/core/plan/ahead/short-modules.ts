@@ -60,7 +60,7 @@ export class ShortModules {
       module.phase === 'ready' &&
       !hasDependents(module) &&
       specOf(module).affinity === undefined &&
-      mayQueue(state, module) &&
+      mayQueue(module) &&
       this.durationMs(state, module) !== undefined
     );
   }

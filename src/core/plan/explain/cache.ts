@@ -9,7 +9,6 @@ import { itemTextOf, ownParts, sharedParts } from '../../cell/cache/run-parts.ts
 import { cacheScope, usesPackages } from '../../cell/cache/scope.ts';
 import { epochOf, gapInReleasedKey, packagesOfKey, unreadOfKey } from '../../cell/lookups/keys.ts';
 import { imagesUsedBy, pinOf, usesPins, pinnedKinds } from '../../cell/images/pins.ts';
-import { supports } from '../../cell/spec/level.ts';
 import type { FilesRef } from '../../cell/spec/types.ts';
 import { sessionOf, specOf } from '../../cell/state/accessors.ts';
 import { differences, subjectOf, type CachePart, type Difference } from '../../cell/cache/parts.ts';
@@ -252,7 +251,7 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
     const text = `not cached: since run ${run.shortId}, it or a dependency without outputs was run again to replace its cached result`;
     return verdict('evicted', text, run);
   }
-  const isReleased = supports(state.level, 'lookups') && earlier.cacheKey !== '' && !isExact;
+  const isReleased = earlier.cacheKey !== '' && !isExact;
   const gap = isReleased ? gapInReleasedKey(state, module, earlier) : undefined;
   if (gap !== undefined) {
     const text = `not cached: an earlier version stored the result of run ${run.shortId} under a key that left out ${gap}`;
@@ -361,7 +360,7 @@ function platformChange(
     const ofItem =
       foreach?.source.type === 'list' ? foreach.source.requires?.[one.item] : undefined;
     const requirement = requirementOf({ ...specOf(one), requires: ofItem ?? requires });
-    return session && platformText(state, session.capabilities, requirement);
+    return session && platformText(session.capabilities, requirement);
   });
   return before === undefined || after === undefined || before === after
     ? []

@@ -247,7 +247,7 @@ export class Explainer {
       kept.push(...nodeHoldReason(this.#placements?.nodeHoldOn(module)));
     if (!isHeld && kept.length === 0) kept.push({ code: 'soon', text: 'about to be scheduled' });
     const alone = [...suspectReason(this.#state, module), ...stuckReason(this.#stuck, module)];
-    return [...kept, ...files, ...alone, ...warningReason(this.#state, module)];
+    return [...kept, ...files, ...alone, ...warningReason(module)];
   }
 
   #queued({ nodeId }: ModuleRecord): string {
@@ -433,8 +433,8 @@ function failureText({ run, outcome, note }: ModuleRecord): string {
   );
 }
 
-function warningReason(state: CellState, module: ModuleRecord): Reason[] {
-  const warning = module.phase === 'ready' ? interruptionWarning(state, module) : '';
+function warningReason(module: ModuleRecord): Reason[] {
+  const warning = module.phase === 'ready' ? interruptionWarning(module) : '';
   return warning === '' ? [] : [{ code: 'again', text: `warning: ${warning}` }];
 }
 

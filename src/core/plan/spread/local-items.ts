@@ -55,12 +55,12 @@ export function pullLocalItem(
   const isNearby = ({ template, item }: ModuleRecord): boolean =>
     template === first.template && item - first.item <= OVERTAKING_ITEMS_MAX;
   // The planner has checked only the first item for a claim ahead.
-  const mayBeAhead = mayQueue(state, first);
+  const mayBeAhead = mayQueue(first);
   const isClaimable = (item: ModuleRecord): boolean =>
     item.phase === 'ready' &&
     item.notBefore <= now &&
     arrivalOf(state, item) === 'arrived' &&
-    (!mayBeAhead || mayQueue(state, item));
+    (!mayBeAhead || mayQueue(item));
   const skipped: ModuleRecord[] = [];
   let local: ModuleRecord | undefined;
   while (local === undefined && modules.size > 0 && isNearby(modules.peek()!)) {

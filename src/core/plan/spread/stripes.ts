@@ -3,10 +3,9 @@
  * separately. The files are dealt to the stripes in turn, so any range of items covers them evenly.
  */
 import { submittedFiles } from '../../cell/spec/files/files.ts';
-import { supports } from '../../cell/spec/level.ts';
 import { STRIPES } from '../../cell/spec/limits.ts';
 import { isSourceParam } from '../../cell/spec/files/source.ts';
-import type { CellState, RunRecord } from '../../cell/state/state.ts';
+import type { RunRecord } from '../../cell/state/state.ts';
 import type { Cid } from '../../lib/ids.ts';
 
 /** Returns the stripe of the file at this position in its list. */
@@ -20,9 +19,8 @@ export function partOfStripe(total: number, stripe: number): number {
 }
 
 /** Returns a run's striped lists. They depend only on parameters, which a finished run keeps. */
-export function stripedLists({ level }: CellState, { spec }: RunRecord): ReadonlySet<Cid> {
+export function stripedLists({ spec }: RunRecord): ReadonlySet<Cid> {
   const lists = new Set<Cid>();
-  if (!supports(level, 'stripes')) return lists;
   for (const [param, { kind, cid, count, share }] of submittedFiles(spec.params)) {
     const isStoredList = kind === 'tree' && share === undefined;
     if (isStoredList && count >= STRIPES && !isSourceParam(param)) lists.add(cid);

@@ -4,7 +4,6 @@
  */
 import { HISTORY_KEY_LENGTH } from '../../../records/history.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { originsOf } from '../../../core/cell/state/lineage/lineage.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { trimTombstones } from '../../../core/cell/tables/table.ts';
@@ -46,6 +45,5 @@ export function deleteSummary(
 }
 
 export function deleteSummaryOf(state: CellState, run: RunRecord): void {
-  if (supports(state.level, 'history'))
-    deleteSummary(state, historyKeysOf(state, run), run.submittedAt);
+  deleteSummary(state, historyKeysOf(state, run), run.submittedAt);
 }

@@ -1,7 +1,6 @@
 /** The log commands of the history, and its part in a merge. */
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
-import { ok, rejected, type Applied } from '../../../core/cell/spec/reply.ts';
+import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import type { Tables } from '../../../core/cell/tables/snapshot.ts';
@@ -13,7 +12,6 @@ import { replaceSegments, segmentsOf } from './segments.ts';
 export const historyRules = { archive, forgetSummary };
 
 function archive(state: CellState, command: CommandOf<'archive'>): Applied {
-  if (!supports(state.level, 'history')) return unsupported();
   replaceSegments(state, command.removed, command.added);
   const mark = markOf(state);
   // Summaries that were made before a merge may rank below those that it brought.
@@ -29,13 +27,8 @@ function archive(state: CellState, command: CommandOf<'archive'>): Applied {
 }
 
 function forgetSummary(state: CellState, command: CommandOf<'forgetSummary'>): Applied {
-  if (!supports(state.level, 'history')) return unsupported();
   deleteSummary(state, command.keys, command.submittedAt);
   return { reply: ok, events: [] };
-}
-
-function unsupported(): Applied {
-  return rejected('REQUEST_INVALID', 'this cell does not keep a history yet');
 }
 
 /**

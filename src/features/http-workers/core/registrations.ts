@@ -3,7 +3,6 @@ import type { WorkerValue } from '../../../records/http-workers.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { holderOf } from '../../../core/lib/worker-ids.ts';
 import { sizeText } from '../../../core/text/size.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { hasLabel, MILLI, type Requirement } from '../../../core/cell/spec/matching.ts';
 import type { CellState, ExecutionEnd, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { Version } from '../../../core/cell/tables/table.ts';
@@ -83,7 +82,7 @@ export function answerDueUntil(
   worker: WorkerValue,
 ): number {
   if (!worker.sendsNoFence) return 0;
-  if (!supports(state.level, 'mergeFacts') || mutant(state.hooks, 'unfenced-worker-gets-duplicate'))
+  if (mutant(state.hooks, 'unfenced-worker-gets-duplicate'))
     return dueUntil(module, module, id, worker, ['lost']);
   // To the worker, the same module of a duplicate run is the same work.
   const name = moduleName(module);

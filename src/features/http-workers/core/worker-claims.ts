@@ -5,7 +5,6 @@
 import type { Fence, LogIndex } from '../../../core/lib/ids.ts';
 import { holderOf, workerIdOf } from '../../../core/lib/worker-ids.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import { isForWorkers, openNeeds } from '../../../core/cell/state/accessors.ts';
@@ -34,8 +33,7 @@ export const WORKER_LOG_TAIL_LENGTH_MAX = 4096;
 
 function mayClaim(state: CellState, module: ModuleRecord, id: string, key: string): boolean {
   const worker = workerOf(state, id);
-  if (worker === undefined || !supports(state.level, 'httpWorkers') || !isForWorkers(module))
-    return false;
+  if (worker === undefined || !isForWorkers(module)) return false;
   const held = claimsOfWorker(state, id);
   return (
     module.phase === 'ready' &&

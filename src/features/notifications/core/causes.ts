@@ -3,7 +3,6 @@ import type { EventName, Occurrence } from '../../../records/automation/notifica
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import { isForkBuild } from '../../../core/cell/secrets/builds.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import { moduleName } from '../../../core/cell/state/accessors.ts';
 import { titleInLog } from '../../../core/cell/state/names/item-names.ts';
@@ -37,9 +36,8 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
  */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (isApprovalRun(run)) return;
-  if (state.tables.undelivered.rows.size > 0 && listsReceivers(state, run))
-    forgetUnlisted(state, run);
-  if (!hasReceivers(state, run) || !supports(state.level, 'notifications')) return;
+  if (state.tables.undelivered.rows.size > 0 && listsReceivers(run)) forgetUnlisted(state, run);
+  if (!hasReceivers(state, run)) return;
   if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);
   if (run.phase === 'cancelled' && !mutant(state.hooks, 'cancel-notified')) return;
   const details = run.phase === 'failed' ? failureDetails(state, run) : {};
@@ -81,12 +79,12 @@ function verdictOf(
     isNew: kind === 'files',
     isCounted: run.hasFailed,
   };
-  return ['failure', extendStreak(state, { ...streakOf(state, run), pipeline }, receiver, failure)];
+  return ['failure', extendStreak(state, { ...streakOf(run), pipeline }, receiver, failure)];
 }
 
 /** Whether a run has its pipeline's `notify`. A fork's has lost it, and a problem run never had it. */
-function listsReceivers({ level }: CellState, { spec }: RunRecord): boolean {
-  const isProblem = spec.occasion?.build?.role === 'problem' && supports(level, 'repositoryAlerts');
+function listsReceivers({ spec }: RunRecord): boolean {
+  const isProblem = spec.occasion?.build?.role === 'problem';
   return !isProblem && !isForkBuild(spec);
 }
 
@@ -113,7 +111,7 @@ export function notifyApproval(
 ): void {
   const { run } = module;
   if (!hasReceivers(state, run)) return;
-  const details = { module: titleInLog(state, module), reason: question };
+  const details = { module: titleInLog(module), reason: question };
   const occasion = occasionOf(run, `approval ${moduleName(module)} ${round}`);
   publish(state, run, 'approval', occasion, describe('approval', state.now, details, run));
 }
@@ -124,7 +122,7 @@ export function notifyApproval(
  */
 export function notifyReplaced(state: CellState, run: RunRecord, waiting: ModuleRecord): void {
   if (!hasReceivers(state, run)) return;
-  const details = { module: titleInLog(state, waiting), holder: waiting.run.runId };
+  const details = { module: titleInLog(waiting), holder: waiting.run.runId };
   const occurrence = describe('replaced', state.now, details, run);
   publish(state, run, 'approval', occasionOf(run, 'replaced'), occurrence);
 }
@@ -148,7 +146,6 @@ function publish(
   occasion: string,
   occurrence: Occurrence,
 ): void {
-  if (!supports(state.level, 'notifications')) return;
   for (const receiver of receiversOf(state, run))
     if (receiver.on.includes(topic)) owe(state, receiver, occasion, occurrence);
 }

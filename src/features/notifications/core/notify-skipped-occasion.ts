@@ -8,8 +8,6 @@ export interface SkippedOccasionFacts {
   readonly kind: TriggerKind;
   /** What the trigger's history records for the occasion. */
   readonly outcome: Occasion['outcome'];
-  /** Whether the log's level reports missed and blocked occasions, and not only failed ones. */
-  readonly reportsAllFaults: boolean;
   /** Whether the same occasion has had this fault before. This scans the history. */
   readonly isRepeat: () => boolean;
   /** Whether scheduled times are skipped more than occasionally. This scans the history. */
@@ -42,9 +40,7 @@ const LOSSES: Readonly<Record<Occasion['outcome'], 'failed' | 'blocked' | 'late'
 export function decideSkippedOccasion(facts: SkippedOccasionFacts): SkippedOccasionOutcome {
   const { kind, outcome } = facts;
   if (LOSSES[outcome] === 'none') return 'silent';
-  const isFailed = LOSSES[outcome] === 'failed';
   const isBlocked = LOSSES[outcome] === 'blocked';
-  if (!isFailed && !facts.reportsAllFaults) return 'silent';
   // A watcher offers a file again, and a user sees the answer to a manual request.
   if (isBlocked && (kind === 'files' || kind === 'manual')) return 'silent';
   if (facts.isRepeat()) return 'silent';

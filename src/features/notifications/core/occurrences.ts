@@ -70,7 +70,7 @@ export function failureDetails(state: CellState, run: RunRecord): Details {
   const lines = (outcome?.tail ?? '').trimEnd().split('\n').slice(-LAST_LINES_MAX);
   return {
     reason: run.reason,
-    module: titleInLog(state, failed),
+    module: titleInLog(failed),
     step: outcome?.error?.step ?? '',
     node: nodeId === '' ? '' : (state.nodeNames.get(nodeId) ?? nodeId),
     ...(outcome?.error && { error: outcome.error }),

@@ -25,7 +25,6 @@ import { resultOf } from '../../triggers/core/occasions/results.ts';
 import { triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { trustedName } from '../../../core/cell/secrets/trust.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
@@ -167,9 +166,7 @@ export function owePendingStatus(state: CellState, run: RunRecord, wasHeld = fal
   if (slot === undefined) return;
   const { before } = slot;
   const hasOtherBase =
-    supports(state.level, 'statusProgress') &&
-    before !== undefined &&
-    before.revision.pullRequest?.base !== build.revision.pullRequest?.base;
+    before !== undefined && before.revision.pullRequest?.base !== build.revision.pullRequest?.base;
   // A rerun repeats the checks for a base that the pull request has left.
   if (hasOtherBase && !isFired(run)) return;
   const outcome = decideNewRun({
@@ -343,8 +340,7 @@ export function withdrawStatus(
  * The sides of a partition may have run one scheduled time on different commits, or one commit for
  * different bases. Those runs are duplicates, but neither has tested what the other has.
  */
-function speaksFor({ level }: CellState, { spec }: RunRecord, { revision }: RunStatus): boolean {
-  if (!supports(level, 'statusProgress')) return true;
+function speaksFor({ spec }: RunRecord, { revision }: RunStatus): boolean {
   const built = spec.occasion?.build?.revision;
   return (
     built?.commit === revision.commit && built.pullRequest?.base === revision.pullRequest?.base
@@ -354,7 +350,7 @@ function speaksFor({ level }: CellState, { spec }: RunRecord, { revision }: RunS
 function withResult(state: CellState, status: RunStatus, run: RunRecord): RunStatus {
   if (status.request !== requestDigest(run) || status.state === 'skipped') return status;
   const duplicates = [run, ...runsOfKey(state, run.requestKey)];
-  const runs = duplicates.filter((one) => speaksFor(state, one, status));
+  const runs = duplicates.filter((one) => speaksFor(one, status));
   if (runs.length === 0) return status;
   const hasGivenWay =
     runs.length < duplicates.length && runs.every(({ phase }) => isRunFinal(phase));

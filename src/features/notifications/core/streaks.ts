@@ -11,7 +11,6 @@ import {
 import { tables } from '../../../records/tables.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { isFired } from '../../../core/cell/state/trigger-runs.ts';
 import type { ValueOf } from '../../../core/cell/tables/values.ts';
@@ -58,14 +57,12 @@ export interface Failure extends SummarisedFailure {
   readonly isCounted?: boolean;
 }
 
-export function streakOf({ level }: CellState, { spec }: RunRecord): Streak {
+export function streakOf({ spec }: RunRecord): Streak {
   const streak = {
     pipeline: spec.name,
     trigger: spec.trigger?.name ?? '',
     fault: 'failed',
   } as const;
-  if (!supports(level, 'triggerResults'))
-    return { ...streak, branch: spec.git?.branch ?? '', work: '' };
   const { subject, work } = workOf(spec);
   return { ...streak, branch: subject.branch, work };
 }
@@ -89,7 +86,6 @@ export function extendStreak(
   failure: Failure,
 ): Details | undefined {
   const { time, commit, isAutomatic, isNew = false, isCounted = false } = failure;
-  const hasResults = supports(state.level, 'triggerResults');
   const key = keyOf(state, streak, receiver);
   const before = read(state, 'streaks', key);
   const failures = before === undefined ? 1 : before.failures + Number(!isCounted);
@@ -98,10 +94,9 @@ export function extendStreak(
   const isRepeat =
     before !== undefined &&
     isAutomatic &&
-    (!(isNew || isNewCommit) || !hasResults || mutant(state.hooks, 'separate-work-suppressed')) &&
+    (!(isNew || isNewCommit) || mutant(state.hooks, 'separate-work-suppressed')) &&
     Math.abs(state.now - before.reportedAt) < REPEATED_FAILURE_QUIET_MS;
-  const burst =
-    hasResults && isAutomatic && !isRepeat ? extendBurst(state, streak, receiver, failure) : 0;
+  const burst = isAutomatic && !isRepeat ? extendBurst(state, streak, receiver, failure) : 0;
   const isQuiet = isRepeat || !isReported(burst);
   // A failure that was not reported separately has no recovery, which bounds the recoveries after a burst.
   if (isQuiet && before === undefined) return undefined;
@@ -109,8 +104,8 @@ export function extendStreak(
   store(state, key, {
     failures,
     reportedAt: isQuiet ? before!.reportedAt : state.now,
-    ...(hasResults && { time: Math.max(time, timeOf(state, before, time)) }),
-    ...(hasResults && reported && { commit: reported }),
+    time: Math.max(time, timeOf(state, before, time)),
+    ...(reported && { commit: reported }),
   });
   return isQuiet ? undefined : { failures, ...(burst > BURST_REPORTS_MAX && { burst }) };
 }
@@ -167,7 +162,7 @@ export function endStreaks(
   const isDated = trigger !== undefined && (isFired(run) || trigger.kind === 'webhook');
   const time = isDated ? trigger.time : TRIGGER_TIME_MAX;
   let failures: number | undefined;
-  for (const streak of streaksOf(state, run)) {
+  for (const streak of streaksOf(run)) {
     const key = keyOf(state, streak, receiver);
     const value = read(state, 'streaks', key);
     if (value === undefined || timeOf(state, value, time) > time) continue;
@@ -177,11 +172,9 @@ export function endStreaks(
   return failures;
 }
 
-function streaksOf(state: CellState, run: RunRecord): Streak[] {
-  const own = streakOf(state, run);
+function streaksOf(run: RunRecord): Streak[] {
+  const own = streakOf(run);
   if (own.trigger === '') return [own];
-  // At level 5, a run that could not start has no branch, so a success on any branch ends its streak.
-  if (!supports(state.level, 'triggerResults')) return [own, { ...own, branch: '' }];
   const { occasion } = run.spec;
   const works = occasion ? [own, { ...own, branch: '', work: unknownWork(occasion.id) }] : [own];
   return works.flatMap((work) => faults.map((fault) => ({ ...work, fault })));

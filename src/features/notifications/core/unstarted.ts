@@ -8,7 +8,6 @@ import type { Occasion } from '../../../records/automation/trigger.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
@@ -99,7 +98,6 @@ export function notifySkipped(
   const decision = decideSkippedOccasion({
     kind,
     outcome,
-    reportsAllFaults: supports(state.level, 'triggerResults'),
     isRepeat: () =>
       before.some((one) => isSameOccasion(one, entry) && faults[one.outcome] === fault),
     isScheduleBlocked: () => blockedTimes().length > 0,
@@ -173,8 +171,7 @@ function reasonOf({ kind, outcome, run, detail }: Occasion, count: number): stri
  * it were replaced too.
  */
 export function notifyLostRun(state: CellState, run: RunRecord): void {
-  if (!supports(state.level, 'triggerResults') || !isFired(run) || isMuted(state, 'blocked'))
-    return;
+  if (!isFired(run) || isMuted(state, 'blocked')) return;
   const { name: trigger, kind, time } = run.spec.trigger!;
   // The history may have dropped the entry while the run cleaned up.
   const entry = entryOfRun(state, run);
@@ -220,8 +217,7 @@ export function notifyLostRun(state: CellState, run: RunRecord): void {
 
 /** Whether a run builds a followed repository, and neither a duplicate nor a later build does its work. */
 function isLostBuild(state: CellState, run: RunRecord): boolean {
-  if (!supports(state.level, 'protectedPushes') || run.spec.occasion?.build === undefined)
-    return false;
+  if (run.spec.occasion?.build === undefined) return false;
   if (mutant(state.hooks, 'group-cancel-not-notified')) return false;
   const doesItsWork = (other: RunRecord): boolean => {
     if (other.requestKey === run.requestKey) return other.phase === 'succeeded';
@@ -282,18 +278,19 @@ function report(state: CellState, run: Subject, what: Unstarted): void {
     commit = subject.commit,
     fetchedAt,
   } = what;
-  const hasResults = supports(state.level, 'triggerResults');
   const pipeline = run.spec.name;
   const fault = what.fault ?? faults[cause]!;
-  const streak = hasResults
-    ? { pipeline: run.standsFor ?? pipeline, trigger, branch: subject.branch, work, fault }
-    : { pipeline, trigger, branch: '', work: '', fault };
+  const streak = {
+    pipeline: run.standsFor ?? pipeline,
+    trigger,
+    branch: subject.branch,
+    work,
+    fault,
+  };
   const named = { trigger, triggerId, pipeline, occasion: `${kind} ${id}` };
-  const details = hasResults
-    ? { reason, subject, unstarted: { ...named, cause, since, time } }
-    : { reason, unstarted: named };
+  const details = { reason, subject, unstarted: { ...named, cause, since, time } };
   const ending = fault === 'failed' ? 'unstarted' : (what.idFault ?? fault);
-  const attempt = hasResults && fetchedAt !== undefined ? [fetchedAt] : [];
+  const attempt = fetchedAt !== undefined ? [fetchedAt] : [];
   const occasion = JSON.stringify([triggerId, named.occasion, ending, ...attempt]);
   const failure = {
     time,

@@ -16,7 +16,7 @@ import { hasPausedTask } from '../../../core/cell/state/scheduling/task-queues.t
 export function failureOf(state: CellState, run: RunRecord): string | undefined {
   const ending = run.flow?.ending ?? null;
   if (ending !== null) return ending.phase === 'failed' ? ending.reason : undefined;
-  return hasFault(run) ? faultsText(state, run) : undefined;
+  return hasFault(run) ? faultsText(run) : undefined;
 }
 
 /**

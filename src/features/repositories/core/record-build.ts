@@ -2,7 +2,6 @@
 import type { Coverage, KnownRef, QueuedBuild } from '../../../records/automation/build-queue.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { withdrawStatus } from '../../notifications/core/statuses.ts';
@@ -23,7 +22,6 @@ export function recordReportedBuild(
   entry: QueuedBuild,
   before: KnownRef,
 ): void {
-  if (!supports(state.level, 'verdicts')) return;
   const { revision } = command;
   const { commit, pullRequest } = revision;
   const { isBaseInDoubt: _resolved, ...moved } = knownRef(state, row, revision.ref);
@@ -46,7 +44,7 @@ export function recordReportedBuild(
 
 /** Records a build that a user has requested or approved. It does not move the ref. */
 export function recordRequestedBuild(state: CellState, row: Row, command: Settle): void {
-  if (!supports(state.level, 'verdicts') || command.outcome === 'ignored') return;
+  if (command.outcome === 'ignored') return;
   const { revision, manual = { event: 'pull-request', hasOwnParams: false } } = command;
   const known = knownRef(state, row, revision.ref);
   if (known.commit === '' || !testsRef({ ...manual, revision }, known)) return;

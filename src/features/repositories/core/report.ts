@@ -20,7 +20,6 @@ import { addRefs, baselineRef, isPullRef, knownRef, partOf, repositoryOf } from 
 import { handledBase, isRetargeted, tracksBase } from './retargeted.ts';
 import { isTriggerPaused, triggerRow } from '../../../core/cell/occasions/rows.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { fitOf } from '../../../core/cell/spec/record-check.ts';
 import { ok, rejected, type Applied, type Reply } from '../../../core/cell/spec/reply.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
@@ -116,7 +115,7 @@ function extended(
   const held = heldUntil(state, row.id);
   const since = from === 'poll' && caughtUpTo < held ? 0 : Math.max(wall, held + 1);
   const isPaused = isTriggerPaused(state, row.id);
-  const showsPushes = from === 'delivery' && supports(state.level, 'verdicts');
+  const showsPushes = from === 'delivery';
   let queue = old;
   let isComplete = true;
   for (const { revision, before } of changes) {
@@ -148,19 +147,14 @@ function extended(
         laneOf(one) === 'fork' || (isPaused && !namesOtherBase(state, one.revision, revision)),
     );
     const kept = queue.filter((one) => !displaced.includes(one));
-    if (spaceIn(kept)[laneOf(entry)] > 0) queue = [...kept, inPlaceOf(state, displaced, entry)];
+    if (spaceIn(kept)[laneOf(entry)] > 0) queue = [...kept, inPlaceOf(displaced, entry)];
     else isComplete = false;
   }
   return { queue, isComplete };
 }
 
 /** A displaced entry may return, and must not match a listing or fetch that began before it left. */
-function inPlaceOf(
-  state: CellState,
-  displaced: readonly QueuedBuild[],
-  entry: QueuedBuild,
-): QueuedBuild {
-  if (!supports(state.level, 'verdicts')) return entry;
+function inPlaceOf(displaced: readonly QueuedBuild[], entry: QueuedBuild): QueuedBuild {
   return { ...entry, repeats: Math.max(0, ...displaced.map(({ repeats }) => repeats + 1)) };
 }
 

@@ -2,7 +2,6 @@
 import type { KnownRef } from '../../../records/automation/build-queue.ts';
 import type { Revision } from '../../../records/automation/repository.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { refOf, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
@@ -24,7 +23,7 @@ export function isRetargeted(
 /** Whether the revision is an open pull request, in a cell that records bases. */
 export function tracksBase(state: CellState, { commit, pullRequest }: Revision): boolean {
   if (mutant(state.hooks, 'retarget-ignored')) return false;
-  return supports(state.level, 'verdicts') && pullRequest !== undefined && commit !== '';
+  return pullRequest !== undefined && commit !== '';
 }
 
 /** A record from below level 7 has no base, but the latest run of its commit may still exist. */

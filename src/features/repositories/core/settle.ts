@@ -44,7 +44,6 @@ import {
 import { progressOf } from '../../triggers/core/occasions/progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow } from '../../../core/cell/occasions/rows.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { fitOf } from '../../../core/cell/spec/record-check.ts';
 import { ok, rejected, type Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
@@ -116,7 +115,6 @@ export function settleBuild(state: CellState, command: Settle): Applied {
 
 /** A fetch that began before a manual build may have taken an older commit for the head. */
 function restartOtherFetches(state: CellState, row: Row, { ref, commit }: Revision): void {
-  if (!supports(state.level, 'verdicts')) return;
   const queue = repositoryStateOf(state, row).queue.map((entry) => {
     const mayBeOlder = entry.revision.ref === ref && entry.revision.commit !== commit;
     return mayBeOlder ? { ...entry, repeats: entry.repeats + 1 } : entry;
@@ -277,7 +275,7 @@ function commitFacts(
 
 /** Whether a pull request is recorded as closed, and its commit has only cancelled approval runs. */
 function hasLostApproval(state: CellState, row: Row, known: KnownRef, revision: Revision): boolean {
-  if (!supports(state.level, 'verdicts') || known.commit !== '') return false;
+  if (known.commit !== '') return false;
   const runs = [...state.runs.values()]
     .filter((run) => refOf(run) === revision.ref && triggerIdOf(run) === row.id)
     .filter(({ spec }) => spec.occasion!.subject.commit === revision.commit);
@@ -370,12 +368,11 @@ function leadsToUnbuiltHead(
   if (!reached.has(commit)) return false;
   // A schedule or a user may have built a newer commit.
   reached.delete(revision.commit);
-  const newer = supports(state.level, 'verdicts') ? reached : new Set([commit]);
   return ![...state.runs.values()].some(
     (run) =>
       refOf(run) === ref &&
       triggerIdOf(run) === row.id &&
-      newer.has(run.spec.occasion!.subject.commit),
+      reached.has(run.spec.occasion!.subject.commit),
   );
 }
 

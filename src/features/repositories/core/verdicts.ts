@@ -11,7 +11,6 @@ import {
 } from '../../../records/automation/build-queue.ts';
 import type { Build } from '../../../records/automation/repository.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { cancelledFor } from '../../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import { liveRunsOf, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
@@ -59,7 +58,6 @@ export function pushCoverage(
   reported: Reported,
   previous: string,
 ): PushCoverage | undefined {
-  if (!supports(state.level, 'verdicts')) return undefined;
   const { revision, pushedFrom } = reported;
   const known = knownRef(state, row, revision.ref);
   const { verdict, pending } = coverageBefore(state, row, known, reported);

@@ -18,7 +18,6 @@ import type { CellState } from '../../../core/cell/state/state.ts';
 import { copiesAt } from '../../../core/cell/tables/combined.ts';
 import { storeLatest } from '../../../core/cell/tables/latest.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
-import { supports, type Feature } from '../../../core/cell/spec/level.ts';
 import { liveRunsOf } from '../../../core/cell/state/trigger-runs.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
 import { repositoryOf } from '../../repositories/core/known-refs.ts';
@@ -37,8 +36,6 @@ type Route =
        * that time has passed, even if it has ended again.
        */
       readonly quietMs: number;
-      /** Logs without this feature record the problem, but notify nobody. */
-      readonly since?: Feature;
     }
   /** The occasions that are lost are notified (`notifications/core/unstarted.ts`). */
   | { readonly via: 'occasion' }
@@ -59,11 +56,11 @@ const ROUTES: Readonly<Record<ProblemCode, Route>> = {
   'secret-unavailable': { via: 'alert', quietMs: HOUR_MS },
   overdue: { via: 'alert', quietMs: HOUR_MS },
   elsewhere: { via: 'stall' },
-  'poll-failed': { via: 'alert', quietMs: HOUR_MS, since: 'repositoryAlerts' },
+  'poll-failed': { via: 'alert', quietMs: HOUR_MS },
 };
 
 /** At its limit of runs, a followed repository keeps its commits queued, so no occasion is lost. */
-const FULL_REPOSITORY: Route = { via: 'alert', quietMs: HOUR_MS, since: 'repositoryAlerts' };
+const FULL_REPOSITORY: Route = { via: 'alert', quietMs: HOUR_MS };
 
 /** Returns the least time between two notifications, or undefined if this file sends none. */
 function quietMsOf(state: CellState, row: Row, code: ProblemCode): number | undefined {
@@ -73,7 +70,7 @@ function quietMsOf(state: CellState, row: Row, code: ProblemCode): number | unde
     liveRunsOf(state, row.id).length >= LIVE_RUNS_PER_TRIGGER_MAX;
   const route = isFullRepository ? FULL_REPOSITORY : ROUTES[code];
   if (route.via !== 'alert') return undefined;
-  return supports(state.level, route.since ?? 'triggerProblems') ? route.quietMs : undefined;
+  return route.quietMs;
 }
 
 /** A receiver may be limited to a followed repository by the name of its trigger or its pipeline. */

@@ -18,7 +18,6 @@ import { runOfEntry, type CellId, type RunId } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { oweFinalStatus, owePendingStatus } from '../../notifications/core/statuses.ts';
 import { fitWords } from '../../../core/text/phrase.ts';
-import { dropsApprovers } from '../../../core/cell/answers/approvers.ts';
 import { notifySkipped } from '../../notifications/core/unstarted.ts';
 import { cancelRun } from '../../../core/cell/rules/finish.ts';
 import { runPause } from '../../../core/cell/rules/pause.ts';
@@ -26,7 +25,6 @@ import { joinUnfinishedJob } from '../../../core/cell/rules/requests/unique.ts';
 import { submit } from '../../../core/cell/rules/submit.ts';
 import { withTrust } from '../../../core/cell/secrets/trust.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { fitOf } from '../../../core/cell/spec/record-check.ts';
 import { ok, refuse, type Applied, type Reply } from '../../../core/cell/spec/reply.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
@@ -39,7 +37,6 @@ import {
   setOrigins,
   TRIGGER_ORIGIN_MIN,
 } from '../../../core/cell/state/lineage/lineage.ts';
-import { clip } from '../../../core/cell/state/mutate.ts';
 import { answerForKey } from '../../../core/cell/state/requests/requests.ts';
 import { isGeneratedKey } from '../../../core/cell/state/requests/key-eviction.ts';
 import { earlierRunsOf } from '../../../core/cell/state/requests/facts.ts';
@@ -57,7 +54,7 @@ import type { Row } from '../../../core/cell/tables/table.ts';
 import { withDueTime } from '../../../core/cell/waits/due-time.ts';
 import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from './occasions/progress.ts';
-import { dropsCacheAge, dropsFields, keepsStandIn } from './occasions/older-node.ts';
+import { olderPreparerProblem, olderWorkerProblem } from '../../../upgrade/state/older-node.ts';
 import {
   enqueue,
   queuedBuild,
@@ -88,8 +85,6 @@ import { admissionOf, ownRunOf, storedJobOf } from './jobs.ts';
 import { answerForKeptKey, keepKey } from './keep-keys.ts';
 
 const isSeenFile = fitOf(seenFile);
-
-const USES_TRIGGER = /SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME|\$\{\{[^}]{0,200}\btrigger\./;
 
 export interface Fire extends CommandOf<'fire'> {
   /** Set if a backfill asks for the run, which then leaves the trigger's other runs alone. */
@@ -190,7 +185,7 @@ function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
     const range = { id: String(missed.last), time: missed.last, since: missed.first };
     // If this time is late too, one notification covers all of them.
     const isCovered = reason === 'late' && earlier === undefined;
-    recordSkip(state, command, { ...entryOf(state, command), ...range, outcome }, !isCovered);
+    recordSkip(state, command, { ...entryOf(command), ...range, outcome }, !isCovered);
   }
   // A time that is left to another cell stays due, because that cell may not fire it either.
   if (reason !== 'elsewhere') advance(state, row.id, time, wall);
@@ -202,19 +197,18 @@ function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
 export function isPassedOver(state: CellState, id: string, time: number): boolean {
   const { firedUpTo, history } = progressOf(state, id);
   return (
-    supports(state.level, 'compiledTriggers') &&
     time <= firedUpTo &&
     !history.some((entry) => entry.kind === 'schedule' && entry.since <= time && time <= entry.time)
   );
 }
 
-export function isCompiledEachRun(state: CellState, row: Row): boolean {
-  return supports(state.level, 'compiledTriggers') && outlineOf(row).isCompiledEachRun;
+export function isCompiledEachRun(row: Row): boolean {
+  return outlineOf(row).isCompiledEachRun;
 }
 
 /** Whether a scheduled time has to bring its own run. One that is skipped anyway does not. */
 export function needsCompiling(state: CellState, row: Row, command: Fire): boolean {
-  if (!isCompiledEachRun(state, row)) return false;
+  if (!isCompiledEachRun(row)) return false;
   if ((scheduleSkip(state, row, command) ?? earlierRun(state, command)) !== undefined) return false;
   return (
     overlapOf(triggerValueOf(row.versions[0]).on, 'schedule') !== 'skip' ||
@@ -250,12 +244,10 @@ function hasEqualTrigger(state: CellState, row: Row, command: Fire): boolean {
   });
 }
 
-function entryOf(state: CellState, command: Fire, known?: Subject): Occasion {
+function entryOf(command: Fire, known?: Subject): Occasion {
   const { kind, occasion: id, push } = command;
   const time = timeOf(command);
-  const hasSubject =
-    (kind === 'webhook' || command.repository !== undefined) &&
-    supports(state.level, 'triggerResults');
+  const hasSubject = kind === 'webhook' || command.repository !== undefined;
   const subject = hasSubject ? (known ?? (push && { file: '', ...push })) : undefined;
   const entry = { kind, id, time, since: time, outcome: 'fired', run: '', detail: '' } as const;
   return { ...entry, ...(subject && { subject }), ...(command.isBackfill && { backfill: true }) };
@@ -269,14 +261,13 @@ export function skip(
 ): Applied {
   // The refusal of a commit's pipeline gets a run of its own.
   if (reason !== 'refused' || command.repository?.build.role !== 'pipeline')
-    recordSkip(state, command, { ...entryOf(state, command), outcome: reason, run, detail });
+    recordSkip(state, command, { ...entryOf(command), outcome: reason, run, detail });
   return only({ type: 'skipped', reason, detail: run || detail });
 }
 
 function recordSkip(state: CellState, command: Fire, entry: Occasion, notifies = true): void {
   const { history } = progressOf(state, command.row);
-  const shorten = supports(state.level, 'triggerResults') ? fitWords : clip;
-  record(state, command.row, { ...entry, detail: shorten(entry.detail, OCCASION_LENGTH_MAX) });
+  record(state, command.row, { ...entry, detail: fitWords(entry.detail, OCCASION_LENGTH_MAX) });
   if (notifies) notifySkipped(state, command, entry, history);
 }
 
@@ -315,7 +306,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   if (on.repository !== undefined && (build === undefined || command.spec === ''))
     return queueTime(state, row, command);
   const overlap = isBackfill ? 'allow' : (command.repository?.overlap ?? overlapOf(on, kind));
-  const base = command.spec ? decodeStoredRun(command.spec) : ownRunOf(state, row);
+  const base = command.spec ? decodeStoredRun(command.spec) : ownRunOf(row);
   if (job !== undefined && (kind !== 'manual' || command.spec || !base || !submittedTaskOf(base)))
     return skip(state, command, 'refused', { detail: 'only a task takes the settings of a job' });
   const given = base && job ? withJobSettings(base, job) : base;
@@ -328,8 +319,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
   // A held run is not skipped and replaces nothing. It waits for the others once it is resumed.
   const isAlone = isBackfill || held !== undefined || (build?.role ?? 'pipeline') !== 'pipeline';
-  const isJob =
-    kind === 'manual' && overlap === 'allow' && !build && supports(state.level, 'jobBacklog');
+  const isJob = kind === 'manual' && overlap === 'allow' && !build;
   const admission = isJob ? admissionOf(state, command, given, held !== undefined) : 'run';
   if (typeof admission === 'number')
     return skip(state, command, 'full', { detail: String(admission) });
@@ -345,7 +335,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const staying =
     overlap === 'replace'
       ? live.length - replaceable.length
-      : live.filter((run) => fillsTrigger(state, run)).length;
+      : live.filter((run) => fillsTrigger(run)).length;
   const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
   if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
   if (withheld !== undefined)
@@ -353,41 +343,23 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
       ? skip(state, command, withheld.reason, withheld)
       : skip(state, command, 'full', { detail: String(FETCHING_PER_TRIGGER_MAX) });
 
-  if (command.spec === '' && isCompiledEachRun(state, row))
+  if (command.spec === '' && isCompiledEachRun(row))
     return skip(state, command, 'refused', {
       detail: 'it was not compiled with its current files',
     });
-  // An older node would run the module without the trigger's name and time.
-  if (legacyKeys === true && USES_TRIGGER.test(command.spec || stored))
-    return skip(state, command, 'refused', {
-      detail: 'it uses its trigger, and a node runs an older version',
-    });
+  const unsupported = olderWorkerProblem(command, stored);
+  if (unsupported !== undefined) return skip(state, command, 'refused', { detail: unsupported });
   if (given === undefined)
     return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
   const registered = command.spec ? decodeStoredRun(stored) : base;
-  if (command.spec && registered !== undefined && dropsApprovers(registered, given))
-    return skip(state, command, 'refused', {
-      detail: 'it names approvers, and the node that prepared the run is too old for them',
-    });
-  if (
-    command.spec &&
-    registered &&
-    (keepsStandIn(registered, given) || dropsFields(registered, given))
-  )
-    return skip(state, command, 'refused', {
-      detail: 'the node that prepared the run is too old for its shares, tables or packages',
-    });
-  // The commits of a repository have their own pipeline files, which may lack the setting.
-  if (on.repository === undefined && registered !== undefined && dropsCacheAge(registered, given))
-    return skip(state, command, 'refused', {
-      detail: 'the node that prepared the run is too old for `cache-age`',
-    });
+  const lost = registered && olderPreparerProblem(command, { on }, registered, given);
+  if (lost !== undefined) return skip(state, command, 'refused', { detail: lost });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
   const work = workOfOccasion(command, given, registered);
   const time = timeOf(command);
   const firing = { name, trigger: row.id, kind, occasion, time, work, queued, build, isBackfill };
-  const made = firedRun(state.level, given, { ...firing, version: row.versions[0] });
+  const made = firedRun(given, { ...firing, version: row.versions[0] });
   const spec = withTrust(state, made, row);
   const problem = specProblem(spec);
   if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
@@ -397,7 +369,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const home = origin ?? { cell: state.cellId as CellId, number };
   // A record is ordered by the wall clock, even if the nodes have not agreed on one yet.
   const wall = command.agreedWall ?? (admission === 'record' ? command.wall : undefined);
-  const aligned = withAlignedValues(withDueTime(spec, wall), state.level);
+  const aligned = withAlignedValues(withDueTime(spec, wall));
   const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);
@@ -425,7 +397,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'refused', { detail: reply.message });
   }
   if (build?.role !== 'approval')
-    record(state, row.id, { ...entryOf(state, command, work.subject), run: run.runId });
+    record(state, row.id, { ...entryOf(command, work.subject), run: run.runId });
   // A pause that was ended by a clock far ahead must not cover the times that fire after it.
   if (kind === 'schedule' && !isBackfill && !build) endPauses(state, row.id, timeOf(command) - 1);
   if (held !== undefined) {

@@ -4,7 +4,6 @@ import { hasRoomFor } from '../../../core/cell/rules/backlog/accept.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage/lineage.ts';
@@ -16,13 +15,13 @@ import type { RunId } from '../../../core/lib/ids.ts';
 const taskRuns = new WeakMap<Version, RunSpec>();
 
 /** Returns the stored run of a trigger, with the names of the parameters that it was added with. */
-export function ownRunOf({ level }: CellState, { versions: [version] }: Row): RunSpec | undefined {
+export function ownRunOf({ versions: [version] }: Row): RunSpec | undefined {
   const known = taskRuns.get(version);
   if (known !== undefined) return known;
   const { spec, given } = triggerValueOf(version);
   const stored = decodeStoredRun(spec);
-  const run = stored && given && supports(level, 'repeats') ? { ...stored, given } : stored;
-  if (run && supports(level, 'storedJobs') && submittedTaskOf(run)) taskRuns.set(version, run);
+  const run = stored && given ? { ...stored, given } : stored;
+  if (run && submittedTaskOf(run)) taskRuns.set(version, run);
   return run;
 }
 

@@ -1,7 +1,6 @@
 /** Records when a trigger's problems were dismissed, and how many deliveries had a bad signature. */
 import { REJECTIONS_MAX, type TriggerMark } from '../../../records/automation/trigger-problems.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, rejected, type Applied } from '../../../core/cell/spec/reply.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { copiesAt } from '../../../core/cell/tables/combined.ts';
@@ -35,7 +34,6 @@ export function markTrigger(state: CellState, command: CommandOf<'triggerMark'>)
 
 /** Ends the problems that lie in a trigger's past, and restarts the period of its `expect`. */
 export function dismiss(state: CellState, id: string, wall: number): void {
-  if (!supports(state.level, 'triggerProblems')) return;
   storeLatest(state, 'triggerMarks', `${id}/dismissed`, { count: 0, at: wall }, wall);
   clearRejections(state, id, wall);
   closeAlerts(state, id, wall, ['missed', 'replaced', 'overdue']);

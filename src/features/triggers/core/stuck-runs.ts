@@ -53,9 +53,7 @@ export function whyStuck(
       : undefined;
   if (hasPausedTask(state, first)) return whyPaused(state, queueNameOf(first.spec), runs, now);
   return (
-    whyHeldUp(state, { ...trigger, runs }, first, now) ??
-    whyIdle(first, now) ??
-    whyEndless(runs, now)
+    whyHeldUp({ ...trigger, runs }, first, now) ?? whyIdle(first, now) ?? whyEndless(runs, now)
   );
 }
 
@@ -71,7 +69,6 @@ function whyPaused(
 
 /** Says why later times, deliveries or files wait for the oldest run, or are skipped for it. */
 function whyHeldUp(
-  state: CellState,
   { on, history, runs }: RunsOfTrigger,
   first: RunRecord,
   now: number,
@@ -84,7 +81,7 @@ function whyHeldUp(
   const hasSkipped = history.some(
     ({ outcome, run }) => outcome === 'overlap' && run === first.runId,
   );
-  const isFull = runs.filter((run) => fillsTrigger(state, run)).length >= LIVE_RUNS_PER_TRIGGER_MAX;
+  const isFull = runs.filter((run) => fillsTrigger(run)).length >= LIVE_RUNS_PER_TRIGGER_MAX;
   // Files are not skipped. They stay in their directory, where the cluster does not see them.
   const holdsFiles = on.files !== undefined && (on.overlap === 'skip' || isFull);
   if (queued.length === 0 && !hasSkipped && !holdsFiles) return undefined;

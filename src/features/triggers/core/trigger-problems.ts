@@ -196,7 +196,7 @@ function blocked({ state, row, on, history, runs }: Subject): Problem | undefine
   );
   const runsMax = (last?.kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
   const hasQueue = on.repository !== undefined && repositoryStateOf(state, row).queue.length > 0;
-  const counted = live.filter((run) => fillsTrigger(state, run));
+  const counted = live.filter((run) => fillsTrigger(run));
   if ((last?.outcome !== 'full' && !hasQueue) || counted.length < runsMax) return undefined;
   return problem(
     'blocked',

@@ -105,7 +105,7 @@ export function updateStoredJobs(state: CellState, trigger: string): void {
   if (mutant(state.hooks, 'waiting-job-not-updated')) return;
   for (const lane of state.backlog.lanesOf(trigger)) {
     const { template } = lane;
-    const { trigger: started, occasion } = specOfJob(state.level, lane.jobs.first!);
+    const { trigger: started, occasion } = specOfJob(lane.jobs.first!);
     const task = { ...taskRunOf(template), trigger: started!, occasion: occasion! };
     const updated = withNewCode(state, task, fenceAt(state, state.appliedIndex, 0));
     if (updated === undefined) continue;

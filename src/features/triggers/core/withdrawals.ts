@@ -8,7 +8,6 @@ import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { cancelRun } from '../../../core/cell/rules/finish.ts';
 import { pauseOnce } from '../../../core/cell/rules/pause.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
@@ -27,7 +26,6 @@ function withdrawalsOf(state: CellState, trigger: string): Withdrawal[] {
 
 /** Adds periods to those of a trigger. Two accounts of one period are reduced to their overlap. */
 function store(state: CellState, trigger: string, added: readonly Withdrawal[]): void {
-  if (!supports(state.level, 'mergeFacts')) return;
   const all = [...withdrawalsOf(state, trigger), ...added];
   const periods = [...Map.groupBy(all, ({ cause, id }) => `${cause} ${id}`)]
     .sort(([a], [b]) => (a < b ? -1 : 1))

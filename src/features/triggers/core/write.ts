@@ -9,7 +9,6 @@ import { putRow, writeOf } from '../../../core/cell/rules/table-rows.ts';
 import { describeLimit, isWithheld, secretLimitedTo } from '../../../core/cell/secrets/limits.ts';
 import { specSecretsProblem } from '../../../core/cell/secrets/lookup.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { featureLevels, supports } from '../../../core/cell/spec/level.ts';
 import { ok, refuse, type Applied, type Reply } from '../../../core/cell/spec/reply.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
@@ -54,8 +53,6 @@ export function writeTrigger(state: CellState, command: Write): Applied {
 
 function perform(state: CellState, command: Write): Reply {
   const { action, name, row: id, value, wall } = command;
-  if (!supports(state.level, 'triggers'))
-    return refuse('VERSION_MISMATCH', `triggers need protocol level ${featureLevels.triggers}`);
   const secret = command.isAdmin === true ? undefined : secretLimitedTo(state, name);
   if (secret !== undefined)
     return refuse(

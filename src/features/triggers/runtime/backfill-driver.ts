@@ -41,8 +41,7 @@ export class BackfillDriver implements Duty {
     if (before === undefined || this.#waitsUntil.has(id)) return;
     if (!isStepDue(state, id, before)) return;
     const row = triggerRow(state, before.name, before.row);
-    const needsRun =
-      row !== undefined && isCompiledEachRun(state, row) && mayStart(state, id, before);
+    const needsRun = row !== undefined && isCompiledEachRun(row) && mayStart(state, id, before);
     const compiled = needsRun
       ? this.#init.compilations.poll(before.name, row, id, state.level)
       : undefined;

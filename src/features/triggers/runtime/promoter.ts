@@ -112,7 +112,7 @@ export class Promoter implements Duty {
   taskOf(trigger: string, name: string): RunSpec | undefined {
     const state = this.#leadership.state();
     const row = triggerRow(state, name, trigger);
-    return row && ownRunOf(state, row);
+    return row && ownRunOf(row);
   }
 
   get #hasManyFinished(): boolean {

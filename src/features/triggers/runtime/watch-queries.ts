@@ -70,9 +70,7 @@ export function fileAdmission(
   const count = seenCount(state, row.id);
   const { overlap } = triggerValueOf(row.versions[0]).on;
   const liveMax = overlap === 'skip' ? 1 : LIVE_RUNS_PER_TRIGGER_MAX;
-  const live = liveRunsOf(state, row.id).filter(
-    (run) => overlap === 'skip' || fillsTrigger(state, run),
-  );
+  const live = liveRunsOf(state, row.id).filter((run) => overlap === 'skip' || fillsTrigger(run));
   const free = Math.min(liveMax - live.length, SEEN_FILES_MAX - count, holdCapacity(state, row.id));
   const capacity = isTriggerPaused(state, row.id) ? 0 : Math.max(0, free);
   return { seen, seenCount: count, capacity };

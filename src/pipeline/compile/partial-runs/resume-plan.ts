@@ -1,5 +1,4 @@
 /** Decides which successes of an earlier run `skein run --resume` may reuse. */
-import { paramDigest } from '../../../core/cell/cache/released/parts.ts';
 import { cacheScope, hashedConversions, mayUseIndex } from '../../../core/cell/cache/scope.ts';
 import { filesOf, filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import { declaredParams } from '../../../core/cell/spec/files/source.ts';
@@ -14,6 +13,7 @@ import { typeOfParam } from '../../../core/cell/spec/python-number-types.ts';
 import { typedNumbersText } from '../../../core/lib/value-types.ts';
 import { submittedRows } from '../../../core/cell/spec/lists/rows.ts';
 import { appliedConversions } from '../../../core/cell/spec/lists/cell-conversions.ts';
+import { paramDigest } from '../../../core/cell/cache/part-texts.ts';
 
 /** One of the two runs that are compared. */
 export interface ComparedRun {

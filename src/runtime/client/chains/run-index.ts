@@ -6,7 +6,7 @@ import { ITEM_NAME_LENGTH_MAX, LONG_LIST_NAME_LENGTH_MAX } from '../../../core/c
 import { findRun, specOf } from '../../../core/cell/state/accessors.ts';
 import { itemsAhead, producersOf } from '../../../core/cell/state/foreach.ts';
 import { itemName } from '../../../core/cell/state/names/item-names.ts';
-import { namesOfModule } from '../../../core/cell/state/names/legacy-names.ts';
+import { namesOfModule } from '../../../upgrade/state/legacy-names.ts';
 import { hasNoteCode } from '../../../core/cell/state/notes/note-codes.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';

@@ -7,7 +7,7 @@ import {
   storedJobsWithPrefix,
 } from '../../../core/cell/state/accessors.ts';
 import { itemByLongerPath, moduleTitle } from '../../../core/cell/state/names/item-names.ts';
-import { legacyNamesIn } from '../../../core/cell/state/names/legacy-names.ts';
+import { legacyNamesIn } from '../../../upgrade/state/legacy-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import { commaList } from '../../../core/text/list.ts';
 import { SkeinError } from '../../../errors.ts';

@@ -318,7 +318,7 @@ export function assignItemOf(
   const inputs = isEarly ? [] : inputsOf(module, lost);
   const idempotencyKey = idempotencyKeyOf(state, module);
   const packages = reusablePackages(state, module, fence);
-  const booleanColumns = booleanColumnsOf(state.level, run, spec);
+  const booleanColumns = booleanColumnsOf(run, spec);
   const codeEdit = codeEditOf(run.spec);
   const secrets = spec.secrets && {
     version: secretsVersion(state, spec.secrets),

@@ -1,6 +1,5 @@
 /** Selects the output values of a dependency that each item of a `foreach` receives. */
 import { scriptOf } from '../../../records/actions.ts';
-import { namesAfter, NEEDS_REFERENCE, textsIn } from '../../../core/cell/cache/released/scope.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { ModuleSpec, Outcome, RunSpec } from '../../../core/cell/spec/types.ts';
 import { specOf } from '../../../core/cell/state/accessors.ts';
@@ -10,6 +9,7 @@ import { isRowNeed, rowValues } from '../../../core/cell/state/lists/same-row.ts
 import { isOpaque, opaqueFormOf } from '../../../core/lib/values/opaque-json.ts';
 import { heldValue } from '../../../core/lib/values/output-values.ts';
 import type { AssignItem } from '../../../protocol/messages.ts';
+import { NEEDS_REFERENCE, namesAfter, textsIn } from '../../../core/cell/cache/references.ts';
 
 type Values = Outcome['values'];
 

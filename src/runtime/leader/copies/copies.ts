@@ -433,7 +433,7 @@ export class Copies {
     if (
       !isWanted &&
       !(isUnconfirmed(module) && mustRebuildIfLost(module)) &&
-      !isAwaitedLeftOver(this.#init.state(), module) &&
+      !isAwaitedLeftOver(module) &&
       !this.#isHandedOver(module)
     )
       return false;

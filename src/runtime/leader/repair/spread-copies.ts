@@ -151,7 +151,7 @@ function stripesOf({ keepers }: Spread, node: NodeId): number[] {
 /** Returns the striped lists that have a `foreach`, each with the requirement of the first one. */
 function itemLists(state: CellState, run: RunRecord): Map<Cid, Requirement> {
   const lists = new Map<Cid, Requirement>();
-  const striped = stripedLists(state, run);
+  const striped = stripedLists(run);
   if (striped.size === 0) return lists;
   for (const [index, { foreach }] of run.spec.modules.entries()) {
     if (foreach?.source.type !== 'param') continue;

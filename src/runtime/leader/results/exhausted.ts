@@ -162,7 +162,7 @@ function oversizedFilesError(
   if (typeof bytes !== 'number' || outcome.error?.code !== 'NODE_EXHAUSTED' || module === undefined)
     return undefined;
   // A publisher that has more than fits is about to get its results in rounds.
-  if (!module.run.streams && outputsOfPublisher(module).length > 0 && canStream(state, module.run))
+  if (!module.run.streams && outputsOfPublisher(module).length > 0 && canStream(module.run))
     return undefined;
   const { requirement } = module;
   if (offlineNodes(state).some(({ nodeId }) => matchOf(state, nodeId, requirement) !== 'no'))

@@ -132,7 +132,7 @@ export function startedClaims(
   const waiting = new Set(queued);
   return running.flatMap((claim) => {
     const module = waiting.has(claim.fence) ? undefined : claims?.get(claim.fence);
-    return module !== undefined && wasQueued(state, module) ? { ...claim, agoMs: 0 } : [];
+    return module !== undefined && wasQueued(module) ? { ...claim, agoMs: 0 } : [];
   });
 }
 

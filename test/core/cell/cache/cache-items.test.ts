@@ -21,7 +21,7 @@ import type { StructShape, UnionShape } from '../../../../src/records/shape.ts';
 import { byTier } from '../../../support/tiers.ts';
 import { module, spec, type ModuleSketch } from '../support/cells.ts';
 import { cids, list, over, valueOf } from '../support/foreach-cells.ts';
-import { PARAMS_FILE, PIPELINE_FILE } from '../../../../src/core/cell/cache/released/scope.ts';
+import { PARAMS_FILE, PIPELINE_FILE } from '../../../../src/upgrade/state/cache/scope.ts';
 import { Bed, cached, command, hints, tree } from '../support/cache-bed.ts';
 
 test('every module and run field is either part of the cache key or explicitly excluded', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { ALL_CONTEXT_BITS, CONTEXT_BITS } from '../../../../src/core/cell/cache/context-bits.ts';
-import { ALL_UNREAD } from '../../../../src/core/cell/cache/released/scope.ts';
+import { ALL_UNREAD } from '../../../../src/upgrade/state/cache/scope.ts';
 import { visibleParams } from '../../../../src/core/cell/cache/scope.ts';
 import { apply } from '../../../../src/core/cell/cell.ts';
 import { REUSE_REQUESTED } from '../../../../src/core/cell/images/pins.ts';

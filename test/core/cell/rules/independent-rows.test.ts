@@ -133,7 +133,7 @@ test('a publisher names the rows that `fail-fast` has cancelled in an earlier st
   const cell = new Rows([failFast, stage('align', [0], 3), publisher]);
   cell.end('trim[0] align[0]');
   cell.end('trim[1]', failed());
-  const { note } = withMissingRows(cell.state, cell.named('publish'), coded(''));
+  const { note } = withMissingRows(cell.named('publish'), coded(''));
   assert.match(note, /nothing for align \(1\) and align \(2\)$/);
 });
 
@@ -422,6 +422,6 @@ test('a publisher examines a skipped group once, however many rows follow it', (
     return Reflect.get(target, key);
   };
   Object.assign(cell.run, { modules: new Proxy(cell.run.modules, { get }) });
-  assert.match(withMissingRows(cell.state, record, coded('')).note, /and 97 more$/);
+  assert.match(withMissingRows(record, coded('')).note, /and 97 more$/);
   assert.ok(reads < 10 * count, `${reads} reads`);
 });

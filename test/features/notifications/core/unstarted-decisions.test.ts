@@ -9,19 +9,18 @@ const kinds = ['schedule', 'webhook', 'files', 'manual'] as const;
 
 test('a skipped occasion is reported once, unless it was chosen or will be tried again', () => {
   const failed = { outcome: ['refused', 'failed'] } as const;
-  const late = { reportsAllFaults: true, outcome: 'late' } as const;
-  const blocked = { reportsAllFaults: true, outcome: ['overlap', 'full'] } as const;
-  const fullSchedule = { reportsAllFaults: true, kind: 'schedule', outcome: 'full' } as const;
-  const overlappingTime = { reportsAllFaults: true, kind: 'schedule', outcome: 'overlap' } as const;
+  const late = { outcome: 'late' } as const;
+  const blocked = { outcome: ['overlap', 'full'] } as const;
+  const fullSchedule = { kind: 'schedule', outcome: 'full' } as const;
+  const overlappingTime = { kind: 'schedule', outcome: 'overlap' } as const;
   checkDecision(decideSkippedOccasion, {
     facts: {
       kind: kinds,
       outcome: ['fired', ...skipReasons],
-      reportsAllFaults: BOOLEANS,
       isRepeat: expensive(BOOLEANS),
       isScheduleBlocked: expensive(BOOLEANS),
     },
-    combinations: 352,
+    combinations: 176,
     rules: {
       reportOccasion: [
         { ...failed, isRepeat: false },
@@ -32,7 +31,6 @@ test('a skipped occasion is reported once, unless it was chosen or will be tried
       reportBlockedTimes: [{ ...overlappingTime, isRepeat: false, isScheduleBlocked: true }],
       silent: [
         { outcome: ['fired', 'paused', 'elsewhere', 'duplicate', 'fetching', 'ignored'] },
-        { reportsAllFaults: false, outcome: ['late', 'overlap', 'full'] },
         { ...blocked, kind: ['files', 'manual'] },
         { ...overlappingTime, isRepeat: false, isScheduleBlocked: false },
         { ...failed, isRepeat: true },

@@ -8,18 +8,14 @@ import { clip } from '../../state/mutate.ts';
 import { titleInLog } from '../../state/names/item-names.ts';
 import type { CodedNote } from '../../state/notes/note-codes.ts';
 import { appendWarning } from '../../state/notes/note-warnings.ts';
-import type { CellState, ModuleRecord } from '../../state/state.ts';
+import type { ModuleRecord } from '../../state/state.ts';
 
 const NAMES_SHOWN_MAX = 3;
 /** This leaves room for the publisher's own note. */
 const NAME_LENGTH_MAX = 36;
 
 /** Returns the note of a module that has succeeded, with the rows that it lacks. */
-export function withMissingRows(
-  state: CellState,
-  module: ModuleRecord,
-  note: CodedNote,
-): CodedNote {
+export function withMissingRows(module: ModuleRecord, note: CodedNote): CodedNote {
   const { publishes, needs, independentRows } = specOf(module);
   const { run } = module;
   if (independentRows !== undefined && module.item === -1 && note.note === '') {
@@ -34,7 +30,7 @@ export function withMissingRows(
   if (missing.length === 0) return note;
   const names = missing
     .slice(0, NAMES_SHOWN_MAX)
-    .map((item) => clip(titleInLog(state, item), NAME_LENGTH_MAX));
+    .map((item) => clip(titleInLog(item), NAME_LENGTH_MAX));
   const rows = formatList(names, { total: missing.length });
   return { ...note, note: appendWarning(note.note, sentence('rowsNotPublished', { rows })) };
 }

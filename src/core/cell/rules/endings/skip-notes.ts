@@ -1,5 +1,4 @@
 /** Words the notes of the modules and rows that are skipped or cancelled. It changes no state. */
-import { supports } from '../../spec/level.ts';
 import { rowNeeds } from '../../spec/lists/rows.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { Condition } from '../../spec/types.ts';
@@ -15,11 +14,11 @@ import { itemsOf } from '../../state/foreach.ts';
 import { faultsBeforeStage } from '../../state/lists/earlier-faults.ts';
 import { blockingNeed, lackingItems } from '../../state/lists/same-row.ts';
 import { NOTE_CODES, type Note } from '../../state/notes/note-codes.ts';
-import { isFinal, type CellState, type Ending, type ModuleRecord } from '../../state/state.ts';
+import { isFinal, type Ending, type ModuleRecord } from '../../state/state.ts';
 import { decideSkipReason, type SkipFacts } from './skip-reason.ts';
 
 /** Returns the final phase and the note for a module that will not run. */
-export function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancelled', Note] {
+export function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', Note] {
   const { run } = module;
   const { ending, statuses } = run.flow!;
   if (ending !== null) return ['cancelled', endingNote(ending)];
@@ -32,7 +31,6 @@ export function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 
   const reason = decideSkipReason({
     condition: sourceOfCondition(condition),
     requiresSuccess: condition?.under === SUCCESS,
-    hasDependencyNotes: supports(state.level, 'dependencyNotes'),
     hasUnsuccessfulDependency: unsuccessful !== undefined,
     areAllDependenciesSkipped: () => needs.every((at) => run.modules[at]!.phase === 'skipped'),
   });

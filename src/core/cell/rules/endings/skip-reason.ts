@@ -12,8 +12,6 @@ export interface SkipFacts {
   readonly condition: 'none' | 'own' | 'inherited' | 'extended';
   /** Whether the condition can hold only if all dependencies have succeeded. */
   readonly requiresSuccess: boolean;
-  /** Whether the log's level names the dependency that fails such a condition. */
-  readonly hasDependencyNotes: boolean;
   /** Whether the status of some dependency is other than success. */
   readonly hasUnsuccessfulDependency: boolean;
   /** Whether every dependency was skipped. This scans the dependencies. */
@@ -27,7 +25,7 @@ export function decideSkipReason(facts: SkipFacts): SkipReason {
   if (condition === 'none') return 'dependency';
   if (!facts.hasUnsuccessfulDependency) return 'condition';
   // The condition may well be true, and only the `success()` that it implies false.
-  if (facts.requiresSuccess && facts.hasDependencyNotes) return 'dependency';
+  if (facts.requiresSuccess) return 'dependency';
   // If a whole reusable pipeline was skipped, the module's own condition is not the cause.
   if (condition === 'inherited') return 'dependency';
   if (condition === 'extended' && facts.areAllDependenciesSkipped()) return 'dependency';

@@ -3,7 +3,6 @@
  * has already been dropped.
  */
 import { sizeText } from '../../../text/size.ts';
-import { supports } from '../../spec/level.ts';
 import { logOf } from '../../state/files/execution-log.ts';
 import type { Fence, NodeId } from '../../../lib/ids.ts';
 import { specOf } from '../../state/accessors.ts';
@@ -89,14 +88,14 @@ export function requeueClaim(
   events: CellEvent[],
   outcome?: Outcome,
 ): void {
-  if (wasQueued(state, module)) {
+  if (wasQueued(module)) {
     // The node never started the claim, so the module can be claimed ahead again.
     editModule(state, module).countedFence = module.fence;
     return endQueued(state, module, events);
   }
   keepPast(state, module, module.fence, 'returned', outcome);
   const { note: text, noteCodes } = coded(note);
-  const warned = withInterruptionWarning(state, module, text);
+  const warned = withInterruptionWarning(module, text);
   readyAgain(state, module, { note: warned, noteCodes }, events);
 }
 
@@ -124,10 +123,10 @@ export function declineClaim(
   events: CellEvent[],
   reported = '',
 ): void {
-  if (!wasQueued(state, module)) editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
+  if (!wasQueued(module)) editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
   const isShareLost = reported.startsWith(sentence('shareLost', { why: '' }));
   const lacksSpace = reported.startsWith(sentence('noSpace', { why: '' }));
-  if (lacksSpace && supports(state.level, 'streams'))
+  if (lacksSpace)
     requeueClaim(state, module, { note: reported, noteCodes: NOTE_CODES.noSpace }, events);
   else requeueClaim(state, module, isShareLost ? reported : sentence('declined'), events);
 }
@@ -167,7 +166,7 @@ export function loseClaim(
   note: string,
   events: CellEvent[],
 ): void {
-  if (wasQueued(state, module) && !mutant(state.hooks, 'queued-loss-counted'))
+  if (wasQueued(module) && !mutant(state.hooks, 'queued-loss-counted'))
     return endQueued(state, module, events);
   const writable = editModule(state, module);
   writable.losses++;
@@ -236,7 +235,7 @@ export function failAttempt(
   writable.countedFence = fence;
   const isOver = last || module.failures >= retry.attempts;
   if (isOver || !isWorthRetry(retry, outcome)) {
-    const kept = withFailedValues(state, module, outcome, reported);
+    const kept = withFailedValues(module, outcome, reported);
     setOutcome(state, module, kept.outcome, kept.valuesBytes);
     writable.acceptedFence = fence;
     // The caller knows of any further copies.

@@ -12,8 +12,6 @@ import {
   filesProblem,
   isSoundLog,
 } from '../../spec/files/files.ts';
-import { supports } from '../../spec/level.ts';
-import { foreachItemsMax } from '../../spec/lists/long-lists.ts';
 import { listedOutputs } from '../../state/foreach.ts';
 import { specOf } from '../../state/accessors.ts';
 import {
@@ -24,14 +22,11 @@ import {
   MEMORY_BYTES_MAX,
   NAME_LENGTH_MAX,
   NOW_MAX_MS,
-  TAILS_PER_RUN_LENGTH_MAX,
   TAIL_LENGTH_MAX,
   VALUES_PER_MODULE_BYTES_MAX,
   VALUES_PER_RUN_BYTES_MAX,
   VALUE_BYTES_MAX,
   LEGACY_FOREACH_ITEMS_MAX,
-  LEGACY_VALUE_BYTES_MAX,
-  LEGACY_VALUES_PER_MODULE_BYTES_MAX,
 } from '../../spec/limits.ts';
 import { moduleError } from '../../spec/encoding/module-error.ts';
 import { clip } from '../../state/mutate.ts';
@@ -62,10 +57,7 @@ function within(value: number, max: number): number {
  * Returns the size of the output values in bytes, or an error message if they are invalid or too
  * large.
  */
-function sizeOfValues(level: number, run: RunRecord, values: Outcome['values']): string | number {
-  const isLegacy = !supports(level, 'packs');
-  const valueMax = isLegacy ? LEGACY_VALUE_BYTES_MAX : VALUE_BYTES_MAX;
-  const totalMax = isLegacy ? LEGACY_VALUES_PER_MODULE_BYTES_MAX : VALUES_PER_MODULE_BYTES_MAX;
+function sizeOfValues(run: RunRecord, values: Outcome['values']): string | number {
   let bytes = 0;
   for (const [name, value] of Object.entries(values)) {
     if (name.length > NAME_LENGTH_MAX || !name.isWellFormed())
@@ -73,17 +65,18 @@ function sizeOfValues(level: number, run: RunRecord, values: Outcome['values']):
     const problem = jsonProblem(value);
     if (problem !== undefined) return sentence('outputInvalid', { output: name, problem });
     const size = valueBytes(value);
-    if (size > valueMax)
-      return sentence('outputTooLarge', { output: name, bytes: size, max: valueMax });
+    if (size > VALUE_BYTES_MAX)
+      return sentence('outputTooLarge', { output: name, bytes: size, max: VALUE_BYTES_MAX });
     bytes += size + utf8Length(name);
   }
-  if (bytes > totalMax) return sentence('outputsTooLarge', { bytes, max: totalMax });
+  if (bytes > VALUES_PER_MODULE_BYTES_MAX)
+    return sentence('outputsTooLarge', { bytes, max: VALUES_PER_MODULE_BYTES_MAX });
   if (run.valuesBytes + bytes > VALUES_PER_RUN_BYTES_MAX)
     return sentence('runOutputsTooLarge', { max: VALUES_PER_RUN_BYTES_MAX });
   return bytes;
 }
 
-/** A node below level 7 reports its large values parsed. */
+/** Large values may have been reported parsed, and are held as text. */
 function keptValues(values: Outcome['values']): Outcome['values'] {
   return hashedAhead(heldValues(values));
 }
@@ -100,18 +93,17 @@ function keptError(error: ModuleError | null): ModuleError | null {
 }
 
 /**
- * Returns the outputs whose digests a result must have. A node below level 6 reports none for a long
- * list, whose items then depend on the whole list.
+ * Returns the outputs whose digests a result must have. They are optional for a long list, whose
+ * items otherwise depend on the whole list.
  */
 function dueOutputs(
-  level: number,
   { run, template }: ModuleRecord,
   { files, digests }: Outcome,
 ): readonly string[] {
   const listed = listedOutputs(run.spec.modules, template);
   if (listed.length === 0) return listed;
   const required = digestedOutputs(listed, files, LEGACY_FOREACH_ITEMS_MAX);
-  return digestedOutputs(listed, files, foreachItemsMax(level)).filter(
+  return digestedOutputs(listed, files).filter(
     (output) => required.includes(output) || own(digests, output) !== undefined,
   );
 }
@@ -132,12 +124,11 @@ function keptDigests(due: readonly string[], { digests }: Outcome): Outcome['dig
 /**
  * Returns the log index to store. It is dropped if it does not fit, or if all that remains of the
  * log is a shortened tail, to which its offsets do not apply.
- * @param room The length that the run can still store for the tail and the index together.
  */
-function keptIndex(reported: Outcome, keptTail: string, room: number): Pick<Outcome, 'logIndex'> {
+function keptIndex(reported: Outcome, keptTail: string): Pick<Outcome, 'logIndex'> {
   const { logIndex, log, tail } = reported;
   if (logIndex === undefined || !logIndex.isWellFormed()) return {};
-  const fits = logIndex.length <= Math.min(LOG_INDEX_INLINE_LENGTH_MAX, room - keptTail.length);
+  const fits = logIndex.length <= LOG_INDEX_INLINE_LENGTH_MAX;
   return fits && (isSoundLog(log) || keptTail === tail) ? { logIndex } : {};
 }
 
@@ -182,24 +173,22 @@ export function listedBytes({
  * MODULE_OUTPUT.
  */
 export function keptOutcome(
-  { level, hooks }: CellState,
+  { hooks }: CellState,
   module: ModuleRecord,
   reported: Outcome,
 ): KeptOutcome {
   const { run } = module;
-  const due = reported.ok ? dueOutputs(level, module, reported) : [];
+  const due = reported.ok ? dueOutputs(module, reported) : [];
   const filesWrong = reported.ok
     ? filesProblem(specOf(module), reported.files) || digestsProblem(due, reported)
     : '';
   const size = !reported.ok
     ? 0
     : filesWrong === ''
-      ? sizeOfValues(level, run, reported.values)
+      ? sizeOfValues(run, reported.values)
       : filesWrong;
   const ok = reported.ok && typeof size === 'number';
-  const room = supports(level, 'packs') ? Infinity : TAILS_PER_RUN_LENGTH_MAX - run.tailsLength;
-  const tailRoom = Math.min(TAIL_LENGTH_MAX, room);
-  const tail = reported.tail.slice(Math.max(0, reported.tail.length - Math.max(0, tailRoom)));
+  const tail = reported.tail.slice(-TAIL_LENGTH_MAX);
   const digests = ok ? keptDigests(due, reported) : undefined;
   const names = ok ? keptNames(due, reported) : undefined;
   let error = ok
@@ -223,24 +212,20 @@ export function keptOutcome(
   // Optional fields are assigned, because spreading is slow and this runs for every result.
   if (isSoundLog(reported.log)) outcome.log = reported.log;
   if (reported.packedLog !== undefined) outcome.packedLog = reported.packedLog;
-  if (reported.logIndex !== undefined) Object.assign(outcome, keptIndex(reported, tail, room));
+  if (reported.logIndex !== undefined) Object.assign(outcome, keptIndex(reported, tail));
   if (reported.beginning !== undefined) Object.assign(outcome, keptBeginning(reported.beginning));
   if (reported.memoryUsed !== undefined)
     Object.assign(outcome, keptMemory(module, reported.memoryUsed));
-  if (supports(level, 'exactUsage')) {
-    if (reported.memoryExact === true && outcome.memoryUsed !== undefined)
-      outcome.memoryExact = true;
-    if (reported.cpuMs !== undefined) {
-      outcome.cpuMs = Math.floor(within(reported.cpuMs, Number.MAX_SAFE_INTEGER));
-      outcome.milliCpuAsked = module.requirement.milliCpu;
-    }
+  if (reported.memoryExact === true && outcome.memoryUsed !== undefined) outcome.memoryExact = true;
+  if (reported.cpuMs !== undefined) {
+    outcome.cpuMs = Math.floor(within(reported.cpuMs, Number.MAX_SAFE_INTEGER));
+    outcome.milliCpuAsked = module.requirement.milliCpu;
   }
   const unread = (reported.unread ?? 0) & STORED_UNREAD;
-  if (unread !== 0 && ok && module.item !== -1 && supports(level, 'unreadOfItems'))
-    outcome.unread = unread;
+  if (unread !== 0 && ok && module.item !== -1) outcome.unread = unread;
   if (reported.inputsDiffered === true) outcome.inputsDiffered = true;
   if (reported.keepsOrder === true && ok) outcome.keepsOrder = true;
-  if (!ok && supports(level, 'finalFailures') && !mutant(hooks, 'final-failure-retried')) {
+  if (!ok && !mutant(hooks, 'final-failure-retried')) {
     const isResultRefused = reported.ok && filesWrong === '' && isTaskModule(specOf(module));
     if (reported.isFinal === true || isResultRefused) outcome.isFinal = true;
   }
@@ -258,12 +243,11 @@ export function keptOutcome(
  * dependants that run anyway. Values that exceed a limit are dropped, and the error says so.
  */
 export function withFailedValues(
-  { level }: CellState,
   { run }: ModuleRecord,
   outcome: Outcome,
   { values, keepsOrder }: ReportedValues,
 ): KeptOutcome {
-  const size = supports(level, 'valuesOfFailures') ? sizeOfValues(level, run, values) : 0;
+  const size = sizeOfValues(run, values);
   if (size === 0) return { outcome, valuesBytes: 0 };
   if (typeof size === 'number') {
     const kept = { ...outcome, values: keptValues(values), ...(keepsOrder && { keepsOrder }) };
@@ -280,7 +264,7 @@ export function logOfOutcome(
 ): Pick<EarlierExecution, 'tail' | 'log' | 'logIndex'> {
   const { tail, log } = outcome;
   return {
-    ...keptIndex(outcome, tail.slice(-TAIL_LENGTH_MAX), Infinity),
+    ...keptIndex(outcome, tail.slice(-TAIL_LENGTH_MAX)),
     tail: clip(tail.slice(-TAIL_LENGTH_MAX), TAIL_LENGTH_MAX),
     log: isSoundLog(log) ? log : null,
   };

@@ -35,7 +35,7 @@ export function keepStoppedValues(
   if (!isAwaitedWhileStopping(module)) return;
   const children = childrenOf(module.run, module.template);
   if (children.some(hasFixedInputs)) return;
-  const kept = withFailedValues(state, module, module.outcome ?? noOutcome, outcome);
+  const kept = withFailedValues(module, module.outcome ?? noOutcome, outcome);
   if (kept.valuesBytes === 0) return;
   setOutcome(state, module, kept.outcome, kept.valuesBytes);
   forgetDerived(state, module);

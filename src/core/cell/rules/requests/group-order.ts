@@ -6,7 +6,6 @@
  */
 import type { RunNumber } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
-import { supports } from '../../spec/level.ts';
 import { hasEffects, liveClaims } from '../../state/accessors.ts';
 import { cancelRun } from '../finish.ts';
 import { firstOf, groupKeyOf, sortGroup } from '../../state/scheduling/groups.ts';
@@ -171,8 +170,7 @@ function knownOrder(state: CellState, run: RunRecord, other: RunRecord): number 
 
 /** Returns a run's number, or its earlier one if it was accepted here, expired and was imported. */
 function firstNumberOf(state: CellState, run: RunRecord): RunNumber {
-  if (!supports(state.level, 'mergeFacts') || mutant(state.hooks, 'returned-run-ordered-by-clock'))
-    return run.number;
+  if (mutant(state.hooks, 'returned-run-ordered-by-clock')) return run.number;
   const { cell, number } = originOf(state, run.number);
   const isOwn =
     cell === state.cellId ||
@@ -182,7 +180,6 @@ function firstNumberOf(state: CellState, run: RunRecord): RunNumber {
 
 /** Whether any of the runs has the origin of a trigger, whose number is a hash and gives no order. */
 function hasTriggered(state: CellState, ...runs: readonly RunRecord[]): boolean {
-  if (!supports(state.level, 'mergeFacts')) return false;
   return runs.some(({ number }) => originOf(state, number).number >= TRIGGER_ORIGIN_MIN);
 }
 

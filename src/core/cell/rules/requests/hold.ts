@@ -1,5 +1,4 @@
 /** Holds a run while a duplicate of it is further (`duplicates.ts`), and releases it again. */
-import { supports } from '../../spec/level.ts';
 import { graceMsOf } from '../../spec/policy.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
@@ -26,7 +25,7 @@ export function holdRun(
   const wasHeld = state.held.has(run.number);
   state.held.set(run.number, holder.number);
   for (const module of run.modules) if (module.session !== 0) giveUp(state, module, events);
-  if (supports(state.level, 'stoppedEffects')) recordCarriedEffects(state, run);
+  recordCarriedEffects(state, run);
   leaveGroup(state, run, events);
   if (wasHeld) return;
   announceQueued(state, run, events);

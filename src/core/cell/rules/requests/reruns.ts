@@ -8,7 +8,6 @@ import { mutant } from '../../../lib/mutants.ts';
 import { cancelRun } from '../finish.ts';
 import { applyPause } from '../pause.ts';
 import { sentence } from '../../spec/sentences.ts';
-import { supports } from '../../spec/level.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { findRun, specOf } from '../../state/accessors.ts';
 import { isWanted, runsOfKey } from '../../state/requests/duplicates.ts';
@@ -33,9 +32,7 @@ export function recordRerun(
 ): void {
   const { requestKey } = run;
   if (before === undefined || before.requestKey === requestKey) return;
-  const hasChains = supports(state.level, 'chains');
   const isLinkOnly = !isReplaceable(state, before);
-  if (isLinkOnly && !hasChains) return;
   if (mutant(state.hooks, 'rerun-not-recorded')) return;
   const runs = runsOfKey(state, before.requestKey);
   const ended = runs.filter(
@@ -49,7 +46,7 @@ export function recordRerun(
       : [...new Set(ended.flatMap(effectsOf))].join(' ').slice(0, RERUN_EFFECTS_LENGTH_MAX),
     rerunId: run.runId,
     rerunKey: requestKey,
-    ...(hasChains && kind !== undefined && { kind }),
+    ...(kind !== undefined && { kind }),
     ...(isLinkOnly && { isLinkOnly }),
   });
   addFact(

@@ -4,7 +4,6 @@
  */
 import { tables } from '../../../../records/tables.ts';
 import type { CommandOf } from '../../spec/commands.ts';
-import { supports } from '../../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../../spec/limits.ts';
 import { ok, rejected, type Applied } from '../../spec/reply.ts';
 import type { CellEvent } from '../../spec/types.ts';
@@ -32,8 +31,6 @@ function upload(
   { type: _type, now: _now, key, ...report }: CommandOf<'upload'>,
 ): Applied {
   const { sequence, windows } = report;
-  if (windows !== undefined && !supports(state.level, 'streams'))
-    return rejected('VERSION_MISMATCH', 'runs cannot stream until all nodes are upgraded');
   const value = encodeValue('uploads', report);
   const isKey = key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
   if (!isKey || decodeValue('uploads', value) === undefined)

@@ -4,7 +4,6 @@
  */
 import { repeatProblem } from '../../../../features/triggers/core/occasions/stand-ins.ts';
 import type { CommandOf } from '../../spec/commands.ts';
-import { supports } from '../../spec/level.ts';
 import { hasStoredFiles } from '../../state/files/copies.ts';
 import { isDelivered } from '../../state/files/delivery.ts';
 import { storedLength } from '../../state/files/execution-log.ts';
@@ -120,7 +119,6 @@ export function* prepareRerun(
       number: runOfEntry(index),
       spec: withAlignedValues(
         withCodeOfRerun(state, withTrustOfRerun(state, repeated, before), before),
-        state.level,
       ),
       requestKey: command.requestKey,
       at: timeAfter(state, command.now),
@@ -164,7 +162,6 @@ export function* prepareRerun(
   // Without these approvals, the results behind them cannot be taken over either.
   if (spent.length > 0)
     return yield* prepareRerun(state, index, command, slice, new Set([...asked, ...spent]));
-  if (!supports(state.level, 'repeats')) return run;
   run.spec = withRepeats(run, before, again);
   // A new cached result must not build on work from before the request.
   for (const module of run.modules as readonly Writable<ModuleRecord>[]) {
@@ -272,7 +269,7 @@ function* takeOver(
       needs.every((need) => taken[need] === 1 || byRow.includes(need)) &&
       holdsAgain(own, before);
     const items = standing ? yield* takeItems(state, run, earlier, index, slice) : 0;
-    if (standing && hasAllNeeds && isWhole(state, source, own) && items === 'all') {
+    if (standing && hasAllNeeds && isWhole(source, own) && items === 'all') {
       taken[index] = 1;
       take(state, run, run.modules[index]!, source);
     }
@@ -335,12 +332,12 @@ function holdsAgain({ condition }: ModuleSpec, before: RunRecord): boolean {
  * Whether a result is complete enough to reuse. A module whose files are known to be lost runs
  * again, unless it is effectful.
  */
-function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSpec): boolean {
+function isWhole(module: ModuleRecord, { effectful }: ModuleSpec): boolean {
   const { phase, outcome, holders } = module;
   // An item with outdated inputs may belong to a different list, so it runs again even if it is
   // effectful.
   const mayRepeat = !effectful || module.item !== -1;
-  if (supports(state.level, 'tables') && mayRepeat && isUnreusable(module)) return false;
+  if (mayRepeat && isUnreusable(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
   return outcome.files === undefined || holders.length > 0 || effectful || isDelivered(module);
 }
@@ -371,7 +368,7 @@ function* takeItems(
   // Copy the condition's result from the previous run. The dependencies are the same, so the
   // result is too. After a merge, however, a row may have been cancelled before it had a result.
   const { condition } = run.spec.modules[template]!;
-  const isAnswered = needsDecision(condition) && supports(state.level, 'rerunDecisions');
+  const isAnswered = needsDecision(condition);
   const openStages = independentNeeds(run.spec, template).filter(
     (need) => run.modules[need]!.phase !== 'succeeded',
   );
@@ -398,7 +395,7 @@ function* takeItems(
       expansion.open--;
       continue;
     }
-    if (again.has(source.index) || !isWhole(state, source, run.spec.modules[template]!)) continue;
+    if (again.has(source.index) || !isWhole(source, run.spec.modules[template]!)) continue;
     take(state, run, run.modules[expansion.first + item]!, source);
     expansion.open--;
   }

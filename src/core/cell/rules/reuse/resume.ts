@@ -5,8 +5,7 @@
  */
 import type { ImagePin } from '../../../../records/image-pin.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
-import { supports } from '../../spec/level.ts';
-import { namesOfModule } from '../../state/names/legacy-names.ts';
+import { namesOfModule } from '../../../../upgrade/state/legacy-names.ts';
 import { jsonText } from '../../../lib/json-text.ts';
 import { own } from '../../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../../records/run.ts';
@@ -24,7 +23,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../state/state.ts';
-import { seesItsPlace } from '../../cache/legacy-key.ts';
+import { seesItsPlace } from '../../../../upgrade/state/cache/legacy-key.ts';
 import { isUnreusable } from '../partitions/foreign-results.ts';
 import { ancestorsOf } from '../../waits/status.ts';
 import { isRepeated } from '../../cache/bypass.ts';
@@ -260,7 +259,7 @@ function compare(
   const changedNeeds = spec.needs.filter((need) => {
     const earlier = earlierOf(need);
     if (isRowNeed(template, need)) return true;
-    return earlier === undefined || !isSameDependency(state, spec, run, need, before, earlier);
+    return earlier === undefined || !isSameDependency(spec, run, need, before, earlier);
   });
   const nodes = nodesOf(before, entry.earlier)?.map(({ nodeId }) => nodeId);
   const keys = nodes ?? (entry.items === undefined ? earlierKeys(spec, before, earlierOf) : []);
@@ -285,7 +284,6 @@ function earlierKeys(
 
 /** Whether a dependency gives a module what it gave it in the earlier run, apart from its list. */
 function isSameDependency(
-  { level }: CellState,
   spec: ModuleSpec,
   run: RunRecord,
   need: number,
@@ -309,17 +307,15 @@ function isSameDependency(
     const hasFailures = [...now, ...then].some(({ phase }) => phase === 'failed');
     if (hasFailures && failedFilesNeeds(spec).includes(need)) return false;
     // Another row can change whether an unchanged TRUE or FALSE is tested as a boolean.
-    const booleansNow = booleanColumnsOf(level, run, spec);
-    const booleansThen = booleanColumnsOf(level, before, spec, earlier);
+    const booleansNow = booleanColumnsOf(run, spec);
+    const booleansThen = booleanColumnsOf(before, spec, earlier);
     return executedConversions(spec).every(
       ({ column }) => booleansNow.includes(column) === booleansThen.includes(column),
     );
   }
   // A cache hit may stand for other work than the earlier run's.
   const isKept = ({ reusedFrom }: ModuleRecord, old: ModuleRecord): boolean =>
-    supports(level, 'lookups')
-      ? reusedFrom === (old.reusedFrom || before.number)
-      : reusedFrom !== 0;
+    reusedFrom === (old.reusedFrom || before.number);
   // A clean-up that follows a failure must follow the next attempt too. A dependency that ran again
   // and has no outputs can only matter through its side effects.
   return (

@@ -2,12 +2,11 @@
 import { updateJob } from '../../job-code/update.ts';
 import type { ImagePin } from '../../../../records/image-pin.ts';
 import { mutant } from '../../../lib/mutants.ts';
-import { supports } from '../../spec/level.ts';
 import { findRun, openNeeds, specOf } from '../../state/accessors.ts';
 import { otherThanPinned, recordUse } from '../../images/pins.ts';
 import { withInheritedDelivery } from '../../streams/marks.ts';
 import { startStreaming } from '../streams/commands.ts';
-import { byPosition, cacheHits, giveKey, isCached, isCurrent, type CacheHit } from './cache.ts';
+import { byPosition, giveKey, isCached, isCurrent, type CacheHit } from './cache.ts';
 import { hasStoredFiles, presentHolders } from '../../state/files/copies.ts';
 import { endModule, maybeEndRun } from '../finish.ts';
 import { aheadOf } from '../../state/scheduling/groups.ts';
@@ -49,13 +48,7 @@ export function tryReuse(
   if (module.phase !== 'ready' || openNeeds(module) !== 0) return 'miss';
   if (state.held.has(run.number)) return 'miss';
   if ((aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined) return 'miss';
-  if (!supports(state.level, 'lookups')) {
-    if (takeEarlier(state, module, events)) return 'ended';
-    const hits = isCached(spec) ? cacheHits(state, module, session) : [];
-    const isTaken = hits.some(({ source, key }) => takeResult(state, module, source, key, events));
-    return isTaken ? 'ended' : 'miss';
-  }
-  // The claim was proposed before its run existed, or before the level rose.
+  // The claim was proposed before its run existed.
   if (lookup === undefined) return isCached(spec) || isResumed(module) ? 'stale' : 'miss';
   if (!isCurrent(state, module, lookup)) return 'stale';
   if (endWithEarlier(state, module, earlierOf(state, module, lookup), events)) return 'ended';
@@ -97,11 +90,6 @@ export function resultForImages(
   const firstOf = (earlier: EarlierResult, hits: readonly CacheHit[]): CacheHit | undefined =>
     [...(typeof earlier === 'object' ? [{ source: earlier, key: '' }] : []), ...hits].find(
       ({ source }) => canTake(state, module, source),
-    );
-  if (!supports(state.level, 'lookups'))
-    return firstOf(
-      earlierResult(state, module, images),
-      isCached(specOf(module)) ? cacheHits(state, module, session, images) : [],
     );
   if (lookup === undefined || !isCurrent(state, module, lookup)) return undefined;
   const source = state.cache.get(lookup.key);

@@ -4,7 +4,6 @@ import { failList, maybeEndRun, moduleEvent } from '../finish.ts';
 import { isEnding } from '../run-deadline.ts';
 import type { CommandOf } from '../../spec/commands.ts';
 import type { CellEvent } from '../../spec/events.ts';
-import { supports } from '../../spec/level.ts';
 import { ok, rejected, type Applied } from '../../spec/reply.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { moduleName } from '../../state/accessors.ts';
@@ -42,7 +41,7 @@ export function hasDueWork(state: CellState, run: RunRecord): boolean {
 function stream(state: CellState, { run: number, itemsMax }: CommandOf<'stream'>): Applied {
   const run = state.runs.get(number);
   const events: CellEvent[] = [];
-  if (run === undefined || !canStream(state, run)) return { reply: ok, events };
+  if (run === undefined || !canStream(run)) return { reply: ok, events };
   startStreaming(state, run, events);
   if (run.itemsMax !== itemsMax) {
     editRun(state, run).itemsMax = itemsMax;
@@ -93,7 +92,7 @@ function abandonedProducers(run: RunRecord): StreamedOutput[] {
 function delivered(state: CellState, { run: number, items }: CommandOf<'delivered'>): Applied {
   const run = state.runs.get(number);
   if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
-  if (run.spec.delivers !== true || !supports(state.level, 'streams'))
+  if (run.spec.delivers !== true)
     return rejected('REQUEST_INVALID', `no client receives the results of run ${run.shortId}`);
   editRun(state, run).streams = true;
   for (const { module, hasSucceeded } of items) {

@@ -5,17 +5,11 @@
 import { changed } from '../../../../records/level.ts';
 import { pathsIn } from '../files/file-names.ts';
 import { filesOfParam } from '../files/files.ts';
-import { supports } from '../level.ts';
-import { FOREACH_ITEMS_MAX, LEGACY_FOREACH_ITEMS_MAX } from '../limits.ts';
+import { LEGACY_FOREACH_ITEMS_MAX } from '../limits.ts';
 import type { ModuleSpec, RunSpec } from '../types.ts';
 
 /** The longest text in a spec that nodes below level 6 can decode. */
 const LEGACY_TEXT_LENGTH_MAX = 128 * 1024;
-
-/** Returns the maximum number of items in one `foreach` at a level. */
-export function foreachItemsMax(level: number): number {
-  return supports(level, 'longLists') ? FOREACH_ITEMS_MAX : LEGACY_FOREACH_ITEMS_MAX;
-}
 
 /** Whether nodes below level 6 refuse a spec, because one of its lists is too long for them. */
 export function exceedsLegacyLimits({ modules, resumes }: RunSpec): boolean {

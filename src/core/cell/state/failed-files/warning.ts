@@ -9,12 +9,11 @@ import { clip } from '../mutate.ts';
 import { titleInLog } from '../names/item-names.ts';
 import { hasNoteCode, type CodedNote } from '../notes/note-codes.ts';
 import { NAME_SHOWN_MAX, withWarning } from '../notes/note-warnings.ts';
-import type { CellState, ModuleRecord } from '../state.ts';
+import type { ModuleRecord } from '../state.ts';
 import { failedFilesNeeds } from './rule.ts';
 
 /** Returns the note of a module that is about to end. A `foreach` module warns for all its items. */
 export function withFailedFilesWarning(
-  state: CellState,
   module: ModuleRecord,
   phase: ModulePhase,
   note: CodedNote,
@@ -25,7 +24,7 @@ export function withFailedFilesWarning(
   if (hasNoteCode(note, 'noFilesKept')) return note;
   const empty = failedFilesNeeds(specOf(module)).flatMap((need) => withoutFiles(module, need));
   if (empty.length === 0) return note;
-  const first = clip(titleInLog(state, empty[0]!), NAME_SHOWN_MAX);
+  const first = clip(titleInLog(empty[0]!), NAME_SHOWN_MAX);
   const modules =
     empty.length === 1 ? first : sentence('firstAndOthers', { first, count: empty.length - 1 });
   return withWarning(note, sentence('noFilesKept', { modules }), 'noFilesKept');

@@ -1,6 +1,5 @@
 /** Decides whether a module gets the output values that a dependency had set before it failed. */
 import { filesOf } from '../../spec/files/files.ts';
-import { supports } from '../../spec/level.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { SUCCESS } from '../conditions.ts';
 import { takesFailedFiles } from '../failed-files/rule.ts';
@@ -10,8 +9,8 @@ import { takesFailedFiles } from '../failed-files/rule.ts';
  * upgrade or a merge cannot change the lists of a run in progress. The reducer sets it, because
  * stored triggers and older clients bring specs that earlier versions compiled.
  */
-export function withAlignedValues(spec: RunSpec, level: number): RunSpec {
-  if (!supports(level, 'alignedValues') || spec.alignsValues === true) return spec;
+export function withAlignedValues(spec: RunSpec): RunSpec {
+  if (spec.alignsValues === true) return spec;
   const mayFail = spec.modules.some(
     ({ continueOnError, excusedItems }) => continueOnError === true || excusedItems !== undefined,
   );

@@ -1,12 +1,11 @@
 /** Warns in a module's note when `failed-values` is not set although it makes a difference. */
 import { scriptOf } from '../../../../records/actions.ts';
-import { supports } from '../../spec/level.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { ModulePhase } from '../../spec/types.ts';
 import { specOf } from '../accessors.ts';
 import { countingNeeds } from '../conditions.ts';
 import { hasValues, producersOf } from '../foreach.ts';
-import { isFinal, type CellState, type ModuleRecord } from '../state.ts';
+import { isFinal, type ModuleRecord } from '../state.ts';
 import { isCleanup, omitsFailedValues } from './rule.ts';
 import { clip } from '../mutate.ts';
 import { withWarning } from '../notes/note-warnings.ts';
@@ -18,13 +17,11 @@ const DIFFERENCES_LENGTH_MAX = 120;
 
 /** Returns the note of a module that is about to end. A `foreach` module warns for all its items. */
 export function withFailedValuesWarning(
-  { level }: CellState,
   module: ModuleRecord,
   phase: ModulePhase,
   note: CodedNote,
 ): CodedNote {
-  if (!supports(level, 'alignedValues') || module.run.flow === null || module.item !== -1)
-    return note;
+  if (module.run.flow === null || module.item !== -1) return note;
   const spec = specOf(module);
   const hasRead =
     phase === 'skipped'

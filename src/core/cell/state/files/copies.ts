@@ -8,7 +8,6 @@ import { mutant } from '../../../lib/mutants.ts';
 import type { Outcome } from '../../spec/run-types.ts';
 import { specOf } from '../accessors.ts';
 import { blobsOfOutcome, filesOf } from '../../spec/files/files.ts';
-import { supports } from '../../spec/level.ts';
 import { HOLDERS_MAX, NAME_LENGTH_MAX, UNABLE_MAX } from '../../spec/limits.ts';
 import { editModule } from '../mutate.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord } from '../state.ts';
@@ -170,12 +169,8 @@ function isLeftOver({ run, template, item }: ModuleRecord): boolean {
 }
 
 /** Whether a run waits for the confirmation of an item's reused files, but cannot rebuild them. */
-export function isAwaitedLeftOver({ level }: CellState, module: ModuleRecord): boolean {
-  return (
-    module.run.unconfirmed.has(module.index) &&
-    isLeftOver(module) &&
-    supports(level, 'lostLeftOvers')
-  );
+export function isAwaitedLeftOver(module: ModuleRecord): boolean {
+  return module.run.unconfirmed.has(module.index) && isLeftOver(module);
 }
 
 /**

@@ -6,7 +6,6 @@ import { assert } from '../../../lib/assert.ts';
 import { SOURCE_BYTES_MAX, SOURCES_BYTES_MAX } from '../../spec/limits.ts';
 import { editRun } from '../mutate.ts';
 import type { CellState, RunRecord } from '../state.ts';
-import { supports } from '../../spec/level.ts';
 
 /**
  * Stores a finishing run's full spec, and evicts the oldest specs if needed. Call it before the
@@ -29,7 +28,7 @@ export function keepSource(state: CellState, run: RunRecord, spec = run.spec): v
  * rerun, so they are spared while they take less than half of the budget. All stored specs are
  * scanned, because imported runs arrive in any order.
  */
-function nextEvicted({ sources, level }: CellState): RunRecord {
+function nextEvicted({ sources }: CellState): RunRecord {
   let failed: RunRecord | undefined;
   let other: RunRecord | undefined;
   let failedBytes = 0;
@@ -39,7 +38,7 @@ function nextEvicted({ sources, level }: CellState): RunRecord {
       failedBytes += run.source?.length ?? 0;
     } else other = earlierOf(run, other);
   }
-  const isSpared = supports(level, 'failedSpecsLast') && failedBytes < SOURCES_BYTES_MAX / 2;
+  const isSpared = failedBytes < SOURCES_BYTES_MAX / 2;
   const oldest = failed === undefined || isSpared ? other : earlierOf(failed, other);
   assert(oldest !== undefined, 'stored specs must exist while their size is over the limit');
   return oldest;

@@ -1,18 +1,12 @@
 /**
  * Keeps the start and end times of a module's executions. The module record has them only for the
- * last claim, so earlier ones are moved to its history. Cells below level 2 keep no history, so
- * that older versions can read their snapshots.
+ * last claim, so earlier ones are moved to its history.
  */
 import type { Fence } from '../../../lib/ids.ts';
-import { supports } from '../../spec/level.ts';
 import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../../spec/limits.ts';
 import type { CellState, ExecutionEnd, ModuleRecord, PastExecution } from '../state.ts';
 import type { Outcome, MemoryTaken } from '../../spec/types.ts';
 import { isUnstarted } from '../scheduling/queued-ahead.ts';
-
-export function keepsTimes({ level }: CellState): boolean {
-  return supports(level, 'executionTimes');
-}
 
 /**
  * Returns a module's history with an ended execution added. If the execution is already listed,

@@ -8,7 +8,6 @@ import { fenceOf, runOfEntry } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { EncodedReader, damaged, type EncodedValue } from '../../../lib/encoded-value.ts';
 import { runIdOf } from '../../spec/run-id.ts';
-import { supports } from '../../spec/level.ts';
 import type { Config, Entry } from '../../../raft/types.ts';
 import type { CellState } from '../state.ts';
 import type { Origin, DivergedCell, Imports } from './lineage-state.ts';
@@ -173,8 +172,7 @@ function knownNumbers(
  * @param config The configuration that is in effect at that entry.
  */
 export function recordTerm(state: CellState, entry: Entry, config: Config): void {
-  if (state.cellId !== '' && supports(state.level, 'termHistory'))
-    recordEntry(state.lineage.terms, state.cellId, entry, config);
+  if (state.cellId !== '') recordEntry(state.lineage.terms, state.cellId, entry, config);
 }
 
 /**

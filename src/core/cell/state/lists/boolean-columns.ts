@@ -1,7 +1,6 @@
 /** Decides which tested columns of a table that a module wrote hold only TRUE and FALSE. */
 import { isRecord } from '../../../../records/json.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
-import { supports } from '../../spec/level.ts';
 import { booleanWordOf, pendingColumns } from '../../spec/lists/cell-conversions.ts';
 import type { Json, ModuleSpec } from '../../spec/types.ts';
 import type { RunRecord } from '../state.ts';
@@ -15,13 +14,12 @@ const textColumnsByRows = new WeakMap<readonly Json[], ReadonlySet<string>>();
  * @param writer The position of the table's module, if `reader` belongs to another run.
  */
 export function booleanColumnsOf(
-  level: number,
   run: RunRecord,
   reader: ModuleSpec,
   writer?: number,
 ): readonly string[] {
   const source = reader.foreach?.source;
-  if (source?.type !== 'value' || !supports(level, 'booleanColumns')) return [];
+  if (source?.type !== 'value') return [];
   const pending = pendingColumns(reader);
   if (pending.length === 0) return [];
   const list = listFor(run, reader, { ...source, module: writer ?? source.module });

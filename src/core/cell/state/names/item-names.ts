@@ -4,7 +4,6 @@
  */
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { changed } from '../../../../records/level.ts';
-import { featureLevels, supports } from '../../spec/level.ts';
 import { moduleName, specOf } from '../accessors.ts';
 import { shortened } from '../../spec/files/file-names.ts';
 import { isFiles, itemsAhead, itemsOf, namesOfFiles, producersOf } from '../foreach.ts';
@@ -18,18 +17,19 @@ import { clip } from '../mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from '../state.ts';
 import { fieldsOfItems, type ForeachSpec } from '../../spec/lists/foreach-spec.ts';
 import type { Json, ModuleSpec } from '../../spec/types.ts';
-import {
-  legacyValueName,
-  valueNamesInSlices,
-  rowNamesInSlices,
-  type FieldOrder,
-} from './value-names.ts';
+import { valueNamesInSlices, rowNamesInSlices, type FieldOrder } from './value-names.ts';
 import { nodeOfItem } from '../lists/node-lists.ts';
 import { mapInSlices, runToCompletion, type Slice } from '../../../lib/slice.ts';
 import { own as ownField } from '../../../lib/own.ts';
 import { mayHoldMap } from '../../../lib/values/output-values.ts';
 import { inUserTerms } from './exec-names.ts';
 import { inLogOrder, needsLogOrder } from './unlisted-keys.ts';
+
+/**
+ * How the keys of a map are ordered in its name. `held` takes them as this replica has them, which
+ * suits names that are only shown. `stored` gives the same order on every replica.
+ */
+export type KeyOrder = 'held' | 'stored';
 
 /** One pass over one name costs this many `Slice` steps. */
 const NAME_STEPS = 10;
@@ -64,9 +64,7 @@ export function storedItemName(module: ModuleRecord): string {
   if (foreach === undefined) return '';
   const { run, template } = module;
   const expansion = run.expansions.get(template)!;
-  const names = getOrCreate(namesOfItems, expansion, () =>
-    distinctNamesOf(run, template, featureLevels.shortItemNames),
-  );
+  const names = getOrCreate(namesOfItems, expansion, () => distinctNamesOf(run, template, 'held'));
   return names[module.item] ?? '';
 }
 
@@ -101,38 +99,35 @@ function titleOf(module: ModuleRecord, name: string): string {
  * Returns a module's title for text that is stored in the state. It names the current list,
  * because the names that `itemName` has memoised could differ between replicas.
  */
-export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
+export function titleInLog(module: ModuleRecord): string {
   if (nodeOfItem(module) !== undefined) return moduleTitle(module);
   const { run, template, item } = module;
   const { foreach, itemNames } = run.spec.modules[template]!;
-  if (run.summary && supports(level, 'mergeFacts')) return titleOf(module, itemNames?.[item] ?? '');
-  if (item === -1 || foreach === undefined || !supports(level, 'distinctItemNames'))
-    return moduleName(module);
-  return titleOf(module, distinctNamesOf(run, template, level)[item] ?? '');
+  if (run.summary) return titleOf(module, itemNames?.[item] ?? '');
+  if (item === -1 || foreach === undefined) return moduleName(module);
+  return titleOf(module, distinctNamesOf(run, template, 'stored')[item] ?? '');
 }
 
-/** Returns the names that `level` gives to the items of a list. They may repeat. */
-export function namesOf(
+/** Returns the values that a list's items are named after, and the order of their fields. */
+export function valuesToName(
   run: RunRecord,
   template: number,
-  level: number,
-  cellLevel = level,
-): readonly string[] {
+  keys: KeyOrder,
+): { readonly values: readonly Json[]; readonly order: FieldOrder } {
   const given = namedValues(run, template);
-  const isReordered = needsLogOrder(run.spec.modules[template]!.foreach!, cellLevel);
-  const values = isReordered ? given.map(inLogOrder) : given;
-  const order = fieldOrderOf(run, template, cellLevel);
-  return runToCompletion((slice) =>
-    namesFrom(run.spec.modules[template]!, values, order, level, slice),
-  );
+  const isReordered = keys === 'stored' && needsLogOrder(run.spec.modules[template]!.foreach!);
+  return {
+    values: isReordered ? given.map(inLogOrder) : given,
+    order: fieldOrderOf(run, template, keys),
+  };
 }
 
-/** Sorts the fields of maps that were output below level 7, whose order depends on the replica. */
-function fieldOrderOf(run: RunRecord, template: number, cellLevel: number): FieldOrder {
+/** Sorts the fields of maps that were output without `keepsOrder`, whose order depends on the replica. */
+function fieldOrderOf(run: RunRecord, template: number, keys: KeyOrder): FieldOrder {
   const foreach = run.spec.modules[template]!.foreach!;
   const { source } = foreach;
   const isUnordered =
-    supports(cellLevel, 'keyOrder') &&
+    keys === 'stored' &&
     source.type === 'value' &&
     source.matrix !== true &&
     producersOf(run, source.module).some(
@@ -146,7 +141,7 @@ function namedValues(run: RunRecord, template: number): readonly Json[] {
   const module = run.spec.modules[template]!;
   const { source } = module.foreach!;
   if (isFiles(source)) return namesOfFiles(run, source);
-  // A list that was rebuilt beyond the limit has no names. Only level 6 expands longer lists.
+  // A list that was rebuilt beyond the limit has no names.
   const max = Math.max(LEGACY_FOREACH_ITEMS_MAX, run.expansions.get(template)?.count ?? Infinity);
   return itemsAhead(run, module, max).map((item) =>
     item.type === 'value' ? (item.written ?? item.value) : '',
@@ -157,15 +152,12 @@ function* namesFrom(
   { foreach, rows }: ModuleSpec,
   values: readonly Json[],
   order: FieldOrder,
-  level: number,
   slice: Slice,
 ): Generator<undefined, readonly string[]> {
   if (isFiles(foreach!.source)) return values as readonly string[];
   if (rows !== undefined)
     return yield* rowNamesInSlices(values, ITEM_NAME_LENGTH_MAX, fieldsOfItems(foreach), slice);
-  return supports(level, 'shortItemNames')
-    ? yield* valueNamesInSlices(values, ITEM_NAME_LENGTH_MAX, order, slice)
-    : values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order));
+  return yield* valueNamesInSlices(values, ITEM_NAME_LENGTH_MAX, order, slice);
 }
 
 /** The last names of each list, with the values that they were derived from. */
@@ -179,26 +171,23 @@ const lastReorderedNames: typeof lastNames = new WeakMap();
 const areDistinct = new WeakSet<readonly string[]>();
 
 /**
- * Returns `distinct(namesOf(…))`. Naming a long list is slow, so the last result is reused if every
- * value is still the same. The result therefore does not depend on earlier calls.
+ * Returns the names of a list's items. Naming a long list is slow, so the last result is reused if
+ * every value is still the same. The result therefore does not depend on earlier calls.
  */
-function distinctNamesOf(
+export function distinctNamesOf(
   run: RunRecord,
   template: number,
-  level: number,
-  cellLevel = level,
+  keys: KeyOrder,
 ): readonly string[] {
-  if (!supports(level, 'shortItemNames')) return distinct(namesOf(run, template, level, cellLevel));
-  return runToCompletion((slice) => memoisedNames(run, template, level, slice));
+  return runToCompletion((slice) => memoisedNames(run, template, keys, slice));
 }
 
 /** Names the items of a `foreach` module in slices, so that later calls find the names. */
 export function* prepareItemNames(
   { run, index }: ModuleRecord,
-  level: number,
   slice: Slice,
 ): Generator<undefined, void> {
-  if (supports(level, 'shortItemNames')) yield* memoisedNames(run, index, level, slice);
+  yield* memoisedNames(run, index, 'stored', slice);
 }
 
 /** Does the same for the names that `itemName` gives to all items of a run. */
@@ -207,18 +196,18 @@ export function* prepareShownNames(run: RunRecord, slice: Slice): Generator<unde
     const { foreach, itemNames } = run.spec.modules[expansion.template]!;
     const isNamed = itemNames !== undefined || namesOfItems.has(expansion);
     if (foreach !== undefined && expansion.nodes === undefined && !isNamed)
-      yield* memoisedNames(run, expansion.template, featureLevels.shortItemNames, slice);
+      yield* memoisedNames(run, expansion.template, 'held', slice);
   }
 }
 
 function* memoisedNames(
   run: RunRecord,
   template: number,
-  level: number,
+  keys: KeyOrder,
   slice: Slice,
 ): Generator<undefined, readonly string[]> {
   const foreach = run.spec.modules[template]!.foreach!;
-  const isReordered = needsLogOrder(foreach, level);
+  const isReordered = keys === 'stored' && needsLogOrder(foreach);
   const memo = isReordered ? lastReorderedNames : lastNames;
   const last = memo.get(foreach);
   // The values of a literal list cannot change.
@@ -226,7 +215,7 @@ function* memoisedNames(
   const given = namedValues(run, template);
   const values = isReordered ? yield* mapInSlices(given, inLogOrder, NAME_STEPS, slice) : given;
   if (slice.spent(values.length)) yield undefined;
-  const order = fieldOrderOf(run, template, level);
+  const order = fieldOrderOf(run, template, keys);
   const isSorted = order === 'sorted';
   if (
     last?.isSorted === isSorted &&
@@ -234,7 +223,7 @@ function* memoisedNames(
     last.values.every((one, at) => one === values[at])
   )
     return last.names;
-  const plain = yield* namesFrom(run.spec.modules[template]!, values, order, level, slice);
+  const plain = yield* namesFrom(run.spec.modules[template]!, values, order, slice);
   const names = yield* distinctInSlices(plain, slice);
   if (names.every((name, at) => name === plain[at])) areDistinct.add(names);
   memo.set(foreach, { values, isSorted, names });
@@ -281,31 +270,27 @@ function distinctInSlices(names: readonly string[], slice: Slice): Generator<und
 
 /**
  * Returns the item names that a finishing run keeps in its summary. If a list exceeds the budget,
- * its names are shortened; below level 3 they are dropped.
- * @param itemsMax Longer lists get no names.
- * @param cellLevel The cell's level, if the names are those of a lower one.
+ * its names are shortened.
+ * @param namesOf Names the items of a list, or returns undefined if they get no names.
  */
 export function keptItemNames(
   run: RunRecord,
-  level: number,
-  itemsMax = Infinity,
-  cellLevel = level,
+  namesOf = ({ template }: Expansion): readonly string[] | undefined =>
+    distinctNamesOf(run, template, 'stored'),
 ): (position: number) => Pick<ModuleSpec, 'itemNames'> {
   let left = SUMMARY_TEXT_LENGTH_MAX;
   const kept = new Map<number, readonly string[]>();
-  for (const { template, count, nodes } of run.expansions.values()) {
-    if (count > itemsMax || nodes !== undefined) continue;
+  for (const expansion of run.expansions.values()) {
+    const { template, nodes } = expansion;
     const { foreach } = run.spec.modules[template]!;
-    if (foreach === undefined || (isFiles(foreach.source) && !supports(level, 'distinctItemNames')))
-      continue;
-    const names = supports(level, 'distinctItemNames')
-      ? distinctNamesOf(run, template, level, cellLevel)
-      : namesOf(run, template, level);
+    if (foreach === undefined || nodes !== undefined) continue;
+    const names = namesOf(expansion);
+    if (names === undefined) continue;
     const length = names.reduce((sum, name) => sum + name.length, 0);
     if (length <= left) {
       left -= length;
       kept.set(template, names);
-    } else if (supports(level, 'distinctItemNames')) {
+    } else {
       const cut = isFiles(foreach.source) ? shortened : clip;
       const short = changed(names, (name) => cut(name, LONG_LIST_NAME_LENGTH_MAX));
       kept.set(template, short === names && areDistinct.has(names) ? names : distinct(short));

@@ -5,16 +5,15 @@
 import { isRecord } from '../../../../records/json.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { utf8Length } from '../../../lib/json-text.ts';
-import { supports } from '../../spec/level.ts';
 import type { ForeachSpec } from '../../spec/lists/foreach-spec.ts';
 import type { Json } from '../../spec/types.ts';
 
 const hasUnlistedKeys = new WeakMap<ForeachSpec, boolean>();
 
 /** Whether the items of a list are named after `inLogOrder` of their values. */
-export function needsLogOrder(foreach: ForeachSpec, level: number): boolean {
+export function needsLogOrder(foreach: ForeachSpec): boolean {
   const { source } = foreach;
-  if (source.type !== 'list' || !supports(level, 'oneForm')) return false;
+  if (source.type !== 'list') return false;
   return getOrCreate(hasUnlistedKeys, foreach, () => {
     const listed = new Set(source.fields);
     // A single such key always comes first.

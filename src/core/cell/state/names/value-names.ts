@@ -103,8 +103,8 @@ export function* rowNamesInSlices(
 }
 
 /**
- * Returns the name that a value has below level 5, where a map that holds maps or lists is shown as
- * JSON. Old logs store these names, and users' scripts may contain them.
+ * Returns the JSON form of a name, in which a map that holds maps or lists is written out. Stored
+ * runs have these names in `legacyName` and `legacyItemNames`.
  */
 export function legacyValueName(
   written: Json,

@@ -1,9 +1,7 @@
 /**
  * The facts in a module's note that rules depend on. They are stored as bits beside the text, so
- * that no rule has to parse it. Levels 0 to 5 stored only the text.
+ * that no rule has to parse it.
  */
-import { supports } from '../../spec/level.ts';
-import { beginsAs } from '../../spec/sentences.ts';
 import type { ModulePhase } from '../../spec/types.ts';
 
 /** Each code is named after the sentence that it accompanies. The values are stored. */
@@ -22,8 +20,8 @@ export const NOTE_CODES = {
 } as const;
 
 /**
- * Marks the codes that snapshots contain. The others came from an older level, and a run's encoding
- * must not change when the level rises.
+ * Marks the codes that snapshots contain. The others were derived from a note that was stored
+ * without codes, and encoding it again must give the same bytes.
  */
 export const STORED = 1;
 
@@ -49,20 +47,7 @@ export function areCodesStored({ noteCodes }: CodedNote): boolean {
 }
 
 /** Returns the codes that a module gets with a note. */
-export function codesToKeep(
-  level: number,
-  phase: ModulePhase,
-  { note, noteCodes }: CodedNote,
-): number {
-  if (!supports(level, 'noteCodes')) return codesOfOldNote(phase, note);
+export function codesToKeep(phase: ModulePhase, { noteCodes }: CodedNote): number {
   // In these two phases, a reader takes a note without stored codes for an old one.
   return noteCodes !== 0 || phase === 'skipped' || phase === 'failed' ? noteCodes | STORED : 0;
-}
-
-/** Derives the codes of a note of levels 0 to 5, which had none of the warnings. */
-export function codesOfOldNote(phase: ModulePhase, note: string): number {
-  if (phase === 'skipped' && beginsAs(note, 'conditionFalse')) return NOTE_CODES.conditionFalse;
-  return phase === 'failed' && beginsAs(note, 'effectNotRepeated')
-    ? NOTE_CODES.effectNotRepeated
-    : 0;
 }

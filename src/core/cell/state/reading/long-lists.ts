@@ -90,11 +90,7 @@ function listLength(module: ModuleRecord): number {
 }
 
 /** Parses and names large items, a few in each turn. */
-function* prepareLargeItems(
-  { level }: CellState,
-  module: ModuleRecord,
-  slice: Slice,
-): Generator<undefined, void> {
+function* prepareLargeItems(module: ModuleRecord, slice: Slice): Generator<undefined, void> {
   const items = producersOf(module.run, module.index);
   const stepsPerItem = listLength(module) / items.length / NAME_LENGTH_PER_STEP;
   for (const item of items) {
@@ -106,7 +102,7 @@ function* prepareLargeItems(
   }
   const steps = STEPS_PER_SLICE / (1 + stepsPerItem / NAME_STEPS);
   const short = new Slice(steps);
-  for (const _ of prepareItemNames(module, level, short)) {
+  for (const _ of prepareItemNames(module, short)) {
     slice.refill(0);
     yield undefined;
     short.refill(steps);
@@ -153,11 +149,11 @@ export function* prepareLongLists(
       // The end of the run stores the encoded spec, and the encoder remembers its results.
       if (slice.spent(state.hooks.encodeSubmit(module.run.spec, state.level).length))
         yield undefined;
-      yield* prepareItemNames(module, state.level, slice);
+      yield* prepareItemNames(module, slice);
       for (const list of isGathered(module) ? [module, ...earlierLists(state, module)] : [])
         yield* prepareItemDigests(state, list, slice);
     }
-    if (hasLargeItems(module)) yield* prepareLargeItems(state, module, slice);
+    if (hasLargeItems(module)) yield* prepareLargeItems(module, slice);
     if (module.phase !== 'waiting') yield* prepareInputsHash(state, module, slice);
   }
 }

@@ -3,7 +3,6 @@
  * depends on which cell asks. See src/core/cell/merge/DESIGN.md.
  */
 import { mutant } from '../../../lib/mutants.ts';
-import { supports } from '../../spec/level.ts';
 import { runIdOf } from '../../spec/run-id.ts';
 import { cancelledFor, hasEffects, isRejected, moduleName, specOf } from '../accessors.ts';
 import {
@@ -74,8 +73,8 @@ function isStoppedEffect(module: ModuleRecord): boolean {
   return isStopped && specOf(module).effectful && !isFinal(module.phase);
 }
 
-function hasStoppedEffect({ level }: CellState, { modules }: RunRecord): boolean {
-  return supports(level, 'stoppedEffects') && modules.some(isStoppedEffect);
+function hasStoppedEffect({ modules }: RunRecord): boolean {
+  return modules.some(isStoppedEffect);
 }
 
 /** Orders runs with the furthest first, and cancelled runs last. */
@@ -83,7 +82,7 @@ function byProgress(state: CellState, a: RunRecord, b: RunRecord): number {
   return (
     Number(isWanted(b)) - Number(isWanted(a)) ||
     effectsOf(b) - effectsOf(a) ||
-    Number(hasStoppedEffect(state, a)) - Number(hasStoppedEffect(state, b)) ||
+    Number(hasStoppedEffect(a)) - Number(hasStoppedEffect(b)) ||
     countOf(b, 'succeeded') - countOf(a, 'succeeded') ||
     Math.sign(b.startedAt) - Math.sign(a.startedAt) ||
     (publicIdOf(state, a.number) < publicIdOf(state, b.number) ? -1 : 1)
@@ -92,7 +91,7 @@ function byProgress(state: CellState, a: RunRecord, b: RunRecord): number {
 
 /** Computes the run for which `run` is held, which `state.held` caches. */
 export function holderOfRun(state: CellState, run: RunRecord): RunRecord | undefined {
-  if (!supports(state.level, 'mergeFacts') || isRunFinal(run.phase)) return undefined;
+  if (isRunFinal(run.phase)) return undefined;
   const [furthest] = runsOfKey(state, run.requestKey)
     .filter(({ phase }) => !isRunFinal(phase))
     .sort((a, b) => byProgress(state, a, b));
@@ -128,7 +127,6 @@ export function endsDuplicates(run: RunRecord, duplicate?: RunRecord): boolean {
  */
 export function wouldRestartEffect(state: CellState, held: RunRecord, other: RunRecord): boolean {
   if (other.phase !== 'failed' || state.held.get(held.number) !== other.number) return false;
-  if (!supports(state.level, 'stoppedEffects')) return false;
   const started = new Set(other.modules.filter((one) => progressOf(one) > 0).map(moduleName));
   return held.modules.some((one) => isStoppedEffect(one) && started.has(moduleName(one)));
 }

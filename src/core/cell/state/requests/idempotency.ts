@@ -10,7 +10,6 @@ import { jsonText } from '../../../lib/json-text.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { own } from '../../../lib/own.ts';
 import { isOpaque } from '../../../lib/values/opaque-json.ts';
-import { supports } from '../../spec/level.ts';
 import { shareFilesText } from '../../spec/shares/share-files.ts';
 import { moduleName, specOf } from '../accessors.ts';
 import { paramsThatCount, filesOfParam } from '../../spec/files/files.ts';
@@ -28,8 +27,7 @@ const requestDigests = new WeakMap<RunRecord, string>();
  */
 export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string | undefined {
   const { run } = module;
-  if (!supports(state.level, 'requestIdempotency') || mutant(state.hooks, 'key-from-run-id'))
-    return undefined;
+  if (mutant(state.hooks, 'key-from-run-id')) return undefined;
   const name = moduleName(module);
   if (run.legacyKeyPrefix !== '')
     return legacyKey(run.legacyKeyPrefix, name, inputsHashOfModule(state, module));

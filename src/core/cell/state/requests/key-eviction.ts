@@ -5,7 +5,6 @@
  */
 import { isChildJobKey } from '../../../lib/child-job-key.ts';
 import { uuidV7Time } from '../../../lib/uuid-v7.ts';
-import { supports } from '../../spec/level.ts';
 import { RECENT_KEYS_KEPT, REQUEST_KEYS_KEPT, REQUEST_KEYS_MAX } from '../../spec/limits.ts';
 import { isRunFinal, type CellState, type RequestEntry, type RunRecord } from '../state.ts';
 import { isFired } from '../trigger-runs.ts';
@@ -13,14 +12,9 @@ import { isFired } from '../trigger-runs.ts';
 type KeyAndEntry = readonly [key: string, entry: RequestEntry];
 
 /** Whether a trigger was run under a generated key. Its request key has only a digest of that. */
-export function hasGeneratedOccasion({ level }: CellState, run: RunRecord): boolean {
+export function hasGeneratedOccasion(run: RunRecord): boolean {
   const { trigger, occasion } = run.spec;
-  return (
-    supports(level, 'ownKeysLast') &&
-    trigger?.kind === 'manual' &&
-    isFired(run) &&
-    isGeneratedKey(occasion?.id ?? '')
-  );
+  return trigger?.kind === 'manual' && isFired(run) && isGeneratedKey(occasion?.id ?? '');
 }
 
 /** Whether a client or a task has made up this key for one call. */
@@ -35,7 +29,6 @@ export function isGeneratedKey(key: string): boolean {
  */
 export function keysToEvict(state: CellState): string[] {
   const { size } = state.requests;
-  if (!supports(state.level, 'ownKeysLast')) return oldestKeys(state, size - RECENT_KEYS_KEPT);
   if (size <= REQUEST_KEYS_MAX) return [];
   const older = finishedOldestFirst(state);
   const recent = older.splice(-RECENT_KEYS_KEPT);
@@ -45,24 +38,6 @@ export function keysToEvict(state: CellState): string[] {
 
 function kindOfKey([key, { isGenerated }]: KeyAndEntry): 'generated' | 'own' {
   return isGenerated === true || uuidV7Time(key) !== undefined ? 'generated' : 'own';
-}
-
-/** Applies the rule of the levels before `ownKeysLast`. */
-function oldestKeys(state: CellState, count: number): string[] {
-  if (count <= 0) return [];
-  if (count > 1)
-    return finishedOldestFirst(state)
-      .slice(0, count)
-      .map(([key]) => key);
-  let oldest: string | undefined;
-  let time = Infinity;
-  // This runs for every new run once the table is full. `for…of` would allocate a pair per key.
-  state.requests.forEach((entry, key) => {
-    if (entry.time >= time || isLive(state, entry)) return;
-    oldest = key;
-    time = entry.time;
-  });
-  return oldest === undefined ? [] : [oldest];
 }
 
 function finishedOldestFirst(state: CellState): KeyAndEntry[] {

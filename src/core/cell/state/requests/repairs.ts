@@ -7,15 +7,12 @@ import { tables } from '../../../../records/tables.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../../lib/hash.ts';
 import { mutant } from '../../../lib/mutants.ts';
-import { supports } from '../../spec/level.ts';
 import { parseRunId } from '../../spec/run-id.ts';
 import type { SpecProblem } from '../../spec/run-spec.ts';
 import type { RunSpec } from '../../spec/types.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
-import { findRun, isLatest, liveRunsWith } from '../accessors.ts';
-import { editRun } from '../mutate.ts';
-import { indexLiveRun } from '../scheduling/live-runs.ts';
+import { liveRunsWith } from '../accessors.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state.ts';
 import { rerunsOf } from './facts.ts';
 
@@ -57,8 +54,7 @@ export function withRepairs(
   given: RunSpec,
   before: RunRecord | undefined,
 ): RunSpec {
-  const isRepair =
-    before !== undefined && before.phase !== 'succeeded' && supports(state.level, 'repairs');
+  const isRepair = before !== undefined && before.phase !== 'succeeded';
   if (isRepair) return { ...given, repairs: failureIdOf(state, before) };
   if (given.repairs === undefined) return given;
   const { repairs: _repairs, ...spec } = given;
@@ -78,8 +74,7 @@ export function repairOf(state: CellState, run: RunRecord): Repair | undefined {
 
 /** Says why `--skip-repaired` starts no rerun of this run, or returns undefined. */
 export function repairedProblem(state: CellState, run: RunRecord): SpecProblem | undefined {
-  if (!supports(state.level, 'repairs') || mutant(state.hooks, 'repaired-run-rerun'))
-    return undefined;
+  if (mutant(state.hooks, 'repaired-run-rerun')) return undefined;
   const code = 'RUN_REPAIRED';
   if (run.phase === 'succeeded') return { code, message: `run ${run.shortId} has succeeded` };
   const repair = repairOf(state, run);
@@ -108,16 +103,4 @@ function forgetUnneededRepairs(state: CellState): void {
       for (const id of failureIdsOf(state, run)) needed.add(id);
   const { rows } = state.tables.repairedRuns;
   for (const id of rows.keys()) if (!needed.has(id)) rows.delete(id);
-}
-
-/** Sets `repairs` in a rerun or resume from a lower level. Its earlier run must be migrated first. */
-export function migrateRepair(state: CellState, run: RunRecord): void {
-  const { spec } = run;
-  const earlier = run.rerunOfId || spec.occasion?.rerunOf || spec.resumes?.run;
-  if (spec.repairs !== undefined || !earlier || isLatest(earlier)) return;
-  const migrated = withRepairs(state, spec, findRun(state, earlier));
-  if (migrated === spec) return;
-  editRun(state, run).spec = migrated;
-  if (isRunFinal(run.phase)) recordRepair(state, run);
-  else indexLiveRun(state, run);
 }

@@ -11,7 +11,6 @@ import { uuidV7Time } from '../../../lib/uuid-v7.ts';
 import type { RunNumber } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import type { CommandOf } from '../../spec/commands.ts';
-import { supports } from '../../spec/level.ts';
 import {
   MERGE_CHUNK_BYTES_MAX,
   PARTS_PER_MERGE_CHUNK_MAX,
@@ -63,7 +62,7 @@ export function rememberKey(state: CellState, key: string, run: RunNumber): void
   state.requests.set(key, {
     run,
     runId: record.runId,
-    ...(hasGeneratedOccasion(state, record) && { isGenerated: true }),
+    ...(hasGeneratedOccasion(record) && { isGenerated: true }),
     at: state.now,
     time: timeOfKey(key, state.now),
   });
@@ -121,7 +120,7 @@ export function rememberForeignKeys(
 /** Returns the local number of the run of another cell's request, if this cell knows that run. */
 function runOfForeignKey(state: CellState, key: string, home: Origin): RunNumber | undefined {
   const run = numberOf(state, home);
-  if (run === undefined || !supports(state.level, 'tables')) return run;
+  if (run === undefined) return run;
   // An alias may be the id of a different run in the other cell.
   const isAlias = !isSameOrigin(originOf(state, run), home);
   return isAlias && state.runs.get(run)?.requestKey !== key ? undefined : run;
@@ -133,7 +132,7 @@ export function rememberRunOf(state: CellState, run: RunRecord): void {
   const known = state.requests.get(key);
   state.requests.set(key, {
     ...requestEntry(state, { key, run: number, at: known?.at ?? submittedAt }),
-    ...(hasGeneratedOccasion(state, run) && { isGenerated: true }),
+    ...(hasGeneratedOccasion(run) && { isGenerated: true }),
   });
   if (known !== undefined) forgetOrigin(state, known.run, key);
   forgetKeys(state);
@@ -223,13 +222,12 @@ export function addPart(
       ),
     };
   }
-  const mayBeLarge = of === 'merge chunk' && supports(state.level, 'largeMerges');
-  const partsMax = mayBeLarge ? PARTS_PER_MERGE_CHUNK_MAX : PARTS_PER_SUBMIT_MAX;
+  const partsMax = of === 'merge chunk' ? PARTS_PER_MERGE_CHUNK_MAX : PARTS_PER_SUBMIT_MAX;
   if (parts > partsMax || bytes.length > PART_BYTES_MAX) {
     return {
       reply: refuse(
         'REQUEST_TOO_LARGE',
-        `a ${mayBeLarge ? of : 'submit'} can have at most ${partsMax} parts of ${PART_BYTES_MAX} bytes`,
+        `a ${of === 'merge chunk' ? of : 'submit'} can have at most ${partsMax} parts of ${PART_BYTES_MAX} bytes`,
       ),
     };
   }

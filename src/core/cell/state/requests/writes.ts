@@ -8,7 +8,6 @@
  */
 import { mutant } from '../../../lib/mutants.ts';
 import { EncodedReader, type EncodedValue } from '../../../lib/encoded-value.ts';
-import { supports } from '../../spec/level.ts';
 import { WRITES_MAX } from '../../spec/limits.ts';
 import { recordCodecOf } from '../../spec/encoding/record-encoding.ts';
 import { replyShape, type Applied, type Reply } from '../../spec/reply.ts';
@@ -23,7 +22,7 @@ export function writeIdOf(command: Command): string | undefined {
 
 export function applyOnce(state: CellState, command: Command, apply: () => Applied): Applied {
   const write = writeIdOf(command);
-  if (write === undefined || !supports(state.level, 'writeIds')) return apply();
+  if (write === undefined) return apply();
   const reply = state.writes.get(write);
   if (reply !== undefined && !mutant(state.hooks, 'resent-write-applied'))
     return { reply, events: [] };

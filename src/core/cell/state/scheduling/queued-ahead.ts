@@ -3,16 +3,9 @@
  * yet. Such a module is `claimed` and reserves resources like any other, because its node may have
  * started it already. Only its attempt and start time are missing. See src/core/cell/README.md.
  */
-import { supports } from '../../spec/level.ts';
 import { isExclusive, modulePolicy } from '../../spec/policy.ts';
 import { isForWorkers, specOf } from '../accessors.ts';
-import {
-  countOf,
-  type CellState,
-  type ModuleRecord,
-  type RunRecord,
-  type SessionRecord,
-} from '../state.ts';
+import { countOf, type ModuleRecord, type RunRecord, type SessionRecord } from '../state.ts';
 
 /** Whether a module has been claimed, but no start of it was ever recorded. */
 export function isUnstarted({ fence, attempt, startedAt }: ModuleRecord): boolean {
@@ -20,8 +13,8 @@ export function isUnstarted({ fence, attempt, startedAt }: ModuleRecord): boolea
 }
 
 /** Whether a module's last claim was granted ahead and has not started, as far as the log knows. */
-export function wasQueued({ level }: CellState, module: ModuleRecord): boolean {
-  return isUnstarted(module) && supports(level, 'claimsAhead');
+export function wasQueued(module: ModuleRecord): boolean {
+  return isUnstarted(module);
 }
 
 /** Whether a module waits in the queue of a node. */
@@ -67,15 +60,14 @@ export function startedUse({ claims, milliCpuUsed, memoryUsed }: SessionRecord):
  * Only a first execution qualifies. A queued claim that is lost counts as no node loss, although it
  * may have started and crashed its node, so the next claim must be an ordinary one.
  */
-export function mayQueue({ level }: CellState, module: ModuleRecord): boolean {
+export function mayQueue(module: ModuleRecord): boolean {
   const spec = specOf(module);
   const { requirement, fence, countedFence, attempt, startedAt, failures, losses } = module;
   return (
-    supports(level, 'claimsAhead') &&
     attempt + startedAt + failures + losses === 0 &&
     fence === countedFence &&
     // A merge copies a lost execution, but not the count of losses.
-    (module.past.length === 0 || !supports(level, 'mergedLosses')) &&
+    module.past.length === 0 &&
     // The window of results cannot hold back what is already queued.
     !module.run.streams &&
     requirement.milliCpu > 0 &&

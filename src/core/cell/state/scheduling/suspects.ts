@@ -4,7 +4,6 @@
  * Claims that are queued or await copies count as company, because they are lost with the node too.
  */
 import { mutant } from '../../../lib/mutants.ts';
-import { supports } from '../../spec/level.ts';
 import { LOSSES_MAX } from '../../spec/limits.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../state.ts';
 
@@ -13,8 +12,8 @@ export function isSuspect({ losses, requirement }: ModuleRecord): boolean {
   return losses >= LOSSES_MAX - 1 && requirement.workerType === '';
 }
 
-export function isolatesSuspects({ level, hooks }: CellState): boolean {
-  return supports(level, 'suspects') && !mutant(hooks, 'suspect-not-alone');
+export function isolatesSuspects({ hooks }: CellState): boolean {
+  return !mutant(hooks, 'suspect-not-alone');
 }
 
 export function mustRunAlone(state: CellState, module: ModuleRecord): boolean {

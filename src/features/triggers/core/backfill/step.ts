@@ -117,7 +117,7 @@ function startNext(
   }
   if (actionAt(time) === 'ask') return { ...backfill, stopped: 'unknown' };
   const own = compiled?.version === version.id ? compiled : undefined;
-  if (own === undefined && isCompiledEachRun(state, row)) return backfill;
+  if (own === undefined && isCompiledEachRun(row)) return backfill;
 
   const { reply, events: caused } = start(state, row, {
     type: 'fire',

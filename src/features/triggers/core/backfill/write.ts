@@ -5,7 +5,6 @@ import {
   BACKFILLS_MAX,
 } from '../../../../records/automation/trigger-limits.ts';
 import type { CommandOf } from '../../../../core/cell/spec/commands.ts';
-import { featureLevels, supports } from '../../../../core/cell/spec/level.ts';
 import { ok, rejected, type Applied } from '../../../../core/cell/spec/reply.ts';
 import type { CellState } from '../../../../core/cell/state/state.ts';
 import { deleteRows } from '../../../../core/cell/tables/table.ts';
@@ -24,8 +23,6 @@ export function noBackfills(name: string): string {
 export function addBackfill(state: CellState, command: CommandOf<'backfill'>): Applied {
   const { name, row, id, request } = command;
   const table = state.tables.backfills;
-  if (!supports(state.level, 'backfills'))
-    return rejected('VERSION_MISMATCH', `backfills need protocol level ${featureLevels.backfills}`);
   if (table.rows.has(id) || table.tombstones.has(id)) return { reply: ok, events: [] };
   const trigger = triggerRow(state, name, row);
   if (trigger === undefined) return rejected('REQUEST_INVALID', `trigger ${name} was removed`);

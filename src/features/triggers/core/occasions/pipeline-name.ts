@@ -1,6 +1,5 @@
 /** Finds the name of a followed repository's pipeline, which only its commits contain. */
 import { triggerRow, triggerValueOf } from '../../../../core/cell/occasions/rows.ts';
-import { supports } from '../../../../core/cell/spec/level.ts';
 import type { CellState, RunRecord } from '../../../../core/cell/state/state.ts';
 import type { Row } from '../../../../core/cell/tables/table.ts';
 
@@ -11,7 +10,7 @@ import type { Row } from '../../../../core/cell/tables/table.ts';
  */
 export function pipelineNameOf(state: CellState, row: Row, ref?: string): string | undefined {
   const isFollowed = triggerValueOf(row.versions[0]).on.repository !== undefined;
-  if (!isFollowed || !supports(state.level, 'repositoryAlerts')) return undefined;
+  if (!isFollowed) return undefined;
   let best: RunRecord | undefined;
   for (const run of state.runs.values()) {
     const { trigger, build } = run.spec.occasion ?? {};

@@ -13,7 +13,6 @@ import {
   type TriggerProgress,
 } from '../../../../records/automation/trigger.ts';
 import { mutant } from '../../../../core/lib/mutants.ts';
-import { supports } from '../../../../core/cell/spec/level.ts';
 import type { CellState } from '../../../../core/cell/state/state.ts';
 import { copiesAt, storeCombined } from '../../../../core/cell/tables/combined.ts';
 import { subjectText } from '../../../../core/cell/occasions/subject.ts';
@@ -40,14 +39,9 @@ export function addOccasion(state: CellState, id: string, occasion: Occasion): v
   const isSuperseded = (entry: Occasion): boolean =>
     (entry.outcome === 'fetching' ||
       (occasion.outcome === 'fetching' && entry.outcome !== 'fired')) &&
-    keyOf(entry) === keyOf(occasion) &&
-    supports(state.level, 'triggerResults');
+    keyOf(entry) === keyOf(occasion);
   const history = progress.history.filter((entry) => !isSuperseded(entry));
-  storeProgress(
-    state,
-    id,
-    combine(state.level, { ...progress, history }, { ...none, history: [occasion] }),
-  );
+  storeProgress(state, id, combine({ ...progress, history }, { ...none, history: [occasion] }));
 }
 
 /** Drops the open entry of a delivery that has a run. A merge can bring such an entry back. */
@@ -60,7 +54,7 @@ export function closeFetch(
   const history = progress.history.filter(
     (entry) => entry.outcome !== 'fetching' || entry.kind !== kind || entry.id !== id,
   );
-  if (history.length < progress.history.length && supports(state.level, 'triggerResults'))
+  if (history.length < progress.history.length)
     storeProgress(state, trigger, { ...progress, history });
 }
 
@@ -82,22 +76,15 @@ export function combineCopies(state: CellState): void {
     const values = copiesAt(state, 'triggerProgress', id);
     if (values.length === 1) continue;
     const isDropped = mutant(state.hooks, 'trigger-progress-not-merged');
-    storeProgress(
-      state,
-      id,
-      isDropped ? values[0]! : values.reduce((a, b) => combine(state.level, a, b)),
-    );
+    storeProgress(state, id, isDropped ? values[0]! : values.reduce((a, b) => combine(a, b)));
   }
 }
 
-function combine(level: number, a: TriggerProgress, b: TriggerProgress): TriggerProgress {
+function combine(a: TriggerProgress, b: TriggerProgress): TriggerProgress {
   const best = new Map<string, Occasion>();
   for (const occasion of [...a.history, ...b.history]) {
     const other = best.get(keyOf(occasion));
-    best.set(
-      keyOf(occasion),
-      other === undefined ? occasion : combineAccounts(level, occasion, other),
-    );
+    best.set(keyOf(occasion), other === undefined ? occasion : combineAccounts(occasion, other));
   }
   // Runs and skips have separate budgets, so that a long pause does not hide the last run. So do
   // open deliveries, which must stay until they have an outcome.
@@ -106,9 +93,8 @@ function combine(level: number, a: TriggerProgress, b: TriggerProgress): Trigger
     skipped: TRIGGER_HISTORY_MAX,
     fetching: FETCHING_PER_TRIGGER_MAX,
   };
-  const keepsOpen = supports(level, 'triggerResults');
   const budgetOf = ({ outcome }: Occasion): keyof typeof room =>
-    outcome === 'fired' || (outcome === 'fetching' && keepsOpen) ? outcome : 'skipped';
+    outcome === 'fired' || outcome === 'fetching' ? outcome : 'skipped';
   const history = [...best.values()]
     .sort(
       (one, other) =>
@@ -128,8 +114,8 @@ function roundOf({ backfill, id }: Occasion): number {
 }
 
 /** Combines two accounts of one occasion. Either of them may have the result of its run. */
-function combineAccounts(level: number, a: Occasion, b: Occasion): Occasion {
-  const winner = outranks(level, a, b) ? a : b;
+function combineAccounts(a: Occasion, b: Occasion): Occasion {
+  const winner = outranks(a, b) ? a : b;
   const { ending } = endingRank(a) > endingRank(b) ? a : b;
   return ending === undefined ? winner : { ...winner, ending };
 }
@@ -150,14 +136,13 @@ function keyOf({ kind, id, since, time }: Occasion): string {
 
 /**
  * Decides between two accounts of one occasion. A run outranks a skip, and an open outcome is last.
- * From level 6 on, a fetch outranks an earlier skip, because it is a redelivery.
+ * A fetch outranks an earlier skip, because it is a redelivery.
  */
-function outranks(level: number, a: Occasion, b: Occasion): boolean {
-  const keepsOpen = supports(level, 'triggerResults');
+function outranks(a: Occasion, b: Occasion): boolean {
   const rank = ({ outcome, time, run, detail, subject, backfill }: Occasion): string => {
-    const isOpen = outcome === 'elsewhere' || (outcome === 'fetching' && !keepsOpen);
+    const isOpen = outcome === 'elsewhere';
     const isEnded = Number(outcome !== 'fetching');
-    return `${outcome === 'fired' ? 2 : Number(!isOpen)} ${String(time).padStart(16, '0')} ${keepsOpen ? isEnded : ''} ${outcome} ${run} ${detail}${subject ? ` ${subjectText(subject)}` : ''}${backfill ? ' backfill' : ''}`;
+    return `${outcome === 'fired' ? 2 : Number(!isOpen)} ${String(time).padStart(16, '0')} ${isEnded} ${outcome} ${run} ${detail}${subject ? ` ${subjectText(subject)}` : ''}${backfill ? ' backfill' : ''}`;
   };
   return rank(a) > rank(b);
 }

@@ -9,7 +9,6 @@ import {
   TRIGGER_HISTORY_MAX,
 } from '../../../../records/automation/trigger-limits.ts';
 import type { Occasion } from '../../../../records/automation/trigger.ts';
-import { supports } from '../../../../core/cell/spec/level.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../../core/cell/state/state.ts';
 import { isFired, triggerIdOf } from '../../../../core/cell/state/trigger-runs.ts';
 import { copiesAt, storeCombined } from '../../../../core/cell/tables/combined.ts';
@@ -43,7 +42,6 @@ function hasRunTime({ kind, outcome }: Occasion): boolean {
 
 /** Notes an occasion before the history does, so that a new row misses nothing. */
 export function noteOccasion(state: CellState, id: string, occasion: Occasion): void {
-  if (!supports(state.level, 'backfills')) return;
   const known = ranTimesOf(state, id);
   if (hasRunTime(occasion))
     store(state, id, [{ ...known, ran: withTime(known.ran, occasion.time) }]);
@@ -61,7 +59,7 @@ export function scheduleOf({ tables }: CellState, run: RunRecord): string | unde
 
 /** Notes how a run for a scheduled time has ended. */
 export function noteResult(state: CellState, run: RunRecord): void {
-  const id = supports(state.level, 'backfills') ? scheduleOf(state, run) : undefined;
+  const id = scheduleOf(state, run);
   if (id === undefined || !isRunFinal(run.phase) || run.cancelCode === 'duplicate') return;
   if (isOtherWork(run)) return;
   const { time } = run.spec.trigger!;
@@ -91,7 +89,6 @@ export function beginRound(state: CellState, id: string): number {
  * row, and the other side's row would hide its history.
  */
 export function alignRanTimes(state: CellState, tables: Tables): void {
-  if (!supports(state.level, 'backfills')) return;
   const rowsOf = (side: Tables): Set<string> => new Set(side.triggerTimes.rows.keys());
   const [own, other] = [rowsOf(state.tables), rowsOf(tables)];
   for (const id of new Set([...own, ...other]))

@@ -3,7 +3,6 @@ import { TRIGGER_TIME_MAX } from '../../../../records/automation/trigger-limits.
 import type { Occasion, RunResult } from '../../../../records/automation/trigger.ts';
 import { Hasher } from '../../../../core/lib/hash.ts';
 import { mutant } from '../../../../core/lib/mutants.ts';
-import { supports } from '../../../../core/cell/spec/level.ts';
 import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 import { runsOfKey } from '../../../../core/cell/state/requests/duplicates.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../../core/cell/state/state.ts';
@@ -30,7 +29,7 @@ export function withOccasion(
   if (given.trigger === undefined && given.occasion === undefined) return given;
   if (mutant(state.hooks, 'claimed-trigger-trusted')) return given;
   const { occasion: _occasion, ...spec } = given;
-  if (spec.trigger === undefined || !supports(state.level, 'triggerResults')) return spec;
+  if (spec.trigger === undefined) return spec;
   const known = before === undefined ? '' : triggerIdOf(before);
   const rows = state.tables.triggers.rows.get(spec.trigger.name) ?? [];
   const row = rows.find(({ id }) => known === '' || id === known);
@@ -89,7 +88,7 @@ export function entryOfRun(state: CellState, run: RunRecord): Occasion | undefin
 export function recordResult(state: CellState, run: RunRecord): void {
   noteResult(state, run);
   const trigger = triggerIdOf(run);
-  if (trigger === '' || !supports(state.level, 'triggerResults')) return;
+  if (trigger === '') return;
   const { name, time } = run.spec.trigger!;
   const row = triggerRow(state, name, trigger);
   if (row === undefined) return;
@@ -117,12 +116,4 @@ export function resultOf(runs: readonly RunRecord[]): RunResult | undefined {
   return cancelled.every(({ cancelCode }) => ['replaced', 'debounced'].includes(cancelCode))
     ? 'replaced'
     : 'cancelled';
-}
-
-/** Records the results of the runs that finished before the log's level allowed it. */
-export function recordEarlierResults(state: CellState): void {
-  const runs = [...state.finished.values()];
-  if (supports(state.level, 'orderedResults'))
-    runs.sort((a, b) => a.finishedAt - b.finishedAt || a.number - b.number);
-  for (const run of runs) recordResult(state, run);
 }

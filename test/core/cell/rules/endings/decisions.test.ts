@@ -9,23 +9,19 @@ test('the note of a skipped module names its condition, unless a dependency is t
   const conditions = ['own', 'inherited', 'extended'] as const;
   const blocked = { hasUnsuccessfulDependency: true } as const;
   const tolerant = { ...blocked, requiresSuccess: false } as const;
-  const oldLevel = { ...blocked, requiresSuccess: true, hasDependencyNotes: false } as const;
   checkDecision(decideSkipReason, {
     facts: {
       condition: ['none', ...conditions],
       requiresSuccess: BOOLEANS,
-      hasDependencyNotes: BOOLEANS,
       hasUnsuccessfulDependency: BOOLEANS,
       areAllDependenciesSkipped: expensive(BOOLEANS),
     },
-    combinations: 64,
+    combinations: 32,
     rules: {
       condition: [
         { condition: conditions, hasUnsuccessfulDependency: false },
         { condition: 'own', ...tolerant },
-        { condition: 'own', ...oldLevel },
         { condition: 'extended', ...tolerant, areAllDependenciesSkipped: false },
-        { condition: 'extended', ...oldLevel, areAllDependenciesSkipped: false },
       ],
       dependency: [
         { condition: 'none' },
@@ -34,10 +30,8 @@ test('the note of a skipped module names its condition, unless a dependency is t
           condition: ['own', 'extended'],
           ...blocked,
           requiresSuccess: true,
-          hasDependencyNotes: true,
         },
         { condition: 'extended', ...tolerant, areAllDependenciesSkipped: true },
-        { condition: 'extended', ...oldLevel, areAllDependenciesSkipped: true },
       ],
     },
   });

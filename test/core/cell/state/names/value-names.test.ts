@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json } from '../../../../../src/core/cell/spec/types.ts';
 import { titleInLog } from '../../../../../src/core/cell/state/names/item-names.ts';
-import { legacyNamesIn } from '../../../../../src/core/cell/state/names/legacy-names.ts';
+import { legacyNamesIn } from '../../../../../src/upgrade/state/legacy-names.ts';
 import { valueNames } from '../../../../../src/core/cell/state/names/value-names.ts';
 import { module, TestCell } from '../../support/cells.ts';
 import { over } from '../../support/foreach-cells.ts';
@@ -49,7 +49,7 @@ test('below level 5, items are logged under their JSON names, which remain valid
   const cell = new TestCell();
   const values = [{ v: { a: 'x' } }, { v: { a: 'y' } }];
   const item = cell.module(cell.submit([module('build', [], over({ type: 'list', values }))]), 2);
-  assert.equal(titleInLog({ level: 5 }, item), 'build (y)');
-  assert.equal(titleInLog({ level: 4 }, item), 'build ({"v":{"a":"y"}})');
+  assert.equal(titleInLog(item), 'build (y)');
+  assert.equal(titleInLog(item), 'build ({"v":{"a":"y"}})');
   assert.deepEqual(legacyNamesIn(item.run)(item), ['build[1]', 'build ({"v":{"a":"y"}})']);
 });

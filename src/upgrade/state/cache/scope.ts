@@ -1,19 +1,23 @@
 /**
- * What the cache key of level 5 took a module to observe. It must not change: logs of that level
- * replay with it, and its nodes decide by it which parameters a module is given.
+ * What the cache key of level 5 took a module to observe. It must not change: stored results are
+ * looked up by it, and it decides which parameters a module is given.
  */
-import { bundleHashOf } from '../../../../records/actions.ts';
-import { atLevel } from '../../../../records/level.ts';
-import { moduleTemplate, type ModuleTemplate } from '../../../../records/module.ts';
-import { runRest, type RunRest } from '../../../../records/run.ts';
-import { hasContext, newerNamesOf } from '../../../../records/expression-names.ts';
-import { filesOfParam } from '../../spec/files/files.ts';
-import { usesItemPaths } from '../../spec/files/item-files.ts';
-import { featureLevels } from '../../spec/level.ts';
-import { DIGEST_BYTES } from '../../spec/limits.ts';
-import { declaredParams } from '../../spec/files/source.ts';
-import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
-import { seenParams } from '../../spec/visible-params.ts';
+import { bundleHashOf } from '../../../records/actions.ts';
+import type { ModuleTemplate } from '../../../records/module.ts';
+import type { RunRest } from '../../../records/run.ts';
+import { hasContext, newerNamesOf } from '../../../records/expression-names.ts';
+import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
+import { usesItemPaths } from '../../../core/cell/spec/files/item-files.ts';
+import { DIGEST_BYTES } from '../../../core/cell/spec/limits.ts';
+import { declaredParams } from '../../../core/cell/spec/files/source.ts';
+import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import { seenParams } from '../../../core/cell/spec/visible-params.ts';
+import {
+  NEEDS_REFERENCE,
+  namesAfter,
+  mentionsIndex,
+  textsIn,
+} from '../../../core/cell/cache/references.ts';
 
 /** The bits of `Outcome.unread`. Each stands for a file that an execution never read. */
 export const PARAMS_FILE = 1;
@@ -21,7 +25,7 @@ export const PIPELINE_FILE = 2;
 export const ALL_UNREAD = PARAMS_FILE | PIPELINE_FILE;
 
 /** The fields of a module that are hashed as they are. */
-export const level5Fields: readonly string[] = [
+export const releasedFields: readonly string[] = [
   'action',
   'env',
   'files',
@@ -35,7 +39,7 @@ export const level5Fields: readonly string[] = [
   'variableSecrets',
 ] satisfies (keyof ModuleTemplate)[];
 
-export interface Level5Scope {
+export interface ReleasedScope {
   /** The fields of the module that are part of the key. */
   readonly fields: Partial<ModuleTemplate>;
   /** The run-level fields that are part of the key, besides parameters and variables. */
@@ -60,12 +64,12 @@ export interface Level5Scope {
   readonly itemDigests: string;
 }
 
-const scopes = new WeakMap<RunSpec, Map<number, Level5Scope>>();
+const scopes = new WeakMap<RunSpec, Map<number, ReleasedScope>>();
 
 /** Returns the scope of the cached module at position `template`. The result is memoised. */
-export function level5Scope(spec: RunSpec, template: number): Level5Scope {
+export function releasedScope(spec: RunSpec, template: number): ReleasedScope {
   let known = scopes.get(spec);
-  if (known === undefined) scopes.set(spec, (known = new Map<number, Level5Scope>()));
+  if (known === undefined) scopes.set(spec, (known = new Map<number, ReleasedScope>()));
   let scope = known.get(template);
   if (scope === undefined) known.set(template, (scope = newScope(spec, template)));
   return scope;
@@ -74,26 +78,35 @@ export function level5Scope(spec: RunSpec, template: number): Level5Scope {
 /** Matches the expression `trigger` and the environment variables that a trigger sets. */
 const NAMES_TRIGGER = /\btrigger\s*[.[)]|SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME/i;
 
-/** Whether a module has a hashed field or an expression that earlier levels did not understand. */
+/** Whether a module has a hashed field or an expression that level 4 did not understand. */
 export function hasNewerFields(spec: RunSpec, template: number): boolean {
-  const { fields, runFields } = level5Scope(spec, template);
-  const level = featureLevels.itemCacheKeys - 1;
+  const { fields, runFields } = releasedScope(spec, template);
+  const { secrets, container, serviceContainers, sandbox, temporaryHome, variableSecrets } = fields;
+  const newer = [
+    secrets,
+    container,
+    serviceContainers,
+    sandbox,
+    temporaryHome,
+    variableSecrets,
+    runFields.trigger,
+    ...(fields.files?.outputs ?? []).flatMap(({ listsPaths, table }) => [listsPaths, table]),
+  ];
   return (
     usesItemPaths(spec.modules[template]!) ||
     newerNamesOf(spec.modules[template]!, spec.env).length > 0 ||
-    atLevel(moduleTemplate, level)(fields as ModuleTemplate) !== fields ||
-    atLevel(runRest, level)(runFields) !== runFields
+    newer.some((field) => field !== undefined)
   );
 }
 
 /** Matches a read-only mount. Reading a file through one does not update its access time. */
 const READ_ONLY_MOUNT = /:ro\b|,readonly|ro-bind/;
 
-function newScope(spec: RunSpec, template: number): Level5Scope {
+function newScope(spec: RunSpec, template: number): ReleasedScope {
   const module = spec.modules[template]!;
   const fields: Partial<ModuleTemplate> = Object.fromEntries(
     Object.entries(module).filter(
-      ([name, value]) => value !== undefined && level5Fields.includes(name),
+      ([name, value]) => value !== undefined && releasedFields.includes(name),
     ),
   );
   // Input names are left out, because an input is not a reference to the parameter of that name.
@@ -139,35 +152,8 @@ function newScope(spec: RunSpec, template: number): Level5Scope {
   };
 }
 
-/** Matches `needs`, and captures the output name, `result` or `outcome` of a plain reference. */
-export const NEEDS_REFERENCE =
-  /\bneeds\b(?:(?:\.[\w-]+|\['[^']{0,300}'\])\.(?:outputs\.|(?=result\b|outcome\b))([\w-]+))?/gi;
-
-/**
- * Returns the lower-case names that a pattern captures, or undefined if it also matches without a
- * name, as in `toJSON(params)`.
- */
-export function namesAfter(text: string, pattern: RegExp): ReadonlySet<string> | undefined {
-  const names = new Set<string>();
-  for (const [, name] of text.matchAll(pattern)) {
-    if (name === undefined) return undefined;
-    names.add(name.toLowerCase());
-  }
-  return names;
-}
-
-export function mentionsIndex(text: string): boolean {
-  return /\bitem\s*(?:\.\s*(?:index\b|\*)|\[(?!'(?!index')[\w-]+'\]))|SKEIN_ITEM_INDEX/i.test(text);
-}
-
 function itemDigestsOf({ params }: RunSpec, { foreach, cacheHints }: ModuleSpec): string {
   if (foreach?.source.type !== 'param' || cacheHints === undefined) return '';
   const count = filesOfParam(params, foreach.source.param)?.count ?? 0;
   return cacheHints.itemDigests.length === 2 * DIGEST_BYTES * count ? cacheHints.itemDigests : '';
-}
-
-/** Returns all strings in a value, at any depth. */
-export function textsIn(value: unknown): string[] {
-  if (typeof value === 'string') return [value];
-  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(textsIn) : [];
 }

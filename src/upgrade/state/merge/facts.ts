@@ -2,17 +2,17 @@
  * Reads cancels and pauses from a record that a cell below level 6 wrote. Cells that do
  * so separately get the same row ids.
  */
-import { PAUSE_KEY } from '../../../../records/tables.ts';
-import { beginsAs, valuesIn } from '../../spec/sentences.ts';
-import { cancelledFor } from '../../state/accessors.ts';
-import type { Origin } from '../../state/lineage/lineage-state.ts';
-import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage/lineage.ts';
-import { runsOfKey } from '../../state/requests/duplicates.ts';
-import { factsChanged, factValue } from '../../state/requests/facts.ts';
-import type { CancelCode, CellState, RunRecord, Writable } from '../../state/state.ts';
-import { mergeTable } from '../../tables/merge.ts';
-import { newRow } from '../../tables/table.ts';
-import { decodeValue } from '../../tables/values.ts';
+import { PAUSE_KEY } from '../../../records/tables.ts';
+import { beginsAs, valuesIn } from '../../../core/cell/spec/sentences.ts';
+import { cancelledFor } from '../../../core/cell/state/accessors.ts';
+import type { Origin } from '../../../core/cell/state/lineage/lineage-state.ts';
+import { originOf, TRIGGER_ORIGIN_MIN } from '../../../core/cell/state/lineage/lineage.ts';
+import { runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
+import { factsChanged, factValue } from '../../../core/cell/state/requests/facts.ts';
+import type { CancelCode, CellState, RunRecord, Writable } from '../../../core/cell/state/state.ts';
+import { mergeTable } from '../../../core/cell/tables/merge.ts';
+import { newRow } from '../../../core/cell/tables/table.ts';
+import { decodeValue } from '../../../core/cell/tables/values.ts';
 
 /** Sets the run's `cancelCode`, and moves its pauses and resumes to the table `runPauses`. */
 export function deriveFacts(state: CellState, run: Writable<RunRecord>): void {

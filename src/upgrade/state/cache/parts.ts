@@ -1,29 +1,33 @@
 /**
- * The parts of the cache key of level 5. They must not change: logs of that level replay with them,
- * and the results that it cached are still looked up by them.
+ * The parts of the cache key of level 5. They must not change: the results that it
+ * cached are still looked up by them.
  */
-import { Hasher } from '../../../lib/hash.ts';
-import { jsonText } from '../../../lib/json-text.ts';
-import { level5Scope, PARAMS_FILE, PIPELINE_FILE, type Level5Scope } from './scope.ts';
-import { contentText, filesOf, filesOfParam } from '../../spec/files/files.ts';
-import { itemBase } from '../../spec/files/item-files.ts';
-import { DIGEST_BYTES } from '../../spec/limits.ts';
-import { SOURCE_VARIABLE } from '../../spec/files/source.ts';
-import type { FilesRef, ModuleSpec, RunSpec } from '../../spec/types.ts';
-import { specOf } from '../../state/accessors.ts';
-import { countingNeeds, isFault } from '../../state/conditions.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { releasedScope, PARAMS_FILE, PIPELINE_FILE, type ReleasedScope } from './scope.ts';
+import { contentText, filesOf, filesOfParam } from '../../../core/cell/spec/files/files.ts';
+import { itemBase } from '../../../core/cell/spec/files/item-files.ts';
+import { SOURCE_VARIABLE } from '../../../core/cell/spec/files/source.ts';
+import type { FilesRef, ModuleSpec } from '../../../core/cell/spec/types.ts';
+import { specOf } from '../../../core/cell/state/accessors.ts';
+import { countingNeeds, isFault } from '../../../core/cell/state/conditions.ts';
 import {
   filesOfNeed,
-  hashItem,
   isOnlyList,
-  itemSource,
   producersOf,
   valuesFor,
-} from '../../state/foreach.ts';
-import { valuesDigestOf } from '../../state/inputs.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../../state/state.ts';
+} from '../../../core/cell/state/foreach.ts';
+import { valuesDigestOf } from '../../../core/cell/state/inputs.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
+import {
+  itemText,
+  sorted,
+  paramDigest,
+  filesText,
+  listModules,
+} from '../../../core/cell/cache/part-texts.ts';
 
-export interface Level5Part {
+export interface ReleasedPart {
   readonly kind: string;
   /** The name of the variable, parameter, input or dependency, or '' for a kind with one part. */
   readonly name: string;
@@ -35,7 +39,7 @@ export interface Level5Part {
   readonly files?: FilesRef;
 }
 
-function part(kind: string, name: string, text: string, unless = 0): Level5Part {
+function part(kind: string, name: string, text: string, unless = 0): ReleasedPart {
   return { kind, name, text, unless };
 }
 
@@ -43,10 +47,10 @@ function part(kind: string, name: string, text: string, unless = 0): Level5Part 
  * Returns the parts that all items of a module have in common, in an order that is the same on
  * every node. The module's dependencies must have ended.
  */
-export function sharedParts(state: CellState, { run, template }: ModuleRecord): Level5Part[] {
+export function sharedParts(state: CellState, { run, template }: ModuleRecord): ReleasedPart[] {
   const { spec } = run;
   const module = spec.modules[template]!;
-  const scope = level5Scope(spec, template);
+  const scope = releasedScope(spec, template);
   const { action, env, files, checkpoint, ...settings } = scope.fields;
   const { inputs: _inputs, ...outputs } = files ?? filesOf(module);
   const others = {
@@ -73,49 +77,14 @@ export function sharedParts(state: CellState, { run, template }: ModuleRecord): 
 }
 
 /** Returns the parts that distinguish an item from the others. It takes constant time. */
-export function itemParts(module: ModuleRecord): Level5Part[] {
+export function itemParts(module: ModuleRecord): ReleasedPart[] {
   if (module.item === -1) return [];
-  const { usesIndex, itemDigests } = level5Scope(module.run.spec, module.template);
+  const { usesIndex, itemDigests } = releasedScope(module.run.spec, module.template);
   const own = part('item', '', itemText(module, itemDigests));
   return usesIndex ? [own, part('index', '', String(module.item))] : [own];
 }
 
-export function itemText(module: ModuleRecord, digests: string): string {
-  const length = 2 * DIGEST_BYTES;
-  if (digests !== '') return digests.slice(module.item * length, (module.item + 1) * length);
-  const source = itemSource(module);
-  if (source.type === 'value') return jsonText([source.value, source.written ?? null]);
-  const hasher = new Hasher().text(source.files.name);
-  hashItem(hasher, module);
-  return hasher.hex();
-}
-
-export function sorted<T>(record: Readonly<Record<string, T | undefined>>): [string, T][] {
-  return Object.entries(record)
-    .filter((entry): entry is [string, T] => entry[1] !== undefined)
-    .sort(([a], [b]) => (a < b ? -1 : 1));
-}
-
-/** Memoises the digests of parameters, which may be large and are shared by all modules. */
-const paramDigests = new WeakMap<RunSpec, Map<string, string>>();
-
-export function paramDigest(spec: RunSpec, name: string): string {
-  let known = paramDigests.get(spec);
-  if (known === undefined) paramDigests.set(spec, (known = new Map<string, string>()));
-  let digest = known.get(name);
-  if (digest === undefined) {
-    const files = filesOfParam(spec.params, name);
-    const text = files === undefined ? jsonText(spec.params[name]) : filesText(files);
-    known.set(name, (digest = new Hasher().text(text).hex()));
-  }
-  return digest;
-}
-
-export function filesText(files: FilesRef): string {
-  return `${files.kind} ${contentText(files)} ${files.name}`;
-}
-
-function inputParts(run: RunRecord, module: ModuleSpec, scope: Level5Scope): Level5Part[] {
+function inputParts(run: RunRecord, module: ModuleSpec, scope: ReleasedScope): ReleasedPart[] {
   const { params, modules } = run.spec;
   return filesOf(module).inputs.flatMap((input) => {
     const refs =
@@ -139,9 +108,9 @@ function inputParts(run: RunRecord, module: ModuleSpec, scope: Level5Scope): Lev
  */
 function sourceParts(
   { cacheHints }: ModuleSpec,
-  scope: Level5Scope,
+  scope: ReleasedScope,
   files: FilesRef,
-): Level5Part[] {
+): ReleasedPart[] {
   const whole = contentText(files);
   if (cacheHints === undefined || cacheHints.pipelineFile === '' || scope.usesPipelineFile)
     return [{ ...part('source', '', whole), files }];
@@ -160,9 +129,9 @@ function dependencyPart(
   state: CellState,
   run: RunRecord,
   module: ModuleSpec,
-  scope: Level5Scope,
+  scope: ReleasedScope,
   need: number,
-): Level5Part {
+): ReleasedPart {
   const record = run.modules[need]!;
   const hasher = new Hasher().text(record.phase);
   const isWhole = module.foreach === undefined || !listModules(run.spec).has(need);
@@ -177,18 +146,4 @@ function dependencyPart(
       if (phase === 'failed') hasher.text(outcome?.error?.message ?? '');
   }
   return part('dependency', specOf(record).name, hasher.hex());
-}
-
-const listModulesBySpec = new WeakMap<RunSpec, ReadonlySet<number>>();
-
-/** Returns the positions of the modules that have a `foreach` or produce the list of one. */
-export function listModules(spec: RunSpec): ReadonlySet<number> {
-  let positions = listModulesBySpec.get(spec);
-  if (positions === undefined) {
-    const all = spec.modules.flatMap(({ foreach }, at) =>
-      foreach === undefined ? [] : 'module' in foreach.source ? [at, foreach.source.module] : [at],
-    );
-    listModulesBySpec.set(spec, (positions = new Set(all)));
-  }
-  return positions;
 }

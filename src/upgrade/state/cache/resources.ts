@@ -1,15 +1,15 @@
 /**
- * Finds out whether a result of a released version was made with `SKEIN_MEMORY` or several Python
+ * Finds out whether a result of levels 0 to 5 was made with `SKEIN_MEMORY` or several Python
  * threads. Its key does not show that, but the stored spec of the run that executed it does.
  */
-import { Hasher } from '../../lib/hash.ts';
-import { jsonText } from '../../lib/json-text.ts';
-import { runToCompletion } from '../../lib/slice.ts';
-import { wholeBytes } from '../../lib/patched-bytes.ts';
-import { resourceParts, subjectOf } from '../cache/parts.ts';
-import { requiresOf } from '../spec/lists/foreach-spec.ts';
-import type { ModuleAction } from '../spec/types.ts';
-import type { CellState, RunRecord } from '../state/state.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { runToCompletion } from '../../../core/lib/slice.ts';
+import { wholeBytes } from '../../../core/lib/patched-bytes.ts';
+import { resourceParts, subjectOf } from '../../../core/cell/cache/parts.ts';
+import { requiresOf } from '../../../core/cell/spec/lists/foreach-spec.ts';
+import type { ModuleAction } from '../../../core/cell/spec/types.ts';
+import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 
 /** For each run, the resource that its cached modules were given, by the digest of their action. */
 const resourcesByRun = new WeakMap<RunRecord, ReadonlyMap<string, string>>();

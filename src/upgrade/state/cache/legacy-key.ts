@@ -1,19 +1,19 @@
 /**
- * The cache key of levels 0 to 4. It must not change: their logs replay with it, and results that
- * they cached are still looked up by it.
+ * The cache key of levels 0 to 4. It must not change: the results that they cached
+ * are still looked up by it.
  */
 import { kindOf, scriptOf } from '../../../records/actions.ts';
-import { getOrCreate } from '../../lib/collections/get-or-create.ts';
-import { Hasher } from '../../lib/hash.ts';
-import { jsonText } from '../../lib/json-text.ts';
-import { mutant } from '../../lib/mutants.ts';
-import { paramsThatCount } from '../spec/files/files.ts';
-import type { ModuleSpec, RunSpec } from '../spec/types.ts';
-import { seenParams } from '../spec/visible-params.ts';
-import { specOf } from '../state/accessors.ts';
-import { countingNeeds } from '../state/conditions.ts';
-import { inputsHashOfModule } from '../state/inputs.ts';
-import type { CellState, ModuleRecord } from '../state/state.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
+import { paramsThatCount } from '../../../core/cell/spec/files/files.ts';
+import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import { seenParams } from '../../../core/cell/spec/visible-params.ts';
+import { specOf } from '../../../core/cell/state/accessors.ts';
+import { countingNeeds } from '../../../core/cell/state/conditions.ts';
+import { inputsHashOfModule } from '../../../core/cell/state/inputs.ts';
+import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 
 const workDigests = new WeakMap<RunSpec, Map<number, readonly number[]>>();
 const paramsDigests = new WeakMap<RunSpec['params'], readonly number[]>();
