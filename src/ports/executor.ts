@@ -84,8 +84,6 @@ export interface Execution {
   readonly watchedParams?: readonly string[];
   /** If the installed packages have one of these digests, a cached result is reused instead. */
   readonly reusablePackages?: readonly string[];
-  /** Whether services print to the module's log, because the cell cannot keep their own logs. */
-  readonly sharesServiceLogs?: boolean;
   /** The trigger that started the run, and the nominal time in Unix milliseconds. */
   readonly trigger?: { readonly name: string; readonly kind: string; readonly time: number };
   /**

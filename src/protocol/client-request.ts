@@ -24,7 +24,7 @@ interface RequestRow extends Required<Omit<NonNullable<CommandRow['request']>, '
 }
 
 const rows = Object.entries<CommandRow>(commands)
-  .flatMap(([command, { since, fields: all, request }]): RequestRow[] => {
+  .flatMap(([command, { since = 0, fields: all, request }]): RequestRow[] => {
     if (request === undefined) return [];
     const fields = { ...(all as Fields) };
     for (const field of LEADER_FIELDS) delete fields[field];

@@ -30,6 +30,7 @@ import {
   readOutcome,
 } from './spec-codec.ts';
 import { checked } from './values-check.ts';
+import { atLevel } from '../records/level.ts';
 
 const shape = commandShape({
   bytes: customCodec(
@@ -64,6 +65,11 @@ const shape = commandShape({
 const codec = codecOf(shape);
 export const commandVariants = shape.variants;
 const types = Object.keys(shape.variants) as Command['type'][];
+
+/** Removes the fields of a command that a cell's log may not contain at this level. */
+export function commandAtLevel(command: Command, level: number): Command {
+  return atLevel(shape, level)(command);
+}
 
 export function encodeCommand(command: Command): Uint8Array {
   const keepsOrder =

@@ -18,7 +18,6 @@ import { gpuHolder, GPUS_MAX } from '../records/gpus.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import { imagePins } from '../records/image-pin.ts';
 import {
-  added,
   choice,
   flag,
   jsonList,
@@ -33,6 +32,8 @@ import {
   whole,
   type CustomCodecShape,
   type Infer,
+  trailing,
+  trailingList,
 } from '../records/shape.ts';
 import { joinedNodeFields } from '../records/tables.ts';
 import { assignFields, readAssign, type AssignItem } from './assign-codec.ts';
@@ -65,6 +66,8 @@ import {
   wakeAddress,
 } from '../records/automation/elastic.ts';
 import { queuedStarts } from '../core/cell/spec/commands.ts';
+
+const { roaming: isRoaming, ...offlineNodeFields } = joinedNodeFields;
 
 export type { AssignItem } from './assign-codec.ts';
 
@@ -120,13 +123,13 @@ const progressItem = struct({
   ),
   message: name,
   /** The service that the execution is waiting for, if any. */
-  awaitedService: added(5, name),
+  awaitedService: trailing(name),
   /** Set while the node resolves or installs the execution's packages. */
-  isPreparing: added(7, flag),
+  isPreparing: trailing(flag),
 });
 
 /** The length of the lease that a reply grants. It is absent if the profile's applies. */
-const fenceMs = added(7, count);
+const fenceMs = trailing(count);
 
 /** What a node has measured of its link, besides its download rate. 0 means not measured yet. */
 const linkReport = struct({ sendBytesPerSecond: count, roundTripMs: number(0, Infinity) });
@@ -136,7 +139,7 @@ const shortage = struct({
   /** The IDs of the unfinished runs whose files fill its disk. */
   crowdedBy: values(name, LIST_LENGTH_MAX),
   /** Those of them whose own files leave no space for another item. */
-  filledBy: added(10, values(name, LIST_LENGTH_MAX)),
+  filledBy: trailing(values(name, LIST_LENGTH_MAX)),
 });
 
 /** What the leader tells a node about the runs that stream. */
@@ -182,8 +185,8 @@ export const workMessage = union({
      * The protocol level of the cell, and a Skein version that supports it. They are 0 and '' if
      * unknown.
      */
-    level: added(1, count, 0),
-    version: added(1, name, ''),
+    level: trailing(count, 0),
+    version: trailing(name, ''),
     fenceMs,
   }),
   keepalive: struct({
@@ -204,27 +207,27 @@ export const workMessage = union({
      * The claims in `running`, by fence, that have succeeded and are waiting for their artifacts to
      * be replicated.
      */
-    awaitingCopies: added(0, fences, []),
+    awaitingCopies: trailingList(fences),
     /** The claims in `running`, by fence, that are still fetching their inputs. */
-    fetching: added(0, fences, []),
+    fetching: trailingList(fences),
     /** The node's wall clock in ms since 1970, or 0 if not reported. */
-    wall: added(1, count, 0),
+    wall: trailing(count, 0),
     /** How many blobs the node has evicted, deleted or found damaged since it started. */
-    lostBlobs: added(5, count),
+    lostBlobs: trailing(count),
     /** The GPUs in use. Absent if the node has no GPUs. */
-    gpuHolders: added(5, list(gpuHolder, GPUS_MAX)),
+    gpuHolders: trailing(list(gpuHolder, GPUS_MAX)),
     /** Absent if the node has none of the options for elastic capacity. */
-    elastic: added(5, elasticReport),
+    elastic: trailing(elasticReport),
     /** The claims in `running`, by fence, that were granted ahead and have not started. */
-    queued: added(6, fences),
-    link: added(8, linkReport),
+    queued: trailing(fences),
+    link: trailing(linkReport),
     /** The claims in `running`, by fence, that have freed their slots while their results wait. */
-    exited: added(8, fences),
-    shortage: added(9, shortage),
+    exited: trailing(fences),
+    shortage: trailing(shortage),
     /** The node's quota for blobs. Absent until it has measured its disk. */
-    quotaBytes: added(9, count),
+    quotaBytes: trailing(count),
     /** The space that its blobs can have, if the disk leaves them less than the quota. */
-    capacityBytes: added(9, count),
+    capacityBytes: trailing(count),
   }),
   keepaliveReply: struct({
     cell,
@@ -245,22 +248,21 @@ export const workMessage = union({
      * number of nodes whose clocks were compared, and `agreeing` is the number that agree with this
      * time.
      */
-    wall: added(1, count, 0),
-    agreeing: added(1, count, 0),
-    asked: added(1, count, 0),
+    wall: trailing(count, 0),
+    agreeing: trailing(count, 0),
+    asked: trailing(count, 0),
     /** Programs that active runs require. The node checks whether it has them. */
-    tools: added(1, list(wantedTool, WANTED_TOOLS_MAX), []),
+    tools: trailing(list(wantedTool, WANTED_TOOLS_MAX), []),
     /** How many of the first entries in `contacts` are voters, or 0 if not reported. */
-    voters: added(3, count, 0),
+    voters: trailing(count, 0),
     /** The number of active runs in the cell. `finished` counts the finished ones. */
-    live: added(3, count, 0),
-    finished: added(3, count, 0),
+    live: trailing(count, 0),
+    finished: trailing(count, 0),
     /**
      * Statistics on files that have only one copy or are only on offline nodes. See `Replication`
      * in `runtime/api.ts`.
      */
-    replication: added(
-      5,
+    replication: trailing(
       struct({
         singleCopyFiles: count,
         singleCopyBytes: count,
@@ -268,39 +270,39 @@ export const workMessage = union({
         offlineBytes: count,
         checking: flag,
         outOfSpace: flag,
-        awayFiles: added(6, count),
+        awayFiles: trailing(count),
       }),
     ),
     /** The nodes that went offline most recently, if any. Only nodes without a log receive it. */
-    offline: added(
-      5,
+    offline: trailing(
       list(
         struct({
           nodeId: text<NodeId>(TEXT_LENGTH_MAX),
-          ...joinedNodeFields,
-          asleep: added(5, flag),
+          ...offlineNodeFields,
+          asleep: trailing(flag),
+          roaming: isRoaming,
         }),
         OFFLINE_NODES_SENT_MAX,
       ),
     ),
     /** Changes with the file triggers (`watchRevision`). It is absent if there are none. */
-    watchRevision: added(5, name),
+    watchRevision: trailing(name),
     /** The oldest delivery problems, if any. Only nodes without a log receive it. */
-    undelivered: added(5, list(deliveryProblem, PROBLEMS_SENT_MAX)),
+    undelivered: trailing(list(deliveryProblem, PROBLEMS_SENT_MAX)),
     /** Absent unless the leader has decided on the node's request to sleep. */
-    sleep: added(5, sleepAnswer),
+    sleep: trailing(sleepAnswer),
     /**
      * Set while the cell is idle and all its nodes respond. An empty `contacts` then means that
      * they are unchanged.
      */
-    idle: added(5, flag),
+    idle: trailing(flag),
     /** The oldest problems of triggers, if any. Only nodes without a log receive it. */
-    triggerProblems: added(6, list(listedProblem, TRIGGER_PROBLEMS_LISTED_MAX)),
+    triggerProblems: trailing(list(listedProblem, TRIGGER_PROBLEMS_LISTED_MAX)),
     fenceMs,
     /** Renews `isFirstExecution` for the claims of runs that were submitted after this index. */
-    disturbedAt: added(8, count),
+    disturbedAt: trailing(count),
     /** Absent unless a run streams, or has done so a moment ago. */
-    streams: added(9, streamNews),
+    streams: trailing(streamNews),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for
@@ -322,7 +324,7 @@ export const workMessage = union({
       (reader) => reader.list(readAssign),
     ),
     /** The claims in `items`, by fence, that were granted ahead and may wait for a slot. */
-    ahead: added(6, fences),
+    ahead: trailing(fences),
   }),
   /**
    * Returns claims to the leader. If `needSpec` is set, the worker is willing to run them but lacks
@@ -366,7 +368,7 @@ export const workMessage = union({
     lastCopies: count,
     hint: leaderHint,
     /** Set if the leader has verified that other nodes have all files of this temporary node. */
-    isHandedOver: added(8, flag),
+    isHandedOver: trailing(flag),
   }),
   forward: struct({
     id: count,
@@ -400,7 +402,7 @@ export const workMessage = union({
     run: count,
     after: whole(-1, Number.MAX_SAFE_INTEGER - 1),
     /** Whether to include cluster events too. */
-    everything: added(2, flag, false),
+    everything: trailing(flag, false),
   }),
   watchEvents: struct({ id: count, events: jsonList(LIST_LENGTH_MAX), gone: flag }),
   /**
@@ -561,18 +563,18 @@ const cellSighting = struct({
    * The number of takeovers in the cell's history, in which it continued without its former quorum.
    * @default 0
    */
-  generation: added(3, count),
+  generation: trailing(count),
   /**
    * The cell's former identities, newest last.
    * @default none
    */
-  former: added(3, list(formerCell, BEACON_FORMER_CELLS_MAX)),
+  former: trailing(list(formerCell, BEACON_FORMER_CELLS_MAX)),
   /** The protocol level of the cell. Absent below level 5. */
-  level: added(5, count),
+  level: trailing(count),
   /** Whether this node is cut off, and serves the clients of nodes without a log. */
-  cutOff: added(6, flag),
+  cutOff: trailing(flag),
   /** The number of nodes with a session. Only the members of a large cell report it. */
-  nodes: added(6, count),
+  nodes: trailing(count),
 });
 
 /** A node condition (`core/lib/node-condition.ts`) and the node that it applies to. */
@@ -597,11 +599,28 @@ const hostResources = struct({ memoryUsed: count, diskFree: count, diskTotal: co
 const build = struct({ commit: name, level: count });
 
 /** Fields of one level keep their order, so a capability that is newer than `build` must follow it. */
-const { shares, fatalMemoryLimit, ...earlierCapabilities } = nodeCapabilities.fields;
+const {
+  gpuDevices,
+  hidesGpus,
+  httpUrls,
+  temporary,
+  partTime,
+  cpuModel,
+  machineType,
+  probeFailures,
+  roaming,
+  hasCgroups,
+  enforcesLimits,
+  moduleUser,
+  noLocalTrust,
+  shares,
+  fatalMemoryLimit,
+  ...otherCapabilities
+} = nodeCapabilities.fields;
 
 /**
- * The wire form of a beacon. Append new fields to `capabilities`: the first release ignores unknown
- * fields there, but rejects them at the top level of the beacon.
+ * The wire form of a beacon. In `capabilities`, its own fields alternate with the trailing fields
+ * of `nodeCapabilities`, in the order in which they are encoded.
  */
 export const beaconShape = struct({
   clusterName: name,
@@ -614,17 +633,30 @@ export const beaconShape = struct({
   votes: flag,
   capabilities: unchecked(
     struct({
-      ...earlierCapabilities,
-      troubles: added(0, list(reportedCondition, BEACON_CONDITIONS_MAX), []),
+      ...otherCapabilities,
+      troubles: trailingList(list(reportedCondition, BEACON_CONDITIONS_MAX)),
       /** Absent if the host's resource usage is unknown. */
-      room: added(0, hostResources),
+      room: trailing(hostResources),
+      gpuDevices,
+      hidesGpus,
+      httpUrls,
+      temporary,
+      partTime,
+      cpuModel,
+      machineType,
       /** Absent if no merge is in progress. */
-      merges: added(5, list(mergeReport, BEACON_MERGES_MAX)),
+      merges: trailing(list(mergeReport, BEACON_MERGES_MAX)),
       /** The positions in `gpuDevices` of the devices in use. Absent if there are none. */
-      gpusUsed: added(5, values(count, GPUS_MAX)),
-      build: added(6, build),
+      gpusUsed: trailing(values(count, GPUS_MAX)),
+      probeFailures,
+      roaming,
+      hasCgroups,
+      enforcesLimits,
+      moduleUser,
+      noLocalTrust,
+      build: trailing(build),
       shares,
-      link: added(8, linkReport),
+      link: trailing(linkReport),
       fatalMemoryLimit,
     }),
   ),

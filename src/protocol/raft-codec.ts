@@ -5,7 +5,6 @@
  * needs an Append and a reply per member, and a derived codec takes 20 to 67 % longer for these
  * messages.
  */
-import { supports } from '../core/cell/spec/level.ts';
 import type { CellId, MemberId, NodeId } from '../core/lib/ids.ts';
 import type { RaftMessage } from '../core/raft/types.ts';
 import { encodeMessage } from './encoding/message-bytes.ts';
@@ -44,10 +43,8 @@ const code = Object.fromEntries(types.map((type, index) => [type, index])) as Re
 /**
  * Strips the node IDs from the sender's and recipient's member IDs. The connection already
  * identifies both nodes, and their IDs would make up half of each heartbeat.
- * @param level The protocol level that both nodes support.
  */
-export function withoutNodes(envelope: RaftEnvelope, level: number): RaftEnvelope {
-  if (!supports(level, 'shortMemberIds')) return envelope;
+export function withoutNodes(envelope: RaftEnvelope): RaftEnvelope {
   const { cell, from, to, message } = envelope;
   return { cell, from: diskOf(from), to: diskOf(to), message };
 }

@@ -3,7 +3,6 @@
  * template, and each distinct template is stored once. A run of 10,000 similar modules therefore
  * does not repeat those fields.
  */
-import { decode, encode } from 'cborg';
 import { IMAGES_PER_RUN_MAX, PINNED_NAME_LENGTH_MAX, type ImagePin } from '../records/image-pin.ts';
 import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from '../records/limits.ts';
 import { errorFields, moduleError } from '../core/cell/spec/encoding/module-error.ts';
@@ -47,9 +46,8 @@ import { isTaskModule } from '../core/cell/spec/task-modules.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
 import { TaskSpecs } from './task-specs.ts';
 import { readValues, valuesFields } from './values-codec.ts';
-import { wireCbor, CborCursor } from './encoding/wire-cbor.ts';
-import { containsMarkBytes, hasLeadingMark } from '../core/lib/byte-order-mark.ts';
-import { supports } from '../core/cell/spec/level.ts';
+import { CborCursor } from './encoding/wire-cbor.ts';
+import { containsMarkBytes } from '../core/lib/byte-order-mark.ts';
 
 const template = codecOf(moduleTemplate);
 const restCodec = codecOf(runRest);
@@ -72,16 +70,6 @@ const MODULE_STEPS = 40;
  */
 export function encodeSpec(spec: RunSpec): Uint8Array {
   return encodedSpecs.get(spec) ?? runToCompletion((slice) => encodeSpecInSlices(spec, slice));
-}
-
-/**
- * Returns the bytes that a finished run keeps. Below level 8, they are those that an older member
- * computes, with each byte order mark written once.
- */
-export function encodeStoredSpec(spec: RunSpec, level: number): Uint8Array {
-  const bytes = encodeSpec(spec);
-  if (supports(level, 'oneForm') || !containsMarkBytes(bytes)) return bytes;
-  return hasLeadingMark(spec) ? encode(decode(bytes, wireCbor)) : bytes;
 }
 
 /**

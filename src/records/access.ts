@@ -1,5 +1,15 @@
 /** Declares the records of access control: tokens, actors and audit entries. */
-import { added, choice, flag, optional, struct, text, values, whole, type Infer } from './shape.ts';
+import {
+  choice,
+  flag,
+  optional,
+  struct,
+  text,
+  values,
+  whole,
+  type Infer,
+  trailing,
+} from './shape.ts';
 
 export const roles = ['viewer', 'runner', 'admin', 'worker'] as const;
 export type Role = (typeof roles)[number];
@@ -46,7 +56,7 @@ export const tokenValue = struct({
   role: choice(...roles),
   sha256: text(64, 64),
   by: label,
-  limits: added(6, tokenLimits),
+  limits: trailing(tokenLimits),
 });
 export type TokenValue = Infer<typeof tokenValue>;
 
@@ -62,7 +72,7 @@ export const actor = struct({
    * Set for a token with a slot limit. It travels with the request, because the token's row may be
    * gone, or share its name with another, by the time the request is applied.
    */
-  cap: added(6, struct({ tokenId: label, slots: whole(1, TOKEN_COUNT_MAX) })),
+  cap: trailing(struct({ tokenId: label, slots: whole(1, TOKEN_COUNT_MAX) })),
 });
 export type Actor = Infer<typeof actor>;
 
@@ -91,5 +101,5 @@ const auditDetails = struct({
 export type AuditDetails = Infer<typeof auditDetails>;
 
 /** A change as snapshots and merges have it. */
-export const recordedChange = struct({ ...change.fields, details: added(7, auditDetails) });
+export const recordedChange = struct({ ...change.fields, details: trailing(auditDetails) });
 export type RecordedChange = Infer<typeof recordedChange>;

@@ -14,11 +14,6 @@ type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
 export interface ActionKind<Action extends ModuleAction = ModuleAction> {
   /**
-   * The first protocol level whose nodes can decode the action.
-   * @default 0
-   */
-  readonly since?: number;
-  /**
    * Whether the action can be killed, because it runs in its own process rather than on the node's
    * thread.
    */
@@ -81,7 +76,6 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
       requiredFunction: (action) => action.function,
     },
     steps: {
-      since: 5,
       killable: true,
       hasFiles: true,
       cacheable: true,
@@ -95,7 +89,6 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
         ].join('\n'),
     },
     python: {
-      since: 5,
       killable: true,
       hasFiles: true,
       cacheable: true,
@@ -104,7 +97,6 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
       bundle: ({ bundle }) => bundle,
     },
     worker: {
-      since: 5,
       killable: false,
       hasFiles: true,
       cacheable: false,

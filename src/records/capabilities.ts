@@ -4,7 +4,7 @@
  */
 import { gpuDevice, GPUS_MAX } from './gpus.ts';
 import * as limits from './limits.ts';
-import { added, flag, list, struct, text, textMap, values, whole, type Infer } from './shape.ts';
+import { flag, list, struct, text, textMap, values, whole, type Infer, trailing } from './shape.ts';
 
 const name = text(limits.NAME_LENGTH_MAX);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
@@ -37,38 +37,38 @@ export const nodeCapabilities = struct({
   /** Names of the functions that the embedding program registered, sorted. */
   functions: names,
   /** The devices that `requires.gpu` counts. Absent if there are none. */
-  gpuDevices: added(5, list(gpuDevice, GPUS_MAX)),
+  gpuDevices: trailing(list(gpuDevice, GPUS_MAX)),
   /** Whether the node hides its devices from modules that request none (`--gpu`). */
-  hidesGpus: added(5, flag),
+  hidesGpus: trailing(flag),
   /** The URLs of the node's HTTP API, so that clients can fail over to it. */
-  httpUrls: added(5, values(name, HTTP_URLS_MAX)),
+  httpUrls: trailing(values(name, HTTP_URLS_MAX)),
   /** Whether the node is not expected to return once it has gone (`--exit-when-idle`). */
-  temporary: added(5, flag),
+  temporary: trailing(flag),
   /** Whether the node takes work only at certain times (`--hours`, `--not-on-battery`). */
-  partTime: added(5, flag),
+  partTime: trailing(flag),
   /** The model name of the CPU. Absent if it is unknown. */
-  cpuModel: added(5, name),
+  cpuModel: trailing(name),
   /** `desktop`, `laptop`, `server` or `sbc` (single-board computer). Absent if it is unknown. */
-  machineType: added(5, name),
+  machineType: trailing(name),
   /**
    * Why installed tools do not work, by the tool's name, and under `gpu` why GPUs are unusable.
    * Absent if no probe failed. Beacons carry it, but the log does not.
    */
-  probeFailures: added(6, textMap(text(PROBE_FAILURE_LENGTH_MAX), PROBE_FAILURES_MAX)),
+  probeFailures: trailing(textMap(text(PROBE_FAILURE_LENGTH_MAX), PROBE_FAILURES_MAX)),
   /** Whether the node often leaves the network (`--roaming`). */
-  roaming: added(6, flag),
+  roaming: trailing(flag),
   /** Whether each execution has its own cgroup, which measures and ends all its processes. */
-  hasCgroups: added(6, flag),
+  hasCgroups: trailing(flag),
   /** Whether `requires` sets limits (`--enforce-limits`). */
-  enforcesLimits: added(6, flag),
+  enforcesLimits: trailing(flag),
   /** The user who runs the modules (`--module-user`). Absent if it is the node's own user. */
-  moduleUser: added(6, name),
+  moduleUser: trailing(name),
   /** Whether even the node's own user needs a token over TCP (`--no-local-trust`). */
-  noLocalTrust: added(6, flag),
+  noLocalTrust: trailing(flag),
   /** The directory of each share (`--share`), by name. A usable one is also among the `tools`. */
-  shares: added(6, textMap(text(limits.SHARE_ROOT_LENGTH_MAX), limits.SHARES_MAX)),
+  shares: trailing(textMap(text(limits.SHARE_ROOT_LENGTH_MAX), limits.SHARES_MAX)),
   /** The memory limit in bytes at which Linux kills the node together with all of its modules. */
-  fatalMemoryLimit: added(8, whole(0, limits.MEMORY_BYTES_MAX)),
+  fatalMemoryLimit: trailing(whole(0, limits.MEMORY_BYTES_MAX)),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

@@ -1,5 +1,5 @@
 /** The container images and packages that a run has resolved. See src/core/cell/README.md. */
-import { added, list, struct, text, type Infer } from './shape.ts';
+import { list, struct, text, type Infer, trailing } from './shape.ts';
 import { LOCK_BYTES_MAX } from './packages.ts';
 
 /**
@@ -18,7 +18,7 @@ const imagePin = struct({
   /** The image's ID (`ports/images.ts`). In messages, '' means that it is not known yet. */
   id: text(200),
   /** The builds of a pin of packages (`ports/packages.ts`). Results leave it out. */
-  lock: added(6, text(LOCK_BYTES_MAX)),
+  lock: trailing(text(LOCK_BYTES_MAX)),
 });
 
 export const imagePins = list(imagePin, IMAGES_PER_RUN_MAX);

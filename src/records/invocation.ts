@@ -3,8 +3,7 @@
  * `run` command, which does the same in shell code for older nodes.
  */
 import { COMMAND_LENGTH_MAX, NAME_LENGTH_MAX, SHARE_RESULTS_MAX } from './limits.ts';
-import { flag, list, struct, text, values, whole, type Infer } from './shape.ts';
-import { added, drop } from './spec-field.ts';
+import { flag, list, struct, text, values, whole, type Infer, trailing } from './shape.ts';
 
 const anyText = text(COMMAND_LENGTH_MAX);
 const texts = values(anyText, COMMAND_LENGTH_MAX);
@@ -36,18 +35,16 @@ export const invocation = struct({
    * The umask of the program.
    * @default the node's
    */
-  umask: added(9, whole(0, 0o777), drop('the client applies its umask to replaced files')),
+  umask: trailing(whole(0, 0o777)),
   /** The files on shares that an item may leave half written (`runtime/worker/unfinished-results.ts`). */
-  shareResults: added(
-    9,
+  shareResults: trailing(
     struct({
       /** It is the same for all runs of a batch. */
       batch: text(NAME_LENGTH_MAX, 1),
       /** Paths with placeholders, such as `{.}.mp4`. */
       paths: values(anyText, SHARE_RESULTS_MAX),
       /** The files that the command tests before a step, and touches once that step is done. */
-      markers: added(
-        10,
+      markers: trailing(
         list(
           struct({
             path: anyText,
@@ -58,10 +55,8 @@ export const invocation = struct({
           }),
           SHARE_RESULTS_MAX,
         ),
-        drop('a repeated item finds these files, and the client warns of that'),
       ),
     }),
-    drop('a repeated item finds its files, as in older versions, and the client warns of that'),
   ),
 });
 

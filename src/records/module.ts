@@ -32,8 +32,9 @@ import {
   type StructShape,
   type PassthroughShape,
   type PassthroughOf,
+  trailing,
 } from './shape.ts';
-import { added, drop, passthrough, refuse, refuseByRule } from './spec-field.ts';
+import { drop, passthrough } from './spec-field.ts';
 import { stepsAction } from './steps.ts';
 import { wait } from './automation/wait.ts';
 import { packages } from './packages.ts';
@@ -98,19 +99,17 @@ const requires = struct({
   /** Allowed CPU architectures (`x64`, `arm64`). Empty allows any. */
   arch: names,
   /** The GPUs that are assigned to the module while it runs. */
-  gpu: added(5, gpuRequest, refuseByRule('`requires.gpu`')),
+  gpu: trailing(gpuRequest),
   /**
    * The programs that `skein exec` starts. Unlike a tool, a program counts as present until a node
    * reports its absence (`absenceTool`).
    */
-  programs: added(8, names, drop('an item fails on a node that lacks its program')),
+  programs: trailing(names),
 });
 
 /** A list of failure kinds for `retry`, each an exit code or an error code. */
-const retryEnds = added(
-  2,
+const retryEnds = trailing(
   values(text(limits.NAME_LENGTH_MAX, 1, /^(?:[1-9]\d{0,2}|[A-Z_]+)$/), limits.RETRY_ENDS_MAX),
-  refuse('`only` or `never` of `retry`'),
 );
 
 const retry = struct({
@@ -150,7 +149,7 @@ const retry = struct({
    * Multiplier for the memory request of the next attempt after the module ran out of memory.
    * @default 1
    */
-  memoryFactor: added(3, number(1, limits.RETRY_FACTOR_MAX), refuse('`memory` of `retry`')),
+  memoryFactor: trailing(number(1, limits.RETRY_FACTOR_MAX)),
 });
 
 /**
@@ -193,18 +192,14 @@ const output = struct({
   /**
    * If true, a pattern that matches nothing produces an empty output instead of failing the module.
    */
-  optional: added(3, flag, refuse('`optional` of an output')),
+  optional: trailing(flag),
   /**
    * Whether the result lists the exact paths of the files, because the `if` of a `foreach` over
    * this output reads them.
    */
-  listsPaths: added(
-    5,
-    flag,
-    refuseByRule("an expression in `outputs`, or a part of a file item's path"),
-  ),
+  listsPaths: trailing(flag),
   /** If the file is a table, the JSON text of how to read it (`pipeline/tables/output-rows.ts`). */
-  table: added(6, text(limits.ENV_VALUE_LENGTH_MAX), refuseByRule('a table')),
+  table: trailing(text(limits.ENV_VALUE_LENGTH_MAX)),
 });
 
 const moduleFiles = struct({
@@ -254,11 +249,7 @@ const foreachSource = union({
     module: position,
     output: name,
     /** The constant directory of the output's pattern, which is not part of `item.relpath`. */
-    base: added(
-      5,
-      text(limits.PATTERN_LENGTH_MAX),
-      refuseByRule("an expression in `outputs`, or a part of a file item's path"),
-    ),
+    base: trailing(text(limits.PATTERN_LENGTH_MAX)),
   }),
   /**
    * One item per element of an output value, which is a list or a string containing a JSON list.
@@ -270,11 +261,11 @@ const foreachSource = union({
      * Whether numbers in the JSON text keep their original spelling, such as 3.10 instead of 3.1
      * (`core/lib/spelled-numbers.ts`).
      */
-    noted: added(1, flag, drop('numbers only lose their spelling')),
+    noted: trailing(flag),
     /** Whether the value is a matrix, in which case its combinations are the items. */
-    matrix: added(3, flag, refuse('a whole `matrix` taken from the output of a module')),
+    matrix: trailing(flag),
     /** Whether the matrix's `include` and `exclude` match part of a map (`core/lib/matrix/filter.ts`). */
-    loose: added(5, flag, drop('older levels keep their rule of matching whole values')),
+    loose: trailing(flag),
   }),
   /**
    * One item per file submitted with the run. `param` names a parameter whose value is a FilesRef.
@@ -282,7 +273,7 @@ const foreachSource = union({
   param: struct({
     param: name,
     /** The file names, one per line (`core/cell/spec/files/file-names.ts`). */
-    names: added(3, text(limits.LISTED_NAMES_LENGTH_MAX), drop('it only names the items')),
+    names: trailing(text(limits.LISTED_NAMES_LENGTH_MAX)),
   }),
   list: struct({
     values: jsonList(limits.FOREACH_ITEMS_MAX),
@@ -290,34 +281,18 @@ const foreachSource = union({
      * A copy of `values` that keeps numbers as the user wrote them, such as 3.10 instead of 3.1.
      * Present only if there is a difference (`core/lib/spelled-numbers.ts`).
      */
-    written: added(
-      1,
-      jsonList(limits.FOREACH_ITEMS_MAX),
-      drop('`specAtLevel` gives commands the spelling in `values`'),
-    ),
+    written: trailing(jsonList(limits.FOREACH_ITEMS_MAX)),
     /** The requirements of each item. If absent, all items use the module's requirements. */
-    requires: added(
-      2,
-      list(requires, limits.FOREACH_ITEMS_MAX),
-      refuse('a `requires` that differs between items'),
-    ),
+    requires: trailing(list(requires, limits.FOREACH_ITEMS_MAX)),
     /**
      * If the values are objects, their keys in the order written in the pipeline. Items are named
      * in this order, which the log would not otherwise preserve.
      */
-    fields: added(3, names, drop('it only orders the parts of item names')),
+    fields: trailing(names),
     /** If only some items were selected, the index of each in the whole list. */
-    indexes: added(
-      6,
-      values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX),
-      refuseByRule('selecting items of a function, a worker or a cached module'),
-    ),
+    indexes: trailing(values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
     /** For a Python function, the types of each item (`core/lib/value-types.ts`). */
-    types: added(
-      6,
-      jsonList(limits.FOREACH_ITEMS_MAX),
-      drop('the function gets plain JSON values, as in older versions'),
-    ),
+    types: trailing(jsonList(limits.FOREACH_ITEMS_MAX)),
   }),
   /**
    * One item per node that meets the module's requirements (`core/cell/rules/every-node`). It exists
@@ -358,42 +333,32 @@ const condition = struct({
    * The condition as the user wrote it, or '' if the user wrote none. Present only for a module
    * from a reusable pipeline whose `text` differs from the original.
    */
-  written: added(3, text(limits.CONDITION_LENGTH_MAX), drop('it is only shown')),
+  written: trailing(text(limits.CONDITION_LENGTH_MAX)),
   /**
    * Whether the module waits until its cancelled dependencies have stopped, because it reads the
    * output values that they report then.
    */
-  awaitsStop: added(5, flag, drop('older levels keep no values of cancelled modules')),
+  awaitsStop: trailing(flag),
 });
 
 /**
  * The display names of the `foreach` items. A finished run keeps these names but drops the item
  * values.
  */
-const itemNames = added(
-  2,
-  values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX),
-  drop('it is only shown'),
-);
+const itemNames = trailing(values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX));
 
 /** The name that the module had below level 5, if it differs (`core/cell/state/names/legacy-names.ts`). */
-const legacyName = added(6, name, drop('only newer levels rename modules'));
+const legacyName = trailing(name);
 /** The same for `itemNames`. Only a finished run needs them, because it has dropped its lists. */
-const legacyItemNames = added(
-  6,
+const legacyItemNames = trailing(
   values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX),
-  drop('only newer levels rename items'),
 );
 
 /**
  * Positions of the `foreach` items that are allowed to fail. Used when `continueOnError` applies to
  * only some of the items.
  */
-const excusedItems = added(
-  3,
-  values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX),
-  refuse('a `continue-on-error` that differs between items'),
-);
+const excusedItems = trailing(values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX));
 
 /**
  * What the compiler found out about a cached module's files, which the reducer cannot read
@@ -414,22 +379,20 @@ const cacheHints = struct({
   /** The parameters that decide which items the run has. They count only if a function reads them. */
   listParams: names,
   /** Whether a source file mentions `SKEIN_CPUS`. */
-  readsCpus: added(7, flag, drop('older levels keep their cache keys')),
+  readsCpus: trailing(flag),
 });
 
 /**
  * Set if each item is a group of a table's rows (`core/cell/spec/lists/groups.ts`). A finished run
  * keeps it, so that a resume can tell which results a group was given.
  */
-const groups = added(
-  7,
+const groups = trailing(
   struct({
     /** The columns in which the rows of a group are equal. */
     by: names,
     /** For each row of the table, the index of its group. */
     ofRows: values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX),
   }),
-  refuse('`group-by`'),
 );
 
 const publishes = struct({
@@ -446,7 +409,7 @@ const publishes = struct({
    * What happens to the files of an earlier result that the new one lacks.
    * @default they stay, with a warning
    */
-  leftovers: added(7, choice('remove', 'keep'), refuse('`leftovers`')),
+  leftovers: trailing(choice('remove', 'keep')),
 });
 
 /**
@@ -496,125 +459,104 @@ export const moduleTemplate = struct({
    */
   foreach: optional(foreach),
   description: passthrough(
-    1,
-    text(limits.DESCRIPTION_LENGTH_MAX, 1),
+    trailing(text(limits.DESCRIPTION_LENGTH_MAX, 1)),
     'A description of the module, shown in the plan and in `runs view`',
   ),
   /**
    * Whether to keep partial outputs when the module fails. They are only for inspection and are not
    * passed to other modules.
    */
-  outputsOnFailure: added(1, flag, drop('partial outputs are only for inspection')),
-  condition: added(2, condition, refuse('`if` or `continue-on-error`')),
+  outputsOnFailure: trailing(flag),
+  condition: trailing(condition),
   /**
    * Whether the run continues if this module fails. Its dependents then run with whatever outputs
    * exist.
    */
-  continueOnError: added(2, flag, refuse('`if` or `continue-on-error`')),
+  continueOnError: trailing(flag),
   itemNames,
   /**
    * Time between SIGTERM and SIGKILL when the module is stopped.
    * @default GRACE_MS
    */
-  graceMs: added(3, whole(0, limits.GRACE_MS_MAX), refuse('`grace`')),
+  graceMs: trailing(whole(0, limits.GRACE_MS_MAX)),
   /**
    * The entries of `needs` that are for ordering only. The module waits for them to finish with any
    * result, and receives none of their outputs.
    */
-  after: added(
-    3,
-    values(position, limits.ENTRIES_PER_RECORD_MAX),
-    refuse('`after`, or a matrix of `uses: ./other.yaml`'),
-  ),
+  after: trailing(values(position, limits.ENTRIES_PER_RECORD_MAX)),
   /**
    * Names of the fail-fast groups that the module belongs to. When it fails after all its retries,
    * the other modules in those groups are cancelled.
    */
-  together: added(
-    3,
-    values(name, limits.ENTRIES_PER_RECORD_MAX),
-    refuse('`after`, or a matrix of `uses: ./other.yaml`'),
-  ),
-  caches: added(3, list(keyedCache, limits.CACHES_PER_MODULE_MAX), refuse('`cache` with a key')),
+  together: trailing(values(name, limits.ENTRIES_PER_RECORD_MAX)),
+  caches: trailing(list(keyedCache, limits.CACHES_PER_MODULE_MAX)),
   excusedItems,
-  cacheHints: added(5, cacheHints, drop('older levels keep their cache keys')),
+  cacheHints: trailing(cacheHints),
   /** Makes the module wait instead of running its action (`core/cell/waits`). */
-  wait: added(5, wait, refuse('`wait`')),
+  wait: trailing(wait),
   /** The names of the secrets that the module's expressions read. It gets no others. */
-  secrets: added(
-    5,
-    values(text(SECRET_NAME_LENGTH_MAX, 1, SECRET_NAME), SECRETS_PER_MODULE_MAX),
-    refuse('`secrets`'),
-  ),
+  secrets: trailing(values(text(SECRET_NAME_LENGTH_MAX, 1, SECRET_NAME), SECRETS_PER_MODULE_MAX)),
   /** The container in which the command or the steps run. */
-  container: added(5, container, refuse('`container`')),
+  container: trailing(container),
   /** The containers of the services that have one. */
-  serviceContainers: added(5, list(serviceContainer, limits.SERVICES_MAX), refuse('`container`')),
+  serviceContainers: trailing(list(serviceContainer, limits.SERVICES_MAX)),
   /** Whether the module's shells get a throwaway home directory and a read-only system. */
-  sandbox: added(5, flag, refuse('`sandbox`')),
+  sandbox: trailing(flag),
   /** Whether the module's shells get a throwaway home directory. */
-  temporaryHome: added(5, flag, refuse('`home`')),
+  temporaryHome: trailing(flag),
   /**
    * Those of `secrets` that are passed as environment variables of the same names. If such a secret
    * does not exist, the node's own variable is used.
    */
-  variableSecrets: added(
-    5,
+  variableSecrets: trailing(
     values(text(SECRET_NAME_LENGTH_MAX, 1, SECRET_NAME), SECRETS_PER_MODULE_MAX),
-    drop('it is set only beside `secrets`, which is refused'),
   ),
   /**
    * Prefers the node on which the dependency at position `module` ran, and waits up to `waitMs` for
    * it (`core/plan/affinity.ts`).
    */
-  affinity: added(
-    5,
-    struct({ module: position, waitMs: whole(0, limits.AFFINITY_WAIT_MS_MAX) }),
-    drop('it is only a hint for placement'),
-  ),
+  affinity: trailing(struct({ module: position, waitMs: whole(0, limits.AFFINITY_WAIT_MS_MAX) })),
   /**
    * Whether the module gets the output values of dependencies and items that did not succeed. For
    * the default, see `core/cell/state/failed-values/rule.ts`.
    */
-  failedValues: added(6, choice('include', 'omit'), refuse('`failed-values`')),
+  failedValues: trailing(choice('include', 'omit')),
   legacyName,
   legacyItemNames,
   /**
    * Whether a cached module is given only the parameters that it names, and neither the pipeline
    * file nor its item's position.
    */
-  strictCache: added(6, flag, refuse('`cache: strict`')),
+  strictCache: trailing(flag),
   /** The command of `skein exec`. */
-  invocation: added(6, invocation, drop('`action` runs the same command')),
+  invocation: trailing(invocation),
   /**
    * Set if the items are the rows of a table (`core/cell/spec/lists/rows.ts`). `param` names the
    * table, and is '' if a module wrote it.
    */
-  rows: added(6, struct({ param: text(limits.NAME_LENGTH_MAX) }), refuseByRule('a table')),
+  rows: trailing(struct({ param: text(limits.NAME_LENGTH_MAX) })),
   /** The conda packages with which the module runs. */
-  packages: added(6, packages, refuse('`packages`')),
+  packages: trailing(packages),
   /** Makes the module a publisher, which writes its inputs to a share instead of running `action`. */
-  publishes: added(6, publishes, refuse('`publish`')),
+  publishes: trailing(publishes),
   groups,
   /** The npm packages that a JavaScript function gets as their installed files. */
-  npmPackages: added(8, npmPackages, refuseByRule('an npm package that cannot be bundled')),
+  npmPackages: trailing(npmPackages),
   /** Whether a task names errors in `retry.never`. Its `env` has the names, for its bundle. */
-  hasFinalErrors: added(9, flag, refuse('the name of an error in `retry.never`')),
+  hasFinalErrors: trailing(flag),
   /** Whether the execution's directory appears at `/skein`, if its node can provide that path. */
-  fixedPath: added(10, flag, refuse('`fixed-path`')),
+  fixedPath: trailing(flag),
   /** Set if the module's inputs also have the artifacts that failed modules have kept. */
-  failedFiles: added(10, choice('include'), refuse('`failed-files`')),
+  failedFiles: trailing(choice('include')),
   /**
    * Set for a module over a table parameter whose rows succeed or fail one by one
    * (`core/cell/spec/lists/independent-rows.ts`).
    */
-  independentRows: added(
-    10,
+  independentRows: trailing(
     struct({
       /** False if the module's condition reads its dependencies, so that all their rows must end. */
       startsEarly: flag,
     }),
-    refuse('`independent-rows`'),
   ),
 });
 
@@ -675,14 +617,14 @@ export const moduleSummary: StructShape<ModuleSummary> = {
   fields: {
     ...Object.fromEntries(passthroughFields),
     itemNames,
-    condition: added(3, condition, droppedFromSummary),
-    continueOnError: added(3, flag, droppedFromSummary),
+    condition: trailing(condition),
+    continueOnError: trailing(flag),
     excusedItems,
-    wait: added(5, wait, droppedFromSummary),
+    wait: trailing(wait),
     legacyName,
     legacyItemNames,
     // A field named `effectful` would be written at every level, because each module has one.
-    wasEffectful: added(6, flag, droppedFromSummary),
+    wasEffectful: trailing(flag),
     groups,
   },
 };

@@ -1,7 +1,6 @@
 /** The npm packages that a function gets as files (`pipeline/files/bundles/npm/DESIGN.md`). */
 import * as limits from './limits.ts';
-import { struct, text, textMap, values, type Infer } from './shape.ts';
-import { added, withParent } from './spec-field.ts';
+import { struct, text, textMap, values, type Infer, trailing } from './shape.ts';
 
 /** Stored bundles expect the packages in this directory, which is beside their own. */
 export const NPM_DIRECTORY = 'npm';
@@ -26,7 +25,7 @@ export const npmPackages = struct({
   /** The packages, without their dependencies. */
   names,
   /** What the module's `requires` include for the sake of native code. */
-  native: added(8, nativePlatform, withParent),
+  native: trailing(nativePlatform),
 });
 
 export type NativePlatform = Infer<typeof nativePlatform>;

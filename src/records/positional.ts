@@ -83,19 +83,20 @@ interface NamedItem<R> extends Item<R> {
 }
 
 /**
- * The codec of a field declared with `added(…)`. Such fields are encoded last, and absent ones at
- * the end are omitted. A record that sets none of them therefore has the same bytes as in earlier
- * versions.
+ * The codec of a field declared with `trailing(…)` or `added(…)`. Such fields are encoded last, and
+ * absent ones at the end are omitted. Appending one therefore does not change the bytes of a record
+ * that does not set it.
  */
 interface LaterItem<R> extends NamedItem<R> {
   readonly since: number;
   readonly missing: unknown;
+  /** Whether the field must be written. */
   readonly says: (value: unknown) => boolean;
 }
 
 function laterItem<R extends ListReader>(
   form: Form<R>,
-  { since, missing }: AddedShape,
+  { since = 0, missing, omitsEmpty }: AddedShape,
   { name, write, read }: NamedItem<R>,
   what: string,
 ): LaterItem<R> {
@@ -112,15 +113,11 @@ function laterItem<R extends ListReader>(
         return one === null ? undefined : readEntireList({ read }, one);
       },
     };
-  const isMissing = (value: unknown): boolean =>
-    value === missing || (Array.isArray(value) && value.length === 0);
   return {
     name,
     since,
     missing,
-    // Whether the field must be written. A level 0 field is omitted even when it is set to its
-    // default value, to match the encoding of the first release.
-    says: (value) => value !== undefined && (since > 0 || !isMissing(value)),
+    says: (value) => value !== undefined && !(omitsEmpty && (value as unknown[]).length === 0),
     write: (value) => write(value === undefined ? missing : value),
     read,
   };
@@ -210,8 +207,8 @@ class Compiler<R extends ListReader> {
       if (field.kind !== 'added') base.push(item);
       else later.push(laterItem(this.#form, field, item, what));
     }
-    // Order the added fields by protocol level, not by declaration. A struct may embed another
-    // struct's fields, and that struct may gain new fields later.
+    // New fields come last, wherever they are declared. A struct may embed another struct's fields,
+    // and that struct may gain new ones.
     later.sort((a, b) => a.since - b.since);
     const positions = new Map(later.map(({ name }, position) => [name, position]));
     return {

@@ -1,7 +1,6 @@
 /** The settings that decide how long finished runs are retained, and the rows about kept runs. */
 import { KEEP_LAST_MAX, MAX_RUNS_MAX, RUN_AGE_MAX_MS, RUN_AGE_MIN_MS } from './limits.ts';
-import { choice, struct, text, whole, type Infer } from './shape.ts';
-import { added, refuse, withParent } from './spec-field.ts';
+import { choice, struct, text, whole, type Infer, trailing } from './shape.ts';
 
 /** The only key in the `retention` table. */
 export const RETENTION_KEY = 'runs';
@@ -12,13 +11,13 @@ export const KEEP_REASON_LENGTH_MAX = 240;
 /** The retention of a cluster or a pipeline. An absent field is inherited. */
 export const retentionSettings = struct({
   /** How long a run is retained after it has finished. */
-  ageMs: added(6, whole(RUN_AGE_MIN_MS, RUN_AGE_MAX_MS), withParent),
+  ageMs: trailing(whole(RUN_AGE_MIN_MS, RUN_AGE_MAX_MS)),
   /** How many of the newest runs are retained with their logs, however old they are. */
-  keepLast: added(6, whole(0, KEEP_LAST_MAX), withParent),
+  keepLast: trailing(whole(0, KEEP_LAST_MAX)),
   /** How many runs of one trigger or pipeline are retained at most, or 0 for no limit. */
-  maxRuns: added(6, whole(0, MAX_RUNS_MAX), withParent),
+  maxRuns: trailing(whole(0, MAX_RUNS_MAX)),
   /** How long a cached result is retained after its last use, with its artifacts and its run. */
-  cacheAgeMs: added(7, whole(RUN_AGE_MIN_MS, RUN_AGE_MAX_MS), refuse('`cache-age` of `retention`')),
+  cacheAgeMs: trailing(whole(RUN_AGE_MIN_MS, RUN_AGE_MAX_MS)),
 });
 export type RetentionSettings = Infer<typeof retentionSettings>;
 

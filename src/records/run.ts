@@ -17,9 +17,8 @@ import {
   values,
   whole,
   type Infer,
+  trailing,
 } from './shape.ts';
-import { added, drop, refuse, refuseByRule, withParent } from './spec-field.ts';
-import { scriptOf } from './actions.ts';
 import { runJob } from './automation/job.ts';
 import { runReceiver } from './automation/notifications.ts';
 import { buildEvent, pullRequest } from './automation/repository.ts';
@@ -54,7 +53,7 @@ const origin = struct({
    */
   written: textMap(text(limits.NAME_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
   /** The bundle with the author's file, if `bundle` has an expanded form of it. */
-  authored: added(6, name, drop('it is only shown')),
+  authored: trailing(name),
 });
 
 const concurrency = struct({
@@ -79,29 +78,17 @@ const gitFacts = struct({
   /** Whether the checkout had uncommitted changes or untracked files. */
   dirty: flag,
   /** The branch of `origin/HEAD`. Like the next two, it is recorded only if the pipeline reads it. */
-  defaultBranch: added(5, text(limits.GIT_NAME_LENGTH_MAX), withParent),
+  defaultBranch: trailing(text(limits.GIT_NAME_LENGTH_MAX)),
   /** The path of `origin` on its server, such as `owner/name`. */
-  repository: added(5, text(limits.GIT_NAME_LENGTH_MAX), withParent),
+  repository: trailing(text(limits.GIT_NAME_LENGTH_MAX)),
   /** The message of the commit. */
-  message: added(5, text(limits.GIT_MESSAGE_LENGTH_MAX), withParent),
+  message: trailing(text(limits.GIT_MESSAGE_LENGTH_MAX)),
   /** Why a followed repository has started the run. */
-  event: added(
-    6,
-    buildEvent,
-    drop('only a followed repository sets it, which older levels refuse'),
-  ),
+  event: trailing(buildEvent),
   /** The pull request that the commit is built for. `branch` and `tag` are then ''. */
-  pullRequest: added(
-    6,
-    pullRequest,
-    drop('only a followed repository sets it, which older levels refuse'),
-  ),
+  pullRequest: trailing(pullRequest),
   /** The full ref of that pull request, which depends on the forge. */
-  ref: added(
-    6,
-    text(limits.GIT_NAME_LENGTH_MAX),
-    drop('only a followed repository sets it, which older levels refuse'),
-  ),
+  ref: trailing(text(limits.GIT_NAME_LENGTH_MAX)),
 });
 
 const unplaceable = struct({
@@ -124,7 +111,7 @@ const resumedModule = struct({
    * For each item of a list that is known at submission, 1 plus the index of the same item in the
    * earlier run, or 0 if the item must run.
    */
-  items: added(5, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX), withParent),
+  items: trailing(values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
 });
 
 /** The reused results that are out of date. Later resumes and reruns repeat the warnings. */
@@ -135,8 +122,7 @@ const staleResults = struct({
   oldParams: values(position, limits.MODULES_PER_RUN_MAX),
   params: values(name, limits.ENTRIES_PER_RECORD_MAX),
   /** The other parts of cache keys that have changed, with the modules whose results predate that. */
-  ignored: added(
-    6,
+  ignored: trailing(
     list(
       struct({
         kind: choice('setting', 'parameter'),
@@ -145,7 +131,6 @@ const staleResults = struct({
       }),
       limits.MODULES_PER_RUN_MAX,
     ),
-    drop('it only repeats warnings'),
   ),
 });
 
@@ -153,27 +138,17 @@ const resumes = struct({
   /** The full ID of the earlier run. */
   run: name,
   modules: list(resumedModule, limits.MODULES_PER_RUN_MAX),
-  stale: added(5, staleResults, withParent),
+  stale: trailing(staleResults),
   /** Whether modules of the earlier run can be found only by their `legacyName`. */
-  renamed: added(
-    6,
-    flag,
-    refuse('`--resume` of a run whose modules an earlier version named differently'),
-  ),
+  renamed: trailing(flag),
   /** The unchanged modules that may continue from their checkpoints in the earlier run. */
-  checkpoints: added(
-    6,
+  checkpoints: trailing(
     list(struct({ module: position, earlier: position }), limits.MODULES_PER_RUN_MAX),
-    refuse('`--resume` from a checkpoint'),
   ),
   /** Whether this is a rerun, in which an effectful module runs again if its inputs have changed. */
-  isRerun: added(6, flag, drop('older levels treat a rerun as a resume')),
+  isRerun: trailing(flag),
   /** The modules that are named in `--rerun`, whatever other runs have done about them. */
-  repeated: added(
-    7,
-    values(position, limits.MODULES_PER_RUN_MAX),
-    drop('older levels do not compare the runs of a chain'),
-  ),
+  repeated: trailing(values(position, limits.MODULES_PER_RUN_MAX)),
 });
 
 const repeatedModule = struct({
@@ -182,7 +157,7 @@ const repeatedModule = struct({
    * The indexes of the items.
    * @default all
    */
-  items: added(6, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX), withParent),
+  items: trailing(values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
 });
 
 export const runRest = struct({
@@ -192,100 +167,76 @@ export const runRest = struct({
    */
   policy: optional(runPolicy),
   /** Absent if the run was built by a program instead of from a pipeline file. */
-  origin: added(2, origin, drop('it does not affect how the run executes')),
+  origin: trailing(origin),
   /**
    * At most one run per concurrency group is in progress. If absent, the run does not wait for
    * other runs.
    */
-  concurrency: added(3, concurrency, refuse('`concurrency`')),
+  concurrency: trailing(concurrency),
   /** The git checkout that the run was submitted from. */
-  git: added(5, gitFacts, drop('it does not affect how the run executes')),
+  git: trailing(gitFacts),
   /** The finished run whose results this run reuses (`core/cell/rules/reuse/resume.ts`). */
-  resumes: added(
-    5,
-    resumes,
-    refuse('`--resume`', ({ run }) => run),
-  ),
+  resumes: trailing(resumes),
   /**
    * The local paths of each file parameter as the user wrote them, one per line, or '' if the
    * parameter had its default. Only `skein run --resume` reads them.
    */
-  paths: added(
-    5,
-    textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
-    drop('it does not affect how the run executes'),
-  ),
+  paths: trailing(textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
   /** Whether nodes keep the working directories of failed modules. It is no part of cache keys. */
-  keepFailed: added(5, flag, refuse('`--keep-failed`')),
+  keepFailed: trailing(flag),
   /** The receivers that are notified of this run, besides those of the cluster. */
-  notify: added(5, list(runReceiver, limits.RECEIVERS_PER_RUN_MAX), refuse('`notify`')),
+  notify: trailing(list(runReceiver, limits.RECEIVERS_PER_RUN_MAX)),
   /** The trigger that started the run. */
-  trigger: added(5, runTrigger, drop('older levels have no triggers')),
+  trigger: trailing(runTrigger),
   /**
    * What `--skip-unplaceable` has skipped. Such a module has a false condition, and such an item is
    * not in its module's list.
    */
-  unplaceable: added(5, list(unplaceable, limits.UNPLACEABLE_MAX), refuse('`--skip-unplaceable`')),
+  unplaceable: trailing(list(unplaceable, limits.UNPLACEABLE_MAX)),
   /** The request of the job queue API that the run stands for. */
-  job: added(5, runJob, drop('it does not affect how the run executes')),
+  job: trailing(runJob),
   /**
    * Whether modules without `failedValues` get values in step with artifacts. The reducer sets it
    * (`core/cell/state/failed-values/rule.ts`).
    */
-  alignsValues: added(6, flag, drop('the reducer sets it')),
+  alignsValues: trailing(flag),
   /** The parameters whose values were given, not taken from defaults. Absent if that is unknown. */
-  given: added(
-    6,
-    values(name, limits.ENTRIES_PER_RECORD_MAX),
-    drop('it does not affect how the run executes'),
-  ),
+  given: trailing(values(name, limits.ENTRIES_PER_RECORD_MAX)),
   /** Whether every cached module executes, and replaces its cached result. */
-  noCache: added(6, flag, refuse('`--no-cache`')),
+  noCache: trailing(flag),
   /** The modules that execute and replace their cached results (`core/cell/cache/bypass.ts`). */
-  repeats: added(
-    6,
-    list(repeatedModule, limits.MODULES_PER_RUN_MAX),
-    refuseByRule('`--rerun` of a cached module'),
-  ),
+  repeats: trailing(list(repeatedModule, limits.MODULES_PER_RUN_MAX)),
   /** Whether the run's Python functions get and return values with their types (`core/lib/value-types.ts`). */
-  keepsTypes: added(6, flag, drop('functions get plain JSON values, as in older versions')),
+  keepsTypes: trailing(flag),
   /** The text of each parameter that is a whole float or a large integer, if the run keeps types. */
-  typedParams: added(
-    6,
-    textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
-    refuseByRule('an `integer` parameter beyond 2^53 - 1'),
-  ),
+  typedParams: trailing(textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
   /** The occasion of `trigger`. The reducer sets it, and ignores a submitted one. */
-  occasion: added(6, runOccasion, drop('the reducer sets it')),
+  occasion: trailing(runOccasion),
   /** The time after its submission at which the run fails, if it has not finished. */
-  deadlineMs: added(6, whole(limits.DEADLINE_MS_MIN, limits.DEADLINE_MS_MAX), refuse('`deadline`')),
+  deadlineMs: trailing(whole(limits.DEADLINE_MS_MIN, limits.DEADLINE_MS_MAX)),
   /** How long the run is retained after it has finished. Absent settings are the cluster's. */
-  retention: added(6, retentionSettings, refuse('`retention`')),
+  retention: trailing(retentionSettings),
   /** The warnings about the tables of a triggered run, which has no submitter to show them to. */
-  tableWarnings: added(
-    7,
-    values(text(limits.TABLE_WARNING_LENGTH_MAX), limits.TABLE_WARNINGS_MAX),
-    drop('it is only shown'),
-  ),
+  tableWarnings: trailing(values(text(limits.TABLE_WARNING_LENGTH_MAX), limits.TABLE_WARNINGS_MAX)),
   /**
    * The ID of the node through which the submitter downloads the artifacts. If that node is
    * available, it gets their second copies.
    */
-  readerNode: added(7, name, drop('it is only a hint for placing copies')),
+  readerNode: trailing(name),
   /** Whether a result counts before its final artifacts have their second copy. */
-  oneCopy: added(8, flag, refuse('`--one-copy`')),
+  oneCopy: trailing(flag),
   /** Whether `skein exec` shows the run's failures on a terminal. */
-  watched: added(8, flag, drop('it does not affect how the run executes')),
+  watched: trailing(flag),
   /** Whether the submitter saves each item's results as it ends, and confirms that if the run streams. */
-  delivers: added(9, flag, drop('the run then keeps all of its files')),
+  delivers: trailing(flag),
   /** The digest of a job's task and `debounce` key. The job replaces delayed ones that have the same. */
-  debounce: added(9, name, refuse('`debounce`')),
+  debounce: trailing(name),
   /** The options `mutex` and `limit` of a job, which its pipeline file lacks when it is compiled again. */
-  jobLimits: added(9, list(limit, limits.LIMITS_PER_MODULE_MAX), drop('its task has them too')),
+  jobLimits: trailing(list(limit, limits.LIMITS_PER_MODULE_MAX)),
   /** The digest of a job's task and `unique` value. An unfinished job that has the same takes its place. */
-  unique: added(10, name, refuse('`unique`')),
+  unique: trailing(name),
   /** The failure that a rerun or resume tries to repair (`core/cell/state/requests/repairs.ts`). */
-  repairs: added(10, name, drop('the reducer sets it')),
+  repairs: trailing(name),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;
@@ -311,20 +262,6 @@ export function specAtLevel<S extends RunRest & { readonly modules: readonly Mod
   level: number,
 ): S {
   const known = atLevel(runRest, level)(spec);
-  const plain = level < 1 ? changed(spec.modules, withTextItems) : spec.modules;
-  const modules = changed(plain, atLevel(moduleTemplate, level));
+  const modules = changed(spec.modules, atLevel(moduleTemplate, level));
   return modules === spec.modules ? known : { ...known, modules };
-}
-
-/**
- * Downgrades `foreach` items for protocol level 0, which cannot store both a number (3.1) and its
- * original spelling (3.10). Shell commands get the spelling, and functions get the number.
- */
-function withTextItems(module: ModuleSpec): ModuleSpec {
-  const { action, foreach } = module;
-  if (scriptOf(action) === undefined || foreach?.source.type !== 'list') return module;
-  const { written } = foreach.source;
-  return written === undefined
-    ? module
-    : { ...module, foreach: { ...foreach, source: { type: 'list', values: written } } };
 }

@@ -104,7 +104,7 @@ export interface CustomCodecShape<T = unknown> extends Typed<T> {
   readonly record?: FieldsShape;
 }
 
-/** A field that earlier versions do not support. */
+/** A field at the end of a record, which an encoding may lack. */
 export interface AddedShape<T = unknown> extends Typed<T> {
   readonly kind: 'added';
   readonly shape: AnyShape;
@@ -113,19 +113,20 @@ export interface AddedShape<T = unknown> extends Typed<T> {
    * optional.
    */
   readonly missing?: T;
+  /** Set if an empty list is encoded like an absent one. */
+  readonly omitsEmpty?: true;
   /**
-   * The protocol level that introduced the field (`core/cell/spec/level.ts`). The field is omitted
-   * at lower levels.
+   * The level that introduced the field (`core/cell/spec/level.ts`), if the previous release lacks
+   * it. The field is omitted at lower levels.
    */
-  readonly since: number;
-  /** Present in the fields of a run's specification. */
-  readonly olderLevels?: OlderLevels<any>;
+  readonly since?: number;
+  /** Present with `since` in the fields of a run's specification. */
+  readonly olderLevels?: OlderLevels;
 }
 
 /** What a cell does with a run that sets a field newer than its level (`spec-field.ts`). */
-export type OlderLevels<T = unknown> =
-  | { readonly type: 'refuse'; readonly feature: string; readonly identity?: (value: T) => unknown }
-  | { readonly type: 'rule'; readonly feature: string }
+export type OlderLevels =
+  | { readonly type: 'refuse'; readonly feature: string }
   | { readonly type: 'drop'; readonly reason: string }
   | { readonly type: 'parent' };
 
@@ -266,18 +267,33 @@ export function orNull<T>(shape: FieldsShape<T>): OptionalShape<T | null> {
 }
 
 /**
- * Declares a new field of a record. It is omitted for nodes and logs below level `since`, so they
- * must work without it. The specification of a run uses `added` of `spec-field.ts` instead.
- * @param since The protocol level that introduced the field (`core/cell/spec/level.ts`).
+ * Declares a field at the end of a record. Encodings that were stored without it remain valid.
  * @param shape Any shape except `optional` and `mark`, because an absent field must be absent in
  * every encoding.
  * @param missing The value to assume when the field is absent.
  * @default the field is optional
  */
+export function trailing<T>(shape: AnyShape & Typed<T>): AddedShape<T | undefined>;
+export function trailing<T>(shape: AnyShape & Typed<T>, missing: T): AddedShape<T>;
+export function trailing<T>(shape: AnyShape & Typed<T>, missing?: T): AddedShape<T> {
+  return { kind: 'added', shape, ...(missing === undefined ? {} : { missing }) };
+}
+
+/** Declares a trailing list that is omitted while it is empty. */
+export function trailingList<T>(shape: ListShape<T> | ValuesShape<T>): AddedShape<readonly T[]> {
+  return { kind: 'added', shape, missing: [], omitsEmpty: true };
+}
+
+/**
+ * Declares a `trailing` field that the previous release lacks. It is omitted for nodes and logs
+ * below level `since`, so they must work without it. The specification of a run uses `added` of
+ * `spec-field.ts` instead.
+ * @param since The level that introduced the field (`core/cell/spec/level.ts`).
+ */
 export function added<T>(since: number, shape: AnyShape & Typed<T>): AddedShape<T | undefined>;
 export function added<T>(since: number, shape: AnyShape & Typed<T>, missing: T): AddedShape<T>;
 export function added<T>(since: number, shape: AnyShape & Typed<T>, missing?: T): AddedShape<T> {
-  return { kind: 'added', since, shape, ...(missing === undefined ? {} : { missing }) };
+  return { ...trailing(shape, missing as T), since };
 }
 
 /** The fields of a record that are declared with `passthrough`. */

@@ -24,7 +24,7 @@ import {
   RETENTION_OVERRIDES_MAX,
 } from './limits.ts';
 import { PLACEMENT_KEY, placementPolicies } from './placement.ts';
-import { added, choice, flag, struct, text, whole, type StructShape } from './shape.ts';
+import { choice, flag, struct, text, whole, type StructShape, trailing } from './shape.ts';
 import {
   owedValue,
   receiverValue,
@@ -70,7 +70,7 @@ export interface TableDefinition {
   readonly isWriteOnce?: true;
   /** Set if a write replaces all rows of its key, so that it also settles what a merge has left. */
   readonly isSetting?: true;
-  /** The level from which commands may write the table, if that is later than level 5. */
+  /** The level from which commands may write the table, if the previous release lacks it. */
   readonly since?: number;
   /** Set if the table has its own routes, and the generic ones must neither show nor change it. */
   readonly isPrivate?: true;
@@ -132,7 +132,7 @@ export const joinedNodeFields = {
   /** Whether the node left gracefully. */
   stopped: flag,
   /** Set if the node runs with `--roaming`. */
-  roaming: added(6, flag),
+  roaming: trailing(flag),
 } as const;
 
 export const tables = {
@@ -150,9 +150,9 @@ export const tables = {
     value: struct({
       ...joinedNodeFields,
       /** What the node offered when its session ended, without its tools. Absent if unknown. */
-      capabilities: added(6, nodeCapabilities),
+      capabilities: trailing(nodeCapabilities),
       /** The last known version of each tool, also from earlier sessions. Only cache keys use it. */
-      tools: added(9, nodeCapabilities.fields.tools),
+      tools: trailing(nodeCapabilities.fields.tools),
     }),
     keysMax: DRAINED_NODES_MAX + OFFLINE_NODES_MAX,
   },
@@ -278,9 +278,9 @@ export const tables = {
       rerunId: text(NAME_LENGTH_MAX),
       rerunKey: text(NAME_LENGTH_MAX),
       /** What the user asked for. An `explicit` rerun repeats the whole run or named modules. */
-      kind: added(7, choice('failed', 'explicit', 'resume', 'backfill')),
+      kind: trailing(choice('failed', 'explicit', 'resume', 'backfill')),
       /** Set if the row only links the two runs, because the first left nothing to replace. */
-      isLinkOnly: added(7, flag),
+      isLinkOnly: trailing(flag),
     }),
   },
   /** Only the reducer writes these rows, from level 6 on (`core/cell/state/lineage/tombstones.ts`). */
@@ -328,7 +328,6 @@ export const tables = {
     value: struct({ policy: choice(...placementPolicies) }),
     keysMax: 1,
     isSetting: true,
-    since: 6,
   },
   /** Only the reducer writes these rows, from level 6 on (`core/cell/rules/requests/uploads.ts`). */
   uploads: {
@@ -376,7 +375,6 @@ export const tables = {
     value: retentionSettings,
     keysMax: 1,
     isSetting: true,
-    since: 6,
     isPrivate: true,
   },
   /** Only the reducer writes the next two, from level 6 on (`core/cell/retention`). */
@@ -440,7 +438,6 @@ export const tables = {
     value: fenceTime,
     keysMax: 1,
     isSetting: true,
-    since: 7,
     isPrivate: true,
   },
   /** Only the leader writes these rows (`runtime/fencing/fence-grants.ts`). */
@@ -450,7 +447,6 @@ export const tables = {
     value: fenceTime,
     keysMax: FENCE_GRANTS_MAX,
     isSetting: true,
-    since: 7,
     isPrivate: true,
   },
   /** Only the reducer writes these rows (`core/cell/retention/expired-results.ts`). */
@@ -459,7 +455,6 @@ export const tables = {
     key: 'digest of the names of a pipeline and a module',
     value: resultExpiry,
     keysMax: EXPIRED_RESULTS_MAX,
-    since: 7,
     isPrivate: true,
   },
   /** The command `taskPause` writes these rows. */
@@ -468,7 +463,6 @@ export const tables = {
     key: 'task name',
     value: struct({ reason: text(PAUSE_REASON_LENGTH_MAX) }),
     keysMax: TRIGGERS_MAX,
-    since: 10,
     isPrivate: true,
   },
   /** Only the reducer writes these rows (`core/cell/state/requests/repairs.ts`). */
@@ -478,7 +472,6 @@ export const tables = {
     /** The rerun or resume that succeeded. */
     value: struct({ runId: text(NAME_LENGTH_MAX) }),
     keysMax: REPAIRED_RUNS_MAX,
-    since: 10,
     isPrivate: true,
   },
   /** Only the reducer writes these rows (`core/cell/retention/dropped-failures.ts`). */
@@ -490,7 +483,6 @@ export const tables = {
       at: whole(0, Number.MAX_SAFE_INTEGER),
     }),
     keysMax: TRIGGERS_MAX,
-    since: 10,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
@@ -506,7 +498,7 @@ export function isTableName(name: string): name is TableName {
   return Object.hasOwn(tables, name);
 }
 
-/** Returns the level that a write to this table needs, or 0 if any level with tables will do. */
+/** Returns the level that a write to this table needs, or 0 if any level will do. */
 export function tableLevel(name: string): number {
   const definition: TableDefinition | undefined = isTableName(name) ? tables[name] : undefined;
   return definition?.since ?? 0;

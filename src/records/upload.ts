@@ -1,6 +1,6 @@
 /** The progress of a client that uploads the files of a run while the run is in progress. */
 import { NAME_LENGTH_MAX } from './limits.ts';
-import { added, flag, list, struct, text, values, whole, type Infer } from './shape.ts';
+import { flag, list, struct, text, values, whole, type Infer, trailing } from './shape.ts';
 
 /** The number of file lists that one run can upload while it runs. */
 export const UPLOAD_LISTS_MAX = 16;
@@ -22,7 +22,7 @@ const uploadedList = struct({
   /** The positions of the files that will not arrive. */
   failed: values(whole(0, 2 ** 31), UPLOAD_FAILURES_MAX),
   /** The positions of the outliers beyond `arrived` that are synced too. */
-  early: added(8, values(whole(0, 2 ** 31), UPLOAD_OUTLIERS_MAX)),
+  early: trailing(values(whole(0, 2 ** 31), UPLOAD_OUTLIERS_MAX)),
 });
 
 /** The items of one `foreach` module whose files the client sends while its run streams. */
@@ -45,9 +45,9 @@ export const uploadFields = {
   /** Why the client has stopped, or '' while it continues. */
   problem: text(UPLOAD_PROBLEM_LENGTH_MAX),
   /** Set if the run streams. The files of `lists` then come and go, and these say which are there. */
-  windows: added(9, list(uploadWindow, UPLOAD_LISTS_MAX)),
+  windows: trailing(list(uploadWindow, UPLOAD_LISTS_MAX)),
   /** Set while the client cannot save some results before further items have ended. */
-  awaitsItems: added(9, flag),
+  awaitsItems: trailing(flag),
 };
 
 export const uploadValue = struct(uploadFields);

@@ -1,7 +1,7 @@
 /** The state shared by all components of a node: identity, ports, timers and message sending. */
 import { withSystemErrorNames } from '../errors.ts';
 import { Hasher } from '../core/lib/hash.ts';
-import { LEVEL, supports } from '../core/cell/spec/level.ts';
+import { LEVEL } from '../core/cell/spec/level.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import type { NoteLevel } from '../ports/observer.ts';
@@ -147,7 +147,7 @@ export class NodeContext {
     }
     const level = Math.min(this.level, transport.levelOf(to));
     const bytes = encodeWork(message, level);
-    return bytes.length > MESSAGE_BYTES_MAX && supports(level, 'longLists')
+    return bytes.length > MESSAGE_BYTES_MAX
       ? this.largeMessages.send(to, bytes)
       : transport.send(to, 'work', bytes);
   }

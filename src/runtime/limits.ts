@@ -46,8 +46,6 @@ export const MODULES_LOGGED_PER_SECOND_MAX = 20;
 export const INPUT_BYTES_MAX = 16 * 1024 * 1024;
 /** Artifacts in the `inputs` of one module, counting one for each item of a `foreach`. @limit files */
 export const INPUT_ARTIFACTS_MAX = 200_000;
-/** The limit on values, secrets and file references together, for a node below level 6. */
-export const LEGACY_INPUT_BYTES_MAX = 3 * 1024 * 1024;
 /**
  * The size of the packed log tails that one view of a run includes. With all tails of 100,000
  * modules, the view would be larger than clients accept.

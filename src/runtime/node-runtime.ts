@@ -419,7 +419,6 @@ export class NodeRuntime {
       caches: () => new Set([...this.caches.blobs(), ...this.images.blobs()]),
       retentionMs: retentionMsOf(this.context),
       quota: init.blobQuota ?? BLOB_QUOTA,
-      cellLevel: () => this.cellLevel,
     });
   }
 

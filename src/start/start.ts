@@ -4,7 +4,6 @@
  * a later step fails.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { supports } from '../core/cell/spec/level.ts';
 import { loadAverage } from '../executor/capabilities/capabilities.ts';
 import { measureHostUsage } from '../executor/capabilities/host-usage.ts';
 import { startRepositories } from '../features/repositories/start.ts';
@@ -147,8 +146,6 @@ async function startServices(
   opened.push(() => runtime.stop());
   const discovery = createRegistryDiscovery(basis, ports.transport, runtime);
   void started.then(() => discovery?.start());
-  ports.blobStore.mayJournal = () => supports(runtime.cellLevel, 'blobJournal');
-  ports.blobStore.mayUseListTable = () => supports(runtime.cellLevel, 'listTable');
   const api = createNodeApi(runtime);
   const rotator = basis.isRehearsal ? undefined : keyRotator(basis, ports, runtime, api);
   opened.push(() => rotator?.stop());

@@ -95,7 +95,6 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
   'runtime/blobs/needs.ts': ['history/core/segments.ts'],
   'runtime/blobs/roots.ts': ['history/core/segments.ts'],
   'runtime/client/reads.ts': ['http-workers/runtime/calls.ts', 'http-workers/runtime/desk.ts'],
-  'runtime/client/request-handler.ts': ['triggers/core/outline.ts'],
   'runtime/client/views/cluster-status.ts': [
     'notifications/runtime/views.ts',
     'triggers/runtime/problem-views.ts',

@@ -11,8 +11,10 @@ export function featureOf(file: string): string | undefined {
 export function layerOf(file: string): string {
   const part = FEATURE_FILE.exec(file)?.[2];
   if (part !== undefined) return part === 'start.ts' ? 'src/start' : `src/${part}`;
-  // The code for old data inside a cell's state is a part of the reducer.
+  // The code for old data inside a cell's state belongs to the layer that reads that data.
   if (file.startsWith('src/upgrade/state/')) return 'src/core';
+  if (file.startsWith('src/upgrade/services/')) return 'src/records';
+  if (file.startsWith('src/upgrade/requests/')) return 'src/runtime';
   const [top = '', next] = file.split('/');
   return top === 'src' ? `src/${next}` : top;
 }

@@ -72,7 +72,7 @@ export function kernelImportsIn(sources: Sources): Record<string, string[]> {
 /** Returns the cycles among the top-level directories and files of `src`, without their imports of features. */
 export function directoryCycles(sources: Sources): string[] {
   const topOf = (file: string): string =>
-    file.startsWith('src/upgrade/state/') ? layerOf(file) : file.split('/').slice(0, 2).join('/');
+    file.startsWith('src/upgrade/') ? layerOf(file) : file.split('/').slice(0, 2).join('/');
   const graph = new Map<string, string[]>();
   for (const [from, to] of importsIn(sources)) {
     if (!from.startsWith('src/') || featureOf(to) !== undefined || topOf(from) === topOf(to))

@@ -10,7 +10,7 @@ import {
   type CommandParts,
   type CommandRow,
 } from '../../src/core/cell/spec/commands.ts';
-import { featureLevels } from '../../src/core/cell/spec/level.ts';
+import { featureLevels, LEVEL_MIN } from '../../src/core/cell/spec/level.ts';
 import { errors, losses, notes, reasons } from '../../src/core/cell/spec/sentence-table.ts';
 import { beaconShape, bulkMessage, workMessage } from '../../src/protocol/messages.ts';
 import { nodeCapabilities } from '../../src/records/capabilities.ts';
@@ -40,10 +40,10 @@ export function declaredFormats(): Declared[] {
     Array.from(names, (name) => ({ owner, name, since: undefined }));
   return [
     ...Object.entries(commandShape(opaqueParts).variants).flatMap(([name, shape]) =>
-      member('command', name, shape, rows[name]!.since),
+      member('command', name, shape, rows[name]!.since ?? LEVEL_MIN),
     ),
     ...Object.entries<TableDefinition>(tables).flatMap(([name, { value, since }]) =>
-      member('table', name, value, since ?? featureLevels.tables),
+      member('table', name, value, since ?? LEVEL_MIN),
     ),
     ...membersOf('module', moduleTemplate, 0),
     ...membersOf('run', runRest, 0),
@@ -63,16 +63,18 @@ function member(
   shape: AnyShape,
   inherited: number | undefined,
 ): Declared[] {
-  const since = shape.kind === 'added' ? Math.max(shape.since, inherited ?? 0) : inherited;
+  const since =
+    shape.kind === 'added' ? Math.max(shape.since ?? LEVEL_MIN, inherited ?? 0) : inherited;
   return [{ owner, name, since }, ...membersOf(`${owner}.${name}`, shape, since)];
 }
 
 function membersOf(owner: string, shape: AnyShape, since: number | undefined): Declared[] {
   switch (shape.kind) {
     case 'struct':
-      return Object.entries(shape.fields).flatMap(([name, field]) =>
-        member(owner, name, field, since),
-      );
+      // This is the order of the encoding, in which new fields come last.
+      return Object.entries(shape.fields)
+        .sort(([, a], [, b]) => levelOf(a) - levelOf(b))
+        .flatMap(([name, field]) => member(owner, name, field, since));
     case 'union':
       return Object.entries(shape.variants).flatMap(([name, variant]) =>
         member(owner, name, variant, undefined),
@@ -92,6 +94,10 @@ function membersOf(owner: string, shape: AnyShape, since: number | undefined): D
     default:
       return [];
   }
+}
+
+function levelOf(field: AnyShape): number {
+  return field.kind === 'added' ? (field.since ?? 0) : 0;
 }
 
 export function namesByOwner(declared: readonly Declared[]): Names {

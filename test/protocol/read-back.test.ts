@@ -1,17 +1,16 @@
 /** Tests that what is written is read back, and that anything else is refused by name. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { decode } from 'cborg';
+import { decode, encode } from 'cborg';
 import type { Json, Outcome, ResultItem } from '../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';
-import { commandAtLevel } from '../../src/protocol/downgrade.ts';
 import { requestProblem, storableResult } from '../../src/protocol/read-back.ts';
-import { decodeSpec, encodeSpec, encodeStoredSpec } from '../../src/protocol/spec-codec.ts';
-import { decodeOlderWork, decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
-import { specBytesAt } from '../../src/runtime/client/spec-bytes.ts';
+import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
+import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { TestCell, cellName, failed, module, spec, succeeded } from '../core/cell/support/cells.ts';
 import { restoreImage, SnapshotImage } from '../../src/runtime/member/snapshot-image.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 
 const EMPTY_CID = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku' as Cid;
 const deep = JSON.parse('['.repeat(40) + ']'.repeat(40)) as Json;
@@ -20,50 +19,41 @@ function itemOf(outcome: Outcome): ResultItem {
   return { run: 1, module: 0, generation: 1, fence: 1, inputsHash: '', outcome };
 }
 
-function sent(outcome: Outcome, level: number, read = decodeWork): Outcome {
+function sent(outcome: Outcome): Outcome {
   const items = [itemOf(outcome)];
-  const message = read(encodeWork({ type: 'results', cell: cellName, id: 1, items }, level));
+  const message = decodeWork(encodeWork({ type: 'results', cell: cellName, id: 1, items }, LEVEL));
   assert.ok(message.type === 'results');
   return message.items[0]!.outcome;
 }
 
-test('texts and keys keep their byte order marks from level 8, and lose them all below', () => {
+test('texts and keys keep their byte order marks ', () => {
   const values = { row: { '\uFEFFid': ['\uFEFF', '\uFEFF\uFEFFa', 'b\uFEFF'] } };
-  assert.deepEqual(sent(succeeded(values), 8).values, values);
-  assert.deepEqual(sent(succeeded(values), 7).values, { row: { id: ['', 'a', 'b\uFEFF'] } });
-  const pause = { type: 'queuePause', now: 1, on: true, reason: '\uFEFFwhy' } as const;
-  assert.deepEqual(commandAtLevel(pause, 7), { ...pause, reason: 'why' });
+  assert.deepEqual(sent(succeeded(values)).values, values);
 });
 
-test('a file whose name is only a mark fails its module below level 8', () => {
+test('the name of a file may be only a mark', () => {
   const named = (name: string): Outcome => ({
     ...succeeded(),
     files: { report: { kind: 'file', cid: EMPTY_CID, name, size: 0, count: 1 } },
   });
-  assert.equal(sent(named('\uFEFF'), 8).ok, true);
-  assert.equal(sent(named('\uFEFFa'), 7).ok, true);
-  assert.match(sent(named('\uFEFF'), 7).error!.message, /^the file name of output report/);
+  assert.equal(sent(named('\uFEFF')).ok, true);
 });
 
-test('keys that differ only in a mark fail their module below level 8', () => {
+test('keys may differ only in a mark', () => {
   const outcome = succeeded({ row: { id: 1, '\uFEFFid': 2 } });
-  assert.deepEqual(sent(outcome, 8).values, outcome.values);
-  assert.match(sent(outcome, 7).error!.message, /^output row has two keys/);
+  assert.deepEqual(sent(outcome).values, outcome.values);
 });
 
 test('equal specifications have equal bytes, however their marks were written', () => {
   const withOrder = (order: string) => ({ ...spec([module('a')]), params: { order } });
   const marked = withOrder('\uFEFFA-17');
-  assert.deepEqual(decodeSpec(encodeStoredSpec(marked, 8)).params, marked.params);
+  assert.deepEqual(decodeSpec(encodeSpec(marked)).params, marked.params);
   const unmarked = encodeSpec(withOrder('A-17'));
-  const older = encodeStoredSpec(marked, 7);
+  // A stored specification may have each mark written once, which decoding drops.
+  const older = encode(decode(encodeSpec(marked)));
   assert.equal(older.length, unmarked.length + 3);
   assert.deepEqual(decode(older), decode(unmarked));
   assert.deepEqual(encodeSpec(decodeSpec(older)), unmarked);
-  assert.deepEqual(
-    runToCompletion((slice) => specBytesAt(7, encodeSpec(marked), false, slice)),
-    unmarked,
-  );
 });
 
 test('a result that cannot be stored fails its module by name, and keeps its log', () => {
@@ -75,11 +65,9 @@ test('a result that cannot be stored fails its module by name, and keeps its log
   ];
   for (const [fields, expected] of cases) {
     const given = { ...succeeded(), tail: 'printed', ...fields };
-    const fromThisVersion = sent(storableResult(itemOf(given)).outcome, 8);
-    for (const { ok, error, tail } of [fromThisVersion, sent(given, 7, decodeOlderWork)]) {
-      assert.deepEqual([ok, error!.code, tail], [false, 'MODULE_OUTPUT', 'printed']);
-      assert.match(error!.message, expected);
-    }
+    const { ok, error, tail } = sent(storableResult(itemOf(given)).outcome);
+    assert.deepEqual([ok, error!.code, tail], [false, 'MODULE_OUTPUT', 'printed']);
+    assert.match(error!.message, expected);
   }
 });
 
@@ -91,7 +79,7 @@ test('a worker passes on a result in the form that another node would decode', (
 
 test('an error that is too long to store is shortened, and keeps its code', () => {
   const error = { code: 'MODULE_THREW', message: 'x'.repeat(100_000) };
-  const stored = sent(storableResult(itemOf({ ...failed(), error })).outcome, 8).error!;
+  const stored = sent(storableResult(itemOf({ ...failed(), error })).outcome).error!;
   assert.equal(stored.code, error.code);
   assert.match(stored.message, /^x+$/);
 });
@@ -109,7 +97,6 @@ test('items get the same names whether their list comes from the log or a snapsh
   const foreach = { source, failFast: true, parallelMax: 0 };
   const { modules } = decodeSpec(encodeSpec(spec([module('test', [], { foreach })])));
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: 8 });
   const run = cell.submit(modules);
   const sections = runToCompletion((slice) => new SnapshotImage().encode(cell.state, slice));
   for (const state of [cell.state, restoreImage(sections)]) {

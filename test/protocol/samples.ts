@@ -9,7 +9,7 @@ import type {
   ResultItem,
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
-import { encodeServices } from '../../src/records/stored-services.ts';
+import { encodeServices } from '../../src/upgrade/services/stored-services.ts';
 import type { Config, RaftMessage } from '../../src/core/raft/types.ts';
 import type { Beacon, BulkMessage, LeaderHint, WorkMessage } from '../../src/protocol/messages.ts';
 

@@ -1,8 +1,8 @@
 /** Goal: every protocol addition has a higher level, so that older nodes never receive it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
-import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../../src/core/cell/spec/limits.ts';
+import { LEVEL, LEVEL_MIN } from '../../src/core/cell/spec/level.ts';
+import { SNAPSHOT_FORMAT } from '../../src/core/cell/spec/limits.ts';
 import { toSections } from '../../src/core/cell/snapshot/snapshot.ts';
 import { WIRE_VERSION } from '../../src/io/libp2p/limits.ts';
 import { TestCell } from '../core/cell/support/cells.ts';
@@ -29,12 +29,33 @@ test('whatever is new since the last release has a higher level', () => {
   );
 });
 
+/** 0.7.0 recorded these fields in the order of their declaration, but encoded them in this order. */
+const encodedLast: Readonly<Record<string, string>> = {
+  'command.put': 'write reseals audit',
+  'command.trigger': 'write expectedVersion audit isAdmin',
+  'command.answer': 'write token audit',
+  'work.forward.request.put': 'write reseals audit',
+  'work.forward.request.trigger': 'write expectedVersion audit isAdmin',
+  'work.forward.request.answer': 'write token audit',
+  'work.keepaliveReply.offline': 'asleep roaming',
+  'beacon.capabilities': `troubles room gpuDevices hidesGpus httpUrls temporary partTime cpuModel
+    machineType merges gpusUsed probeFailures roaming hasCgroups enforcesLimits moduleUser
+    noLocalTrust build shares link fatalMemoryLimit`,
+};
+
+function inEncodedOrder(owner: string, names: readonly string[]): string[] {
+  const last = encodedLast[owner]?.split(/\s+/) ?? [];
+  return names.toSorted((a, b) => last.indexOf(a) - last.indexOf(b));
+}
+
 test('everything that the last release sent or stored is still declared, in the same order', () => {
   const declared = namesByOwner(declaredFormats());
-  for (const [owner, names] of Object.entries(recordedFormats(LAST_RELEASE.commit)))
+  // Features only name levels, and are neither sent nor stored.
+  const { feature: _features, ...recorded } = recordedFormats(LAST_RELEASE.commit);
+  for (const [owner, names] of Object.entries(recorded))
     assert.deepEqual(
       declared[owner]?.filter((name) => names.includes(name)),
-      names,
+      inEncodedOrder(owner, names),
       owner,
     );
 });
@@ -53,12 +74,12 @@ test('adding a log command or message requires a sample, but not a new wire prot
   assert.equal(WIRE_VERSION, 6);
 });
 
-test("a cell's level is persisted, and a level 0 cell keeps the original storage format", () => {
+test("a cell's level is persisted in the header of its snapshots", () => {
   const cell = new TestCell();
   const header = (): readonly unknown[] => toSections(cell.state).header as readonly unknown[];
-  assert.deepEqual([header()[0], header().length], [9, 20]);
-  assert.equal(SNAPSHOT_FORMAT_MIN, 9);
-  cell.apply({ type: 'level', level: 1 });
-  assert.deepEqual([header()[0], header().length, header()[20]], [SNAPSHOT_FORMAT, 21, 1]);
+  assert.equal(header()[0], SNAPSHOT_FORMAT);
+  assert.equal(header()[20], LEVEL_MIN);
+  cell.apply({ type: 'level', level: LEVEL });
+  assert.deepEqual([header()[0], header()[20]], [SNAPSHOT_FORMAT, LEVEL]);
   assert.equal(SNAPSHOT_FORMAT, 10);
 });

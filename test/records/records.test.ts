@@ -7,7 +7,6 @@ import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { recordCodecOf } from '../../src/core/cell/spec/encoding/record-encoding.ts';
 import { readSpec, encodeSpecInSlices } from '../../src/core/cell/spec/encoding/spec-encoding.ts';
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { summarySpec } from '../../src/core/cell/spec/summary-spec.ts';
 import { EncodedReader, type EncodedValue } from '../../src/core/lib/encoded-value.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';
@@ -16,7 +15,6 @@ import { encodeWire } from '../../src/protocol/encoding/message-bytes.ts';
 import { decodeWire } from '../../src/protocol/encoding/reader.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { atLevel } from '../../src/records/level.ts';
-import { specAtLevel } from '../../src/records/run.ts';
 import { readEntireList } from '../../src/records/positional.ts';
 import {
   added,
@@ -27,8 +25,10 @@ import {
   text,
   values,
   whole,
+  trailingList,
 } from '../../src/records/shape.ts';
 import { specs } from './released-specs.ts';
+import { firstReleaseForm } from '../../src/upgrade/requests/request-identity.ts';
 
 interface Recorded {
   readonly wire: string;
@@ -89,8 +89,14 @@ test('a missing record field is decoded as its default value', () => {
   assert.deepEqual(readEntireList(codec, decodeWire(encodeWire(['a']))), { name: 'a', wall: 0 });
 });
 
+test('a trailing list is omitted while it is empty', () => {
+  const codec = codecOf(struct({ name: text(10), tags: trailingList(values(text(9), 9)) }));
+  assert.deepEqual(codec.fields({ name: 'a', tags: [] }), ['a']);
+  assert.deepEqual(readEntireList(codec, decodeWire(encodeWire(['a']))), { name: 'a', tags: [] });
+});
+
 test('a derived record keeps its field positions when its base record gains fields', () => {
-  const troubles = added(0, values(text(9), 9), []);
+  const troubles = trailingList(values(text(9), 9));
   const [small, grown] = [
     codecOf(struct({ ...before.fields, troubles })),
     codecOf(struct({ ...before.fields, gpus: added(2, whole(0, 9)), troubles })),
@@ -118,7 +124,7 @@ test('encodes only the fields that the target version supports, including in nes
     assert.equal(atLevel(outer, level)(told), told);
 });
 
-test('a `description` field is encoded and kept in summaries, but omitted for older versions', () => {
+test('a `description` field is encoded and kept in summaries', () => {
   const [module] = specs['plain']!.modules;
   const described = { ...module!, description: 'Says hello.' };
   const spec = { ...specs['plain']!, modules: [described, module!] };
@@ -139,21 +145,18 @@ test('a `description` field is encoded and kept in summaries, but omitted for ol
       ).modules,
       form.modules,
     );
-  assert.deepEqual(specAtLevel(spec, 0), { ...spec, modules: [module, module] });
-  assert.equal(specAtLevel(spec, LEVEL), spec);
 });
 
-test('retry conditions are encoded and stored, but omitted for older versions', () => {
+test('retry conditions are encoded and stored', () => {
   const [module] = specs['plain']!.modules;
   const retry = { ...module!.retry, only: ['75', 'MODULE_TIMEOUT'], never: ['2'] };
   const spec = { ...specs['plain']!, modules: [{ ...module!, retry }] };
   assert.deepEqual(decodeSpec(encodeSpec(spec)).modules, spec.modules);
   const plain = runToCompletion((slice) => encodeSpecInSlices(spec, false, slice));
   assert.deepEqual(readSpec(plain, false).modules, spec.modules);
-  assert.deepEqual(specAtLevel(spec, 1).modules, [module]);
 });
 
-test('for older versions, a numeric item is passed to commands as text and to functions as a number', () => {
+test('a numeric item keeps its spelling, which the first release stored for commands only', () => {
   const [module] = specs['plain']!.modules;
   const source = { type: 'list', values: [3.1, 2], written: ['3.10', 2] } as const;
   const foreach = { source, failFast: true, parallelMax: 0 };
@@ -162,7 +165,7 @@ test('for older versions, a numeric item is passed to commands as text and to fu
   const spec = { ...specs['plain']!, modules: [command, call] };
   assert.deepEqual(decodeSpec(encodeSpec(spec)).modules, spec.modules);
   assert.deepEqual(
-    specAtLevel(spec, 0).modules.map((known) => known.foreach?.source),
+    firstReleaseForm(spec).modules.map((known) => known.foreach?.source),
     [
       { type: 'list', values: ['3.10', 2] },
       { type: 'list', values: [3.1, 2] },

@@ -4,7 +4,6 @@ import type { LeaderHooks } from '../../src/runtime/leader/leader.ts';
 
 export const noInventory: LeaderHooks['inventory'] = {
   canAsk: () => false,
-  knowsStripes: () => false,
   keepStripes: () => wait((done) => done(false)),
   ask: () => wait((done) => done(undefined)),
 };

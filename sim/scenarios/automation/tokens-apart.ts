@@ -11,11 +11,7 @@
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import type { WriteRequest } from '../../../src/protocol/messages.ts';
 import type { TokenLimits } from '../../../src/records/access.ts';
-import {
-  listTokens,
-  listTokensForOlderNode,
-  type Token,
-} from '../../../src/runtime/client/access-queries.ts';
+import { listTokens, type Token } from '../../../src/runtime/client/access-queries.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { waitModule } from '../../workload/waits.ts';
 import { merge, pairOf, partition, send, TWO_NODES } from '../apart.ts';
@@ -54,8 +50,6 @@ function demandLimits(scene: Scene, expected: Readonly<Record<string, TokenLimit
         found === JSON.stringify(limits),
         `${token.name} has the limits ${found}`,
       );
-      const shown = listTokensForOlderNode(scene.replica(node).state, token.sha256);
-      scene.demand('S160', shown.length === 0, `an older node would accept ${token.name}`);
     }
 }
 

@@ -2,7 +2,7 @@
 import { scanShell } from '../../pipeline/shell/scanner.ts';
 import type { ModuleSpec } from '../../records/module.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
-import { decodeServices } from '../../records/stored-services.ts';
+import { decodeServices } from '../../upgrade/services/stored-services.ts';
 
 /**
  * Returns the note for a command and its services, or ''. The compiler warns too, but nobody sees

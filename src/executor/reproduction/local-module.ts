@@ -9,7 +9,7 @@ import { evaluateEnv } from '../../pipeline/expressions/expressions.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { scriptOf } from '../../records/actions.ts';
 import type { StepsSpec } from '../../records/steps.ts';
-import { decodeServices } from '../../records/stored-services.ts';
+import { decodeServices } from '../../upgrade/services/stored-services.ts';
 import { startOf } from '../drivers/command/command-process.ts';
 import { commandEnvironment } from '../drivers/command/driver.ts';
 import { withoutScriptVariables } from '../drivers/command/program.ts';

@@ -16,10 +16,6 @@ import { callerOf } from './guard.ts';
 interface RequestAudit {
   /** Stands for the request key of a request that has none. */
   readonly nonce: string;
-  /** Whether the cell committed entries with their writes when the request arrived. */
-  readonly wasAtomic: boolean;
-  /** The entry that a write of this request has taken along. */
-  sent?: Change;
   /** The entry for the success of an action whose start has been recorded. */
   started?: Change;
 }
@@ -28,16 +24,16 @@ const audits = new WeakMap<FastifyRequest, RequestAudit>();
 
 export function auditChanges(
   app: FastifyInstance,
-  access: Pick<ClusterAccess, 'record' | 'auditsWrites' | 'hasQuorum'>,
+  access: Pick<ClusterAccess, 'record' | 'hasQuorum'>,
 ): void {
   app.decorateRequest('audit');
   app.decorateRequest('auditStart');
   app.addHook('onRequest', (request, _reply, done) => {
     const declared = request.routeOptions.config.operationOf?.(request);
     if (declared !== undefined && isAudited(declared)) {
-      const audit: RequestAudit = { nonce: randomUUID(), wasAtomic: access.auditsWrites };
+      const audit: RequestAudit = { nonce: randomUUID() };
       audits.set(request, audit);
-      request.audit = (target) => (audit.sent = changeOf(request, audit, target));
+      request.audit = (target) => changeOf(request, audit, target);
       if (declared.operation.isAuditedFirst)
         request.auditStart = () => {
           audit.started = changeOf(request, audit);
@@ -47,7 +43,7 @@ export function auditChanges(
     }
     done();
   });
-  app.addHook('onSend', async (request, reply, payload) => {
+  app.addHook('onSend', async (request, reply) => {
     const audit = audits.get(request);
     if (audit === undefined) return;
     const { started, nonce } = audit;
@@ -55,11 +51,7 @@ export function auditChanges(
       if (started) await access.record(attemptEntry(started, nonce, 'failed'), access.hasQuorum);
       return;
     }
-    // The level can change during a request. If the write has recorded the entry after all, its ID
-    // makes the second copy harmless.
-    const isAtomic = audit.wasAtomic && access.auditsWrites;
-    if (isAtomic && started === undefined) return;
-    await access.record(started ?? audit.sent ?? changeOf(request, audit, nameIn(parsed(payload))));
+    if (started) await access.record(started);
   });
 }
 
@@ -95,10 +87,6 @@ export function actionOf({ method, path, operation }: DeclaredOperation): string
   const [resource = '', verb = methodVerbs[method] ?? method.toLowerCase()] = path.split(':');
   const words = resource.replace(/^\/(?:api\/v1\/)?/, '').split('/');
   return [...words.filter((word) => !word.startsWith('{')), verb].join('.');
-}
-
-function parsed(payload: unknown): unknown {
-  return typeof payload === 'string' && payload.startsWith('{') ? JSON.parse(payload) : undefined;
 }
 
 /** Returns the name or ID of the resource that a request body or a response describes. */

@@ -3,7 +3,6 @@ import * as z from 'zod';
 import { isSkeinError } from '../../errors.ts';
 import { PLACEMENT_DEFAULT, PLACEMENT_KEY, placementPolicies } from '../../records/placement.ts';
 import type { RowView } from '../../runtime/api.ts';
-import { unavailable } from '../../runtime/client/unavailable.ts';
 import { operation } from '../server/operation.ts';
 import { warningShape } from '../views/common.ts';
 import { hasTables } from './tables.ts';
@@ -40,11 +39,7 @@ export const placementOperations = [
     body: choiceSchema,
     answer,
     async handle({ api }, { body, write }) {
-      try {
-        return choiceIn(await api.putRow!('placement', PLACEMENT_KEY, body, write));
-      } catch (error) {
-        throw lacksTable(error) ? unavailable('placement') : error;
-      }
+      return choiceIn(await api.putRow!('placement', PLACEMENT_KEY, body, write));
     },
   }),
 ];

@@ -3,7 +3,7 @@ import type { InvocationSpec, ModuleSpec, RunSpec } from '../../core/cell/spec/t
 import { execCommandOf } from '../../core/cell/state/names/exec-names.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
 import { describeSteps } from '../../records/steps.ts';
-import { decodeServices, splitDirectory } from '../../records/stored-services.ts';
+import { decodeServices, splitDirectory } from '../../upgrade/services/stored-services.ts';
 import { placeholderVariables, SCRIPT_VARIABLE } from '../../core/lib/paths/exec-item.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 

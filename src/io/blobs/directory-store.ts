@@ -156,10 +156,6 @@ export class DirectoryBlobStore implements BlobStore {
    * untouched.
    */
   onStray: (file: string) => void = () => undefined;
-  /** Returns whether no rollback can bring a version that would ignore the journal. */
-  mayJournal: () => boolean = () => false;
-  /** Returns the same for the table of short file lists. */
-  mayUseListTable: () => boolean = () => false;
 
   /**
    * Opens the store, deletes any temporary files that a killed process left in `new/`, and restores
@@ -175,7 +171,7 @@ export class DirectoryBlobStore implements BlobStore {
     this.#whole = new FileHandles(this.path, 'read');
     this.#small = new SmallBatches(this.fileOf(WHOLE), this.fileOf(NEW));
     this.#lists = new ListTable(this.fileOf(LISTS));
-    const journal = new BlobJournal(this.fileOf(JOURNAL), () => this.mayJournal());
+    const journal = new BlobJournal(this.fileOf(JOURNAL));
     this.#unsynced = new UnsyncedBlobs(
       (name) => this.fileOf(name),
       () => syncDirectory(this.fileOf(WHOLE)),
@@ -340,7 +336,7 @@ export class DirectoryBlobStore implements BlobStore {
     const alone = (): void =>
       void this.#arrive([cid], () => this.#write(cid, bytes, later)).then(written, done);
     if (!later || this.#removals.has(cid)) return alone();
-    if (isShortList(bytes) && this.mayUseListTable() && this.#lists.add(cid, bytes)) {
+    if (isShortList(bytes) && this.#lists.add(cid, bytes)) {
       this.#unsynced.add(cid);
       return queueMicrotask(done);
     }

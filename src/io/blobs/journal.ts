@@ -42,7 +42,6 @@ interface OpenSegment {
 }
 
 export class BlobJournal {
-  readonly isEnabled: () => boolean;
   readonly #folder: string;
   readonly #segments = new Set<Segment>();
   #current: OpenSegment | undefined;
@@ -50,10 +49,8 @@ export class BlobJournal {
   /** The last of the journal's disk operations, which run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
 
-  /** @param isEnabled Returns whether new records may be appended. Old ones are always replayed. */
-  constructor(folder: string, isEnabled: () => boolean = () => true) {
+  constructor(folder: string) {
     this.#folder = folder;
-    this.isEnabled = isEnabled;
   }
 
   get isFull(): boolean {

@@ -115,7 +115,7 @@ export class UnsyncedBlobs {
     const blob = this.#blobs.get(cid);
     if (blob === undefined || blob.isJournaled) return done();
     if (blob.waiting.push(done) > 1) return;
-    if (this.#journal?.isEnabled() !== true) return this.#syncFiles([cid]);
+    if (this.#journal === undefined) return this.#syncFiles([cid]);
     this.#queued.add(cid);
     this.#planGroup(this.#journal);
   }

@@ -61,7 +61,7 @@ export class RotationMember {
     node: NodeId,
     request: RotationRequest,
     addresses: readonly string[] = [],
-  ): Promise<RotationAnswer | 'unreachable' | 'outdated'> {
+  ): Promise<RotationAnswer | 'unreachable'> {
     if (node === this.#init.self) return this.#answer(request);
     const result = await this.#init.channel.request(node, addresses, request);
     if (typeof result === 'string') return result;

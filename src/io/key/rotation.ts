@@ -41,7 +41,7 @@ export interface KeyRotatorInit extends RotationMemberInit {
 type Target = Pick<NodeView, 'nodeId' | 'name' | 'addresses'>;
 
 interface Reply extends Target {
-  readonly answer: RotationAnswer | 'unreachable' | 'outdated';
+  readonly answer: RotationAnswer | 'unreachable';
 }
 
 export class KeyRotator {
@@ -144,12 +144,6 @@ export class KeyRotator {
 
   /** Decides which nodes get the new key. @throws SkeinError KEY_ROTATION_FAILED */
   #select(replies: readonly Reply[], force: boolean): { targets: Target[]; leftOut: string[] } {
-    const outdated = replies.filter(({ answer }) => answer === 'outdated');
-    if (outdated.length > 0)
-      throw refusal(
-        `the version of Skein on ${namesOf(outdated)} is too old`,
-        'Upgrade all nodes, then try again.',
-      );
     const missing = replies.filter(({ answer }) => answer === 'unreachable');
     if (missing.length > 0 && !force)
       throw refusal(

@@ -1,6 +1,6 @@
 /**
  * The transport's part in a key rotation: it exchanges JSON requests and answers with other nodes,
- * and changes the keys that admit a connection. Nodes below level 5 do not have this protocol.
+ * and changes the keys that admit a connection.  
  */
 import type { Connection, Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -17,7 +17,7 @@ export interface KeyHandlers {
   readonly peerUp: () => void;
 }
 
-type KeyReply = { readonly answer: unknown } | 'unreachable' | 'outdated';
+type KeyReply = { readonly answer: unknown } | 'unreachable';
 
 export interface KeyChannel {
   serve(handlers: KeyHandlers): void;
@@ -81,9 +81,9 @@ export class Libp2pKeyChannel implements KeyChannel {
       const answer = decode((await messages.read({ signal })).subarray());
       await stream.close({ signal });
       return { answer };
-    } catch (error) {
+    } catch {
       stream?.abort(new Error('the key request failed'));
-      return (error as Error).name === 'UnsupportedProtocolError' ? 'outdated' : 'unreachable';
+      return 'unreachable';
     }
   }
 

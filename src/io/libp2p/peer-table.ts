@@ -10,7 +10,6 @@
  * dropped it), in which case our messages would be lost until TCP times out.
  */
 import type { Connection, Stream } from '@libp2p/interface';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { SkeinError } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -131,7 +130,7 @@ export class PeerTable {
       connection,
       clock: this.#init.clock,
       order: this.#order++,
-      hello: encodeHello(supports(hello.level, 'pathCosts') ? { ...hello, pathCost: cost } : hello),
+      hello: encodeHello({ ...hello, pathCost: cost }),
       cost,
       silent: (silent) => this.#drop(silent, 'timed out waiting for the hello message'),
       unsupported: (from) => this.#unsupported(from),
@@ -248,8 +247,7 @@ export class PeerTable {
       return false;
     }
     link.acceptHello(hello);
-    if (supports(Math.min(hello.level, this.#init.hello.level), 'blobStream'))
-      this.#enableBlobStreams(link);
+    this.#enableBlobStreams(link);
     this.#promote(link.peer, this.#peers.get(link.peer) ?? peer);
     for (const listener of this.#helloListeners) listener(link, hello.bootId);
     return true;

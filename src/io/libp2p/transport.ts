@@ -5,7 +5,7 @@
  */
 import type { Connection, IdentifyResult, PrivateKey } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { LEVEL, supports } from '../../core/cell/spec/level.ts';
+import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import type { Neighbour } from '../../core/text/neighbours.ts';
@@ -191,28 +191,19 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
   }
   const settings = { ...init, bootstrap, announce, streamSockets };
   const transport = new TransportOnLibp2p(settings, node, network, listening, gate.resolve);
-  if (supports(init.level ?? LEVEL, 'keyChannel')) await transport.keys.listen();
+  await transport.keys.listen();
   await transport.links.listen();
-  if (supports(init.level ?? LEVEL, 'relay')) await transport.relay.listen();
+  await transport.relay.listen();
   return transport;
 }
 
 /** If two processes share a key, the later one stops and the earlier one logs a warning. */
-function cloneCheck({
-  bootId,
-  clock,
-  observer,
-  onClone,
-  level = LEVEL,
-}: Libp2pTransportInit): CloneCheckInit {
+function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): CloneCheckInit {
   const boot = { bootId, startedAt: Math.max(0, Math.round(clock.wall())) };
   const startMs = clock.now();
   const notes = new TransportLog(observer, clock);
   return {
-    boot: () =>
-      supports(level, 'cloneUptime')
-        ? { ...boot, uptimeMs: Math.round(clock.now() - startMs) }
-        : boot,
+    boot: () => ({ ...boot, uptimeMs: Math.round(clock.now() - startMs) }),
     found: (multiaddr, mustStop) => {
       const address = hostPort(multiaddr)?.host ?? multiaddr;
       if (mustStop) return onClone?.(address);
@@ -318,11 +309,8 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.relay = new Relay({
       node,
       upgrader: node.services.internals.upgrader,
-      peers: () => (supports(init.level ?? LEVEL, 'relay') ? this.peers() : []),
-      connectionTo: (peer) =>
-        supports(this.levelOf(peer), 'relay')
-          ? this.#running?.table.primary(peer)?.connection
-          : undefined,
+      peers: () => this.peers(),
+      connectionTo: (peer) => this.#running?.table.primary(peer)?.connection,
       hasLink: (peer) => this.#running?.table.hasLink(peer) ?? true,
     });
     const requests: KeyChannelInit = {

@@ -18,9 +18,8 @@ export async function outdatedRun(
   const { api, shares } = check;
   if (shares === undefined) return undefined;
   const spec = await api.spec(run).catch((error: unknown) => {
-    // The rerun reports a missing specification itself, and an older leader has no shares.
-    const codes = ['RUN_SPEC_GONE', 'REQUEST_INVALID', 'VERSION_MISMATCH'] as const;
-    if (codes.some((code) => isSkeinError(error, code))) return undefined;
+    // The rerun reports a missing specification itself.
+    if (isSkeinError(error, 'RUN_SPEC_GONE')) return undefined;
     throw error;
   });
   if (spec === undefined) return undefined;

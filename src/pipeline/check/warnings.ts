@@ -7,7 +7,7 @@ import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { conditionText } from '../../core/cell/state/conditions.ts';
 import { results } from '../../core/cell/state/dependency-results.ts';
 import { scriptOf } from '../../records/actions.ts';
-import { decodeServices } from '../../records/stored-services.ts';
+import { decodeServices } from '../../upgrade/services/stored-services.ts';
 import { scanShell } from '../shell/scanner.ts';
 import { quote } from '../text/problems.ts';
 import { failedFilesNeeds, takesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';

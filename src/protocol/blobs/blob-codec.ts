@@ -2,14 +2,12 @@
  * Messages for blob transfer. They use their own channel so that heartbeats never queue behind
  * them.
  */
-import { featureLevels } from '../../core/cell/spec/level.ts';
 import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX, STRIPES } from '../../core/cell/spec/limits.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { LOG_INDEX_PIECE_LENGTH } from '../../core/lib/log-index.ts';
 import { holdReasons } from '../../records/disk-usage.ts';
 import { readEntireList } from '../../records/positional.ts';
 import {
-  added,
   choice,
   flag,
   list,
@@ -19,6 +17,7 @@ import {
   values,
   whole,
   type Infer,
+  trailing,
 } from '../../records/shape.ts';
 import { SERVICE_NAME_LENGTH_MAX } from '../../records/limits.ts';
 import { readCid } from './cid.ts';
@@ -89,13 +88,13 @@ const digest = text(NAME_LENGTH_MAX);
  * Set if the blob is being fetched to restore a missing replica. Such a read does not mark the blob
  * as recently used.
  */
-const repair = added(featureLevels.inventory, flag);
+const repair = trailing(flag);
 
 /** See `runtime/blobs/transfer/urgency.ts`. A request without it counts as `waited`. */
 const urgency = choice('waited', 'ahead', 'background');
 
 /** Narrows a file list to the files of one stripe (`core/plan/spread/stripes.ts`). */
-const stripe = added(featureLevels.stripes, whole(0, STRIPES - 1));
+const stripe = trailing(whole(0, STRIPES - 1));
 
 /** The files that a node holds for one reason and one run. Without a run, `runId` is ''. */
 const holding = struct({
@@ -134,7 +133,7 @@ export const listedBlobMessage = union({
     chunk: whole(-1, Number.MAX_SAFE_INTEGER - 1),
     zstd: flag,
     repair,
-    urgency: added(featureLevels.links, urgency),
+    urgency: trailing(urgency),
   }),
   /** Rejects a request. `gone`: the node does not have the blob. `busy`: retry later. */
   refuse: struct({ id: count, reason: choice('gone', 'busy') }),
@@ -174,9 +173,9 @@ export const listedBlobMessage = union({
     offset: count,
     wait: flag,
     /** Also requests the log's index, from this character on. */
-    indexFrom: added(featureLevels.logIndex, count),
+    indexFrom: trailing(count),
     /** Selects the log of this service instead of the module's. */
-    service: added(featureLevels.serviceLogs, text(SERVICE_NAME_LENGTH_MAX)),
+    service: trailing(text(SERVICE_NAME_LENGTH_MAX)),
   }),
   /**
    * The reply to `readLog`. `over` means that the execution is not running on the replying node. If
@@ -188,7 +187,7 @@ export const listedBlobMessage = union({
     offset: count,
     bytes: piece,
     /** The requested part of the index. It covers all of `bytes`. */
-    index: added(featureLevels.logIndex, text(LOG_INDEX_PIECE_LENGTH)),
+    index: trailing(text(LOG_INDEX_PIECE_LENGTH)),
   }),
   kept: struct({
     cid,
@@ -212,7 +211,7 @@ export const listedBlobMessage = union({
     cids: values(cid, PACK_BLOBS_MAX),
     zstd: flag,
     repair,
-    urgency: added(featureLevels.links, urgency),
+    urgency: trailing(urgency),
   }),
   /**
    * Requests the caches whose keys start with one of `keys`. An empty `scope` matches any scope.
@@ -252,7 +251,7 @@ export const listedBlobMessage = union({
      */
     source: text<NodeId | ''>(NAME_LENGTH_MAX),
     /** Set if a live run needs the blobs. They are fetched as for `keep`, not slowly as a repair. */
-    live: added(featureLevels.stripes, flag),
+    live: trailing(flag),
   }),
   inventoryReply: struct({
     id: count,
@@ -277,7 +276,7 @@ export const listedBlobMessage = union({
     name: imageName,
     image: digest,
     /** The sender's architecture, which chooses among the platforms of an image. */
-    architecture: added(6, text(NAME_LENGTH_MAX)),
+    architecture: trailing(text(NAME_LENGTH_MAX)),
   }),
   /** Asks the recipient to pull an image from its registry. The reply is `imageDone`. */
   pullImage: struct({ id: count, name: imageName }),
@@ -299,11 +298,11 @@ export const listedBlobMessage = union({
     hasWanted: flag,
     layers: values(digest, IMAGE_LAYERS_MAX),
     /** The `ImageFailure` type of `error`, or '' if there is no error. */
-    errorType: added(6, text(NAME_LENGTH_MAX)),
+    errorType: trailing(text(NAME_LENGTH_MAX)),
     /** `StoredImage.registryDigest` of the requested image. */
-    registryDigest: added(6, digest),
+    registryDigest: trailing(digest),
     /** How much more recently than `ageMs` says the image may have been tagged. */
-    ageDoubtMs: added(6, count),
+    ageDoubtMs: trailing(count),
   }),
   imageDone: struct({
     id: count,

@@ -1,7 +1,6 @@
 /** Declares what a cell remembers of a followed repository. See src/features/repositories/DESIGN.md. */
 import { GIT_NAME_LENGTH_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import {
-  added,
   choice,
   flag,
   list,
@@ -11,6 +10,7 @@ import {
   values,
   whole,
   type Infer,
+  trailing,
 } from '../shape.ts';
 import { BUILD_PROBLEM_LENGTH_MAX, buildEvent, pullRequest, revision } from './repository.ts';
 import { OCCASION_LENGTH_MAX, TRIGGER_TIME_MAX } from './trigger-limits.ts';
@@ -74,13 +74,13 @@ const knownRef = struct({
   /** Other handled commits that may be newer than `commit`, such as that of another cell. */
   unordered: commits,
   /** It is absent for a tag, and until a commit of the ref is handled. */
-  coverage: added(7, coverage),
+  coverage: trailing(coverage),
   /** The pull request as it was last handled. */
-  pullRequest: added(7, pullRequest),
+  pullRequest: trailing(pullRequest),
   /** Set if merged cells have handled the pull request for different bases. */
-  isBaseInDoubt: added(7, flag),
+  isBaseInDoubt: trailing(flag),
   /** Those of `commit` and `unordered` whose fetch has given up. It is never empty. */
-  unfetched: added(7, values(commit, 1 + EARLIER_COMMITS_MAX)),
+  unfetched: trailing(values(commit, 1 + EARLIER_COMMITS_MAX)),
 });
 export type KnownRef = Infer<typeof knownRef>;
 
@@ -99,7 +99,7 @@ const queuedBuild = struct({
   /** How often it was reported again or merged. What the leader found out before that is outdated. */
   repeats: whole(0, Number.MAX_SAFE_INTEGER),
   /** The `before` of a delivery. Unlike that of a poll, it is exactly one push away. */
-  pushedFrom: added(7, struct({ commit })),
+  pushedFrom: trailing(struct({ commit })),
 });
 export type QueuedBuild = Infer<typeof queuedBuild>;
 

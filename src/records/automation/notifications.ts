@@ -2,7 +2,6 @@
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { ADDRESS_LENGTH_MAX, NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
 import {
-  added,
   choice,
   flag,
   list,
@@ -12,6 +11,7 @@ import {
   values,
   whole,
   type Infer,
+  trailing,
 } from '../shape.ts';
 import { subject } from './trigger.ts';
 
@@ -127,20 +127,20 @@ export const occurrence = struct({
       pipeline: name,
       /** The kind and ID of the occasion, such as `webhook 42`. */
       occasion: detail,
-      cause: added(6, unstartedCause),
+      cause: trailing(unstartedCause),
       /** The times of the first and the last occasion that the notification stands for. */
-      since: added(6, count),
-      time: added(6, count),
+      since: trailing(count),
+      time: trailing(count),
     }),
   ),
   /** What the run or the occasion works on. */
-  subject: added(6, subject),
+  subject: trailing(subject),
   /** The number of the trigger's failures within an hour, once they are too many to report each. */
-  burst: added(6, count),
+  burst: trailing(count),
   /** Set if the `failure` reports a problem of the trigger in `unstarted`. It is the problem's code. */
-  problem: added(6, name),
+  problem: trailing(name),
   /** Set if the `failure` closes a burst of the trigger in `unstarted`. */
-  summary: added(6, summary),
+  summary: trailing(summary),
 });
 export type Occurrence = Infer<typeof occurrence>;
 
@@ -165,9 +165,9 @@ export const streakValue = struct({
   /** When a failure was last reported, in wall-clock ms. */
   reportedAt: count,
   /** The time of the latest occasion that failed. The success of an earlier one is no recovery. */
-  time: added(6, count),
+  time: trailing(count),
   /** The commit of the failure that was last reported. */
-  commit: added(6, name),
+  commit: trailing(name),
 });
 
 /** A row of the table `undelivered`: the latest delivery to a receiver did not succeed. */
@@ -185,7 +185,7 @@ export const undeliveredValue = struct({
   /** The number of notifications that were dropped because the outbox was full. */
   dropped: count,
   /** The name of the trigger, if the receiver is the forge that gets its commit statuses. */
-  trigger: added(6, name),
+  trigger: trailing(name),
 });
 
 /** The number of delivery problems that the leader sends to a node without a log. */
@@ -201,5 +201,5 @@ export const deliveryProblem = struct({
   since: count,
   failed: count,
   dropped: count,
-  trigger: added(6, name),
+  trigger: trailing(name),
 });

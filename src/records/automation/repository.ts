@@ -6,7 +6,6 @@ import {
   NAME_LENGTH_MAX,
 } from '../limits.ts';
 import {
-  added,
   choice,
   flag,
   list,
@@ -17,6 +16,7 @@ import {
   values,
   whole,
   type Infer,
+  trailing,
 } from '../shape.ts';
 import { APPROVERS_MAX } from './wait-limits.ts';
 
@@ -68,11 +68,11 @@ export const repositorySettings = struct({
   /** The parameters of every run, as they are written after `-p`. */
   params: textMap(text(ENV_VALUE_LENGTH_MAX), ENTRIES_PER_RECORD_MAX),
   /** The address of the web UI, to which commit statuses link. */
-  webUrl: added(6, text(URL_LENGTH_MAX, 1)),
+  webUrl: trailing(text(URL_LENGTH_MAX, 1)),
   /** Whether a pull request that the path filter excludes gets the status of a success. */
-  passFiltered: added(7, flag),
+  passFiltered: trailing(flag),
   /** Set if builds skip the modules whose requirements are in the trigger's `unplaceable`. */
-  skipsUnplaceable: added(7, flag),
+  skipsUnplaceable: trailing(flag),
 });
 export type RepositorySettings = Infer<typeof repositorySettings>;
 
@@ -122,8 +122,8 @@ export const build = struct({
   /** The secrets that the registration allowed this revision when the run started. */
   secrets: names,
   /** Set if a user gave the run parameters. Its result then says nothing about the commit. */
-  hasOwnParams: added(6, flag),
+  hasOwnParams: trailing(flag),
   /** Identifies earlier builds of the ref, which gives a merge their order. */
-  after: added(6, values(name, PRECEDING_BUILDS_MAX)),
+  after: trailing(values(name, PRECEDING_BUILDS_MAX)),
 });
 export type Build = Infer<typeof build>;

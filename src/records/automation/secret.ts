@@ -1,7 +1,7 @@
 /** Declares the records of secrets. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import { added, struct, text, values, whole, type TextShape } from '../shape.ts';
+import { struct, text, values, whole, type TextShape, trailing } from '../shape.ts';
 
 /** Number of secrets. @limit secrets */
 export const SECRETS_MAX = 1000;
@@ -37,5 +37,5 @@ export const secretValue = struct({
   /** When the value was set, in Unix milliseconds. It is only displayed. */
   at: whole(0, Number.MAX_SAFE_INTEGER),
   /** Absent if any run may use the secret. It is empty if a merge found limits that do not overlap. */
-  triggers: added(6, secretTriggers),
+  triggers: trailing(secretTriggers),
 });

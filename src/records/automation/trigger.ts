@@ -2,7 +2,6 @@
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../limits.ts';
 import {
-  added,
   choice,
   flag,
   list,
@@ -13,6 +12,7 @@ import {
   values,
   whole,
   type Infer,
+  trailing,
 } from '../shape.ts';
 import { added as addedToSpec, drop } from '../spec-field.ts';
 import { filesTrigger, seenFile } from './files.ts';
@@ -76,15 +76,15 @@ export const triggerSettings = struct({
   catchUpMs: whole(CATCH_UP_MIN_MS, CATCH_UP_MAX_MS, 0),
   files: optional(filesTrigger),
   webhook: optional(webhookSettings),
-  jobs: added(5, jobTypes),
+  jobs: trailing(jobTypes),
   /** The longest time without a successful run, after which the trigger is overdue. */
-  expectMs: added(6, whole(EXPECT_MIN_MS, EXPECT_MAX_MS)),
+  expectMs: trailing(whole(EXPECT_MIN_MS, EXPECT_MAX_MS)),
   /** Present if each run has the pipeline of a commit. The stored run is then only a stand-in. */
-  repository: added(6, repositorySettings),
+  repository: trailing(repositorySettings),
   /** Runs skip the modules that have these requirements (`--skip-unplaceable`). */
-  unplaceable: added(7, list(unmetRequirement, UNMET_REQUIREMENTS_MAX)),
+  unplaceable: trailing(list(unmetRequirement, UNMET_REQUIREMENTS_MAX)),
   /** How long the keys that callers give are remembered at least. */
-  keepKeysMs: added(10, whole(KEEP_KEYS_MS_MIN, KEEP_KEYS_MS_MAX)),
+  keepKeysMs: trailing(whole(KEEP_KEYS_MS_MIN, KEEP_KEYS_MS_MAX)),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 
@@ -107,17 +107,17 @@ export const triggerValue = struct({
   /** Who wrote this version. */
   by: who,
   /** The parameters that have no real value in `spec`, because each occasion supplies one. */
-  placeholders: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
+  placeholders: trailing(values(name, ENTRIES_PER_RECORD_MAX)),
   /** The name of the secret with which nodes fetch a remote `source`. */
-  sourceSecret: added(5, name),
+  sourceSecret: trailing(name),
   /** The parameters whose values were given, not taken from defaults. By default, all were given. */
-  given: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
+  given: trailing(values(name, ENTRIES_PER_RECORD_MAX)),
   /** The path of the pipeline file on its author's host. It is only shown. */
-  path: added(6, text(TRIGGER_PATH_LENGTH_MAX)),
+  path: trailing(text(TRIGGER_PATH_LENGTH_MAX)),
   /** Set if an admin wrote this version. Only such a version can use limited secrets. */
-  byAdmin: added(6, flag),
+  byAdmin: trailing(flag),
   /** The reducer completes it, and passes it on to later versions (`core/cell/job-code`). */
-  waiting: added(10, waitingVersion),
+  waiting: trailing(waitingVersion),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 
@@ -169,9 +169,9 @@ export const pushedRef = struct({
   tag: name,
   commit,
   /** The name of the repository, such as `team/app`, unless the trigger's `source` decides it. */
-  repository: added(6, name),
+  repository: trailing(name),
   /** The number of a pull request. `branch` and `tag` are then ''. */
-  pullRequest: added(6, whole(1, Number.MAX_SAFE_INTEGER)),
+  pullRequest: trailing(whole(1, Number.MAX_SAFE_INTEGER)),
 });
 export type PushedRef = Infer<typeof pushedRef>;
 
@@ -208,13 +208,13 @@ const occasion = struct({
   /** The message of a refusal, or ''. */
   detail: text(OCCASION_LENGTH_MAX),
   /** Present once the run has finished. */
-  ending: added(6, ending),
+  ending: trailing(ending),
   /** Present for a delivery and a rerun. The ID of a file's occasion has its path. */
-  subject: added(6, subject),
+  subject: trailing(subject),
   /** The ID of the run that this one reruns or resumes. The kind of such an entry is `manual`. */
-  rerunOf: added(6, name),
+  rerunOf: trailing(name),
   /** Set if a backfill asked for the run. */
-  backfill: added(6, flag),
+  backfill: trailing(flag),
 });
 export type Occasion = Infer<typeof occasion>;
 
@@ -225,7 +225,7 @@ export const triggerProgress = struct({
   /** The latest occasions, newest first. */
   history: list(occasion, 2 * TRIGGER_HISTORY_MAX + FETCHING_PER_TRIGGER_MAX),
   /** When a run of the trigger last succeeded. */
-  succeededAt: added(6, time),
+  succeededAt: trailing(time),
 });
 export type TriggerProgress = Infer<typeof triggerProgress>;
 
@@ -292,9 +292,9 @@ export const runOccasion = struct({
   /** The ID of the run that this one reruns or resumes, or '' if none is known. */
   rerunOf: name,
   /** The version of the trigger, if the run is trusted with its secrets (`core/cell/secrets/trust.ts`). */
-  trustedVersion: added(6, name),
+  trustedVersion: trailing(name),
   /** Present if the trigger follows a repository. */
-  build: added(6, build),
+  build: trailing(build),
   /** Present if the run is a job with the code of its trigger. */
   code: addedToSpec(10, jobCode, drop('the reducer sets it')),
 });
@@ -314,7 +314,7 @@ export const triggerWriteFields = {
  * The ID of the version that a `put` must replace, or '' if no trigger may have the name. Without
  * it, a `put` replaces any version.
  */
-export const expectedVersion = added(5, name);
+export const expectedVersion = trailing(name);
 
 /** Why a node has no run to start for an occasion, or none yet. */
 const withheld = struct({

@@ -1,7 +1,17 @@
 /** Declares what a `wait` module waits for, and the answers that end such a wait. */
 import { DURATION_MS_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
-import { added, choice, flag, struct, text, textMap, values, whole, type Infer } from '../shape.ts';
+import {
+  choice,
+  flag,
+  struct,
+  text,
+  textMap,
+  values,
+  whole,
+  type Infer,
+  trailing,
+} from '../shape.ts';
 import { added as addedToSpec, drop, refuse } from '../spec-field.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
@@ -56,7 +66,11 @@ export const answerFields = {
   values: textMap(text(ANSWER_VALUE_LENGTH_MAX), ANSWER_VALUES_MAX),
   /** The name of the actor who answered. */
   by: text(AUDIT_TEXT_LENGTH_MAX),
-  /** The token that `by` names. A log that cannot check its scope must not get the answer. */
-  token: added(6, struct({ id: text(NAME_LENGTH_MAX), hasScope: flag })),
 };
-export type Answer = Infer<ReturnType<typeof struct<typeof answerFields>>>;
+
+/** The token that an answer's `by` names. */
+export const answeringToken = trailing(struct({ id: text(NAME_LENGTH_MAX), hasScope: flag }));
+
+export type Answer = Infer<
+  ReturnType<typeof struct<typeof answerFields & { token: typeof answeringToken }>>
+>;

@@ -796,7 +796,7 @@ export class Blobs implements LocalBlobs {
   readonly #send = (to: NodeId, message: BlobMessage): boolean => {
     if (message.type === 'find' && this.#isLinkIdle(to))
       this.#roundTrip.asked(to, message.cid, this.#context.now());
-    return this.#context.sendBlob(to, this.#markRepair(to, message));
+    return this.#context.sendBlob(to, this.#markRepair(message));
   };
 
   /** Whether a request to the peer, and its reply, would not queue behind files. */
@@ -806,11 +806,11 @@ export class Blobs implements LocalBlobs {
     );
   }
 
-  #markRepair(to: NodeId, message: BlobMessage): BlobMessage {
+  #markRepair(message: BlobMessage): BlobMessage {
     if (message.type !== 'want' && message.type !== 'wantPack') return message;
     const cids = message.type === 'want' ? [message.cid] : message.cids;
     const isRepair = cids.every((cid) => this.#repairing.has(cid));
-    return isRepair && this.inventories.canAsk(to) ? { ...message, repair: true } : message;
+    return isRepair ? { ...message, repair: true } : message;
   }
 
   /**

@@ -3,10 +3,8 @@
  * incoming ones. Only the cell's state shows which blobs are needed, so nothing is removed while
  * the leader is unreachable.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { sizeText } from '../../core/text/size.ts';
-import { UPGRADE_TO_STREAM } from '../../core/text/streaming.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
 import { refusedSpaceText, type DiskSpace } from '../../ports/disk.ts';
@@ -46,8 +44,6 @@ export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
   readonly retentionMs: number;
   readonly quota: BlobQuota;
-  /** Returns the feature level of the node's cell, or 0 while it is unknown. */
-  readonly cellLevel?: () => number;
 }
 
 export interface Sweep {
@@ -397,11 +393,9 @@ export class Housekeeper {
     const { bytes: reservedBytes } = this.reserved;
     const reserved =
       reservedBytes > 0 ? `, of which running items need ${sizeText(reservedBytes)}` : '';
-    const level = this.#init.cellLevel?.() ?? 0;
-    const advice = level === 0 || supports(level, 'streams') ? '' : `. ${UPGRADE_TO_STREAM}`;
     return new SkeinError(
       'BLOB_DISK_FULL',
-      `${refusedSpaceText(what)}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available${reserved}. No more could be evicted: ${why}${advice}`,
+      `${refusedSpaceText(what)}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available${reserved}. No more could be evicted: ${why}`,
       {},
       { cause },
     );

@@ -3,7 +3,6 @@
  * the final response arrives, and fails if the node is unresponsive or makes no progress.
  */
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
@@ -56,20 +55,8 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
     });
   }
 
-  /** Whether the node is connected and runs a version that understands these requests. */
   canAsk(node: NodeId): boolean {
-    return supports(this.#levelWith(node), 'inventory');
-  }
-
-  /** Whether the node is connected and can store and report a part of a list. */
-  knowsStripes(node: NodeId): boolean {
-    return supports(this.#levelWith(node), 'stripes');
-  }
-
-  #levelWith(node: NodeId): number {
-    const { self, level, ports } = this.context;
-    const theirs = node === self ? level : ports.transport.levelOf(node);
-    return Math.min(level, theirs);
+    return this.context.isConnected(node);
   }
 
   /**
@@ -142,12 +129,8 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
     let progress = 0;
     this.start({
       to: [node],
-      send: (id) => {
-        const understood = this.knowsStripes(node) ? question : aboutWholeLists(question);
-        return (
-          this.canAsk(node) && this.context.sendBlob(node, { type: 'inventory', id, ...understood })
-        );
-      },
+      send: (id) =>
+        this.canAsk(node) && this.context.sendBlob(node, { type: 'inventory', id, ...question }),
       onReply: (reply) => {
         if (reply.done) return 'final';
         if (reply.progress === progress) return 'alive';
@@ -157,9 +140,4 @@ export class InventoryRequests extends PendingRequests<InventoryReply> {
       done,
     });
   }
-}
-
-/** Widens a request for an older node, which has a stripe only if it has the whole list. */
-function aboutWholeLists({ blobs, source }: Question): Question {
-  return { blobs: blobs.map(({ stripe: _stripe, ...list }) => list), source };
 }

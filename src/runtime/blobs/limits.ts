@@ -328,11 +328,6 @@ export const UNTRACKED_RETRY_MS = 30_000;
  * reset when a node is lost.
  */
 export const UNTRACKED_ATTEMPTS_MAX = 10;
-/**
- * For this long after a run finishes, its module logs are still replicated as if the run were in
- * progress.
- */
-export const LOGS_SETTLE_MS = 10 * 60_000;
 /** Responses smaller than this are too short to measure the download rate. */
 export const RATE_RESPONSE_BYTES_MIN = 256 * 1024;
 /** A sample of a transfer rate is complete after this many bytes, or after this much time. */

@@ -5,7 +5,6 @@
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/files/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { publishedLists, streamedRoots } from '../../core/cell/streams/spent.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
@@ -35,7 +34,7 @@ export interface Need {
   readonly tree: boolean;
   /** Set if the blob's run was deleted and no other run refers to it, so it need not be kept. */
   readonly removed?: true;
-  /** When the last of those runs was deleted. It is reported from level 8. */
+  /** When the last of those runs was deleted.   */
   readonly removedAt?: number;
   /** Set for a log that lasts as long as its run. It does not expire, and is evicted last. */
   readonly lasting?: true;
@@ -64,7 +63,7 @@ export interface NeedsAnswer {
    * `run-ages.ts`.
    */
   readonly leaptMs: number;
-  /** When the latest diverged cell split off, if there is one. It is reported from level 8. */
+  /** When the latest diverged cell split off, if there is one.   */
   readonly divergedAt?: number;
   readonly needs: readonly (readonly [Cid, Need])[];
 }
@@ -117,7 +116,7 @@ export function answerNeeds(
     const { live, finishedAt, tree, lasting = false } = need;
     const isRetained =
       lasting || index.isRetainedByCache(cid as Cid) || index.hasRunFrom(cid as Cid, divergedAt);
-    // An older node does not know `lasting`, but it keeps the files of a run that has yet to end.
+    // A node keeps the files of a run that has yet to end, so a retained blob ends in the future.
     const endedAt = isRetained
       ? clock.now + DIVERGED_AHEAD_MS
       : finishedAt === 0
@@ -130,10 +129,12 @@ export function answerNeeds(
     const rest = withOwners ? [removed, lasting, index.ownerOf(cid as Cid, divergedAt)] : flags;
     needs.push([position, live, endedAt, tree, ...rest]);
   }
-  const answer = { cell: state.cellId, founded, now, leaptMs, needs };
-  if (!supports(state.level, 'sweepTimes')) return answer;
   return {
-    ...answer,
+    cell: state.cellId,
+    founded,
+    now,
+    leaptMs,
+    needs,
     removedAt,
     ...(divergedAt > -Infinity && { divergedAt }),
     ...(Object.keys(spent).length > 0 && { spent }),

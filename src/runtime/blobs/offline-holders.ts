@@ -67,7 +67,7 @@ export function nameOfflineHolders(
   const { cid } = error.data;
   if (typeof cid !== 'string') return done(error);
   read(cid, (_failure, answer) => {
-    // The answer is missing if the leader runs an older version that does not support this query.
+    // The answer is missing if the query has failed.
     const { holders, others } = answer ?? {};
     const offline = (nodes: unknown): string[] =>
       (Array.isArray(nodes) ? (nodes as readonly (NamedNode | null)[]) : []).flatMap((node) =>

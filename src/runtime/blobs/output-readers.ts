@@ -1,7 +1,7 @@
 /**
  * Learns which node reads a run's artifacts, usually because a client downloads them through it.
  * Sending the second copies to that node saves a third transfer of each file. This serves the runs
- * without a usable `readerNode`, such as those of older clients.
+ * without a usable `readerNode`.
  */
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';

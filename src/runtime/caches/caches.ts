@@ -3,7 +3,6 @@
  * caches, and a lookup queries all nodes. A cache is therefore found as long as one of its nodes is
  * reachable, even without a leader, and adds nothing to the log.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/text/size.ts';
 import type { CacheCopies } from '../../ports/executor.ts';
@@ -186,9 +185,7 @@ export class Caches {
 
   #askPeers(question: Question, done: (seen: readonly SeenCache[]) => void): void {
     const { transport } = this.#context.ports;
-    const peers = transport
-      .peers()
-      .filter((peer) => supports(transport.levelOf(peer), 'dependencyCaches'));
+    const peers = transport.peers();
     const seen: SeenCache[] = [];
     const removed: RemovedKey[] = [];
     const askedAt = this.#context.now();

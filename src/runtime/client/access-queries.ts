@@ -16,7 +16,7 @@ export interface Token extends TokenValue {
   readonly createdAt: number;
 }
 
-/** An audit entry with what is known about its target. An older leader adds nothing. */
+/** An audit entry with what is known about its target.   */
 export interface AuditView extends Omit<AuditEntry, 'details'>, Partial<AuditDetails> {
   /** The command of a retained run of `skein exec`. It is not recorded, so it goes with the run. */
   readonly command?: string;
@@ -50,17 +50,6 @@ export function listTokens(state: CellState, sha256: string | null): Token[] {
   tokens.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   const limited = sha256 === null ? [] : tokens.filter(({ limits }) => limits !== undefined);
   return limited.length > 0 ? limited : tokens;
-}
-
-/**
- * Answers the query `tokens`, which nodes of level 5 send. They would ignore limits, so they cannot
- * find a limited token by its digest. The list has it without the digest, so that they can revoke it.
- */
-export function listTokensForOlderNode(state: CellState, sha256: string | null): Token[] {
-  return listTokens(state, sha256).flatMap(({ limits, ...token }) => {
-    if (limits === undefined) return token;
-    return sha256 === null ? { ...token, sha256: '' } : [];
-  });
 }
 
 /** Answers the query `audit`, newest first. */

@@ -2,7 +2,6 @@
  * Manages the cluster's tokens and its audit log through any node. It handles only the digests of
  * tokens, never the tokens themselves.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { Change } from '../../records/access.ts';
@@ -29,20 +28,9 @@ export class ClusterAccess {
     return this.#runtime.hasQuorum;
   }
 
-  /** Whether the cell is known to commit a write together with its audit entry. */
-  get auditsWrites(): boolean {
-    return supports(this.#runtime.cellLevel, 'auditedWrites');
-  }
-
   /** Lists all tokens, or only the one with the digest `sha256`. */
-  async tokens(consistency: 'local' | 'strong', sha256?: string): Promise<Token[]> {
-    try {
-      return await this.#client.read('tokensWithLimits', sha256 ?? null, { consistency });
-    } catch (error) {
-      if (!isSkeinError(error, 'VERSION_MISMATCH')) throw error;
-      // A leader of level 5 knows only this query, and has no limited tokens.
-      return this.#client.read('tokens', sha256 ?? null, { consistency });
-    }
+  tokens(consistency: 'local' | 'strong', sha256?: string): Promise<Token[]> {
+    return this.#client.read('tokensWithLimits', sha256 ?? null, { consistency });
   }
 
   /**
@@ -69,7 +57,6 @@ export class ClusterAccess {
           write: writeId(value.sha256, ['createToken']),
         },
         options,
-        value.limits === undefined ? 'access' : 'tokenLimits',
       )
       .catch((error: unknown) => {
         throw isSkeinError(error, 'REQUEST_INVALID') ? taken : error;
@@ -99,7 +86,6 @@ export class ClusterAccess {
       return this.#client.write(
         { type: 'delete', table: 'tokens', key: name, row: id, write },
         options,
-        'access',
       );
     if (await this.#client.wasAccepted(write)) return;
     throw new SkeinError(

@@ -17,8 +17,7 @@ import { audited } from './audited.ts';
 import type { RunPlace } from './events/run-followers.ts';
 import { partitionWarning } from './partition-warning.ts';
 import { promised } from './promised.ts';
-import { type AnswerOf, type ArgumentOf, type QueryName, queryNamed } from './queries.ts';
-import { type NamedFeature, unavailable } from './unavailable.ts';
+import type { AnswerOf, ArgumentOf, QueryName } from './queries.ts';
 import { clusterStatus } from './views/cluster-status.ts';
 import { nodeViews } from './views/node-views.ts';
 import { writeId } from './write-ids.ts';
@@ -53,7 +52,6 @@ export class ClusterClient {
     { consistency, signal }: Reading = {},
   ): Promise<AnswerOf<Name>> {
     const runtime = this.#runtime;
-    const { since } = queryNamed(name)!;
     const strong =
       consistency === 'strong' ||
       (asksForLatest(argument) && (runtime.hasQuorum || runtime.isCutOff));
@@ -64,10 +62,7 @@ export class ClusterClient {
     } catch (error) {
       if (!strong && isSkeinError(error, 'RUN_NOT_FOUND'))
         return this.read(name, argument, { ...STRONG, signal });
-      // An older leader does not know the query.
-      const isOld =
-        isSkeinError(error, 'REQUEST_INVALID') || isSkeinError(error, 'VERSION_MISMATCH');
-      throw isOld && since !== undefined ? unavailable(since) : error;
+      throw error;
     }
   }
 
@@ -89,18 +84,10 @@ export class ClusterClient {
     return { answer: await this.read(name, argument, { signal }), led: false };
   }
 
-  /**
-   * Commits a write together with its audit entry.
-   * @param feature What the error names if the cluster's level is too low for the request.
-   */
-  write(request: WriteRequest, options: WriteOptions = {}, feature?: NamedFeature): Promise<void> {
+  /** Commits a write together with its audit entry. */
+  write(request: WriteRequest, options: WriteOptions = {}): Promise<void> {
     return promised<void>(undefined, (done) =>
-      this.#runtime.write(
-        audited(request, options),
-        (error) =>
-          done(feature && error?.code === 'VERSION_MISMATCH' ? unavailable(feature) : error),
-        options.isAbandoned,
-      ),
+      this.#runtime.write(audited(request, options), done, options.isAbandoned),
     );
   }
 
@@ -130,23 +117,14 @@ export class ClusterClient {
 
   /**
    * Looks up earlier accepted writes with this request key and operation. Returns one element per
-   * write: its run ID, or '' if it targeted no run. Returns null if the caller gave no key or the
-   * cell does not record writes.
+   * write: its run ID, or '' if it targeted no run. Returns null if the caller gave no key.
    */
   async accepted(
     { requestKey }: WriteOptions,
     operation: readonly string[],
   ): Promise<RunId[] | null> {
     if (requestKey === undefined) return null;
-    try {
-      return (await this.read('acceptedWrites', writeId(requestKey, operation), STRONG)) as
-        | RunId[]
-        | null;
-    } catch (error) {
-      // An older leader does not support this query.
-      if (isSkeinError(error, 'REQUEST_INVALID')) return null;
-      throw error;
-    }
+    return (await this.read('acceptedWrites', writeId(requestKey, operation), STRONG)) as RunId[];
   }
 
   async isRepeat(options: WriteOptions, operation: readonly string[]): Promise<boolean> {
@@ -155,7 +133,7 @@ export class ClusterClient {
 
   /** Whether the cell has accepted a write with this ID. */
   async wasAccepted(write: string): Promise<boolean> {
-    return ((await this.read('acceptedWrites', write, STRONG)) ?? []).length > 0;
+    return (await this.read('acceptedWrites', write, STRONG)).length > 0;
   }
 
   /** Looks up a run by ID, prefix or `latest`. */

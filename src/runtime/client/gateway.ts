@@ -24,7 +24,6 @@ import { inTurns } from '../turns.ts';
 import { Assembler } from './assembler.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
-import { requestAtLevel } from './request-commands.ts';
 import {
   RequestHandler,
   supportedAt,
@@ -240,7 +239,7 @@ export class Gateway {
           this.#context.defer(() => void (this.#attempts.delete(id) && finish(tooOld)));
           return true;
         }
-        const message = { id, cell, request: requestAtLevel(supported, level) };
+        const message = { id, cell, request: supported };
         const problem = requestProblem(message.request);
         if (problem !== '') {
           const refusal: Reply = { type: 'error', code: 'REQUEST_INVALID', message: problem };

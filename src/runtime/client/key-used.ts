@@ -2,7 +2,6 @@
  * Detects a request key that is reused for a different run. Without this check, the client would
  * mistake the first request's run for its own.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { wholeBytes } from '../../core/lib/patched-bytes.ts';
@@ -10,7 +9,7 @@ import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
-import { isSameRun } from './same-run.ts';
+import { isSameRun } from '../../upgrade/requests/same-run.ts';
 import { containsMarkBytes, withoutLeadingMarks } from '../../core/lib/byte-order-mark.ts';
 
 export const keyUsed: Extract<Reply, { type: 'error' }> = {
@@ -18,18 +17,6 @@ export const keyUsed: Extract<Reply, { type: 'error' }> = {
   code: 'REQUEST_KEY_USED',
   message: 'this request key was already used for a different run; use a unique key for each run',
 };
-
-/**
- * Adapts a reply for the receiver's protocol level. REQUEST_KEY_USED does not exist before level 1,
- * and RUN_OUTDATED before level 7.
- */
-export function replyAt(level: number, reply: Reply | null): Reply | null {
-  if (reply?.type === 'error' && reply.code === 'RUN_OUTDATED' && !supports(level, 'chains'))
-    return { ...reply, code: 'REQUEST_INVALID' };
-  return reply === keyUsed && !supports(level, 'keyUsedError')
-    ? { ...keyUsed, code: 'REQUEST_INVALID' }
-    : reply;
-}
 
 /**
  * Returns whether a request asks for the same run that its request key already created. If too
@@ -58,7 +45,7 @@ export function* matchesRequest(
 function* decoded(bytes: Uint8Array, slice: Slice): Generator<undefined, RunSpec | undefined> {
   try {
     const spec = yield* decodeSpecInSlices(bytes, slice);
-    // The first request may have lost its byte order marks below level 8.
+    // A stored run may have lost its byte order marks.
     return containsMarkBytes(bytes) ? withoutLeadingMarks(spec) : spec;
   } catch (error) {
     if (!isSkeinError(error)) throw error;

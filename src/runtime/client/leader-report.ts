@@ -51,10 +51,10 @@ export class LeaderReport {
     return this.#of(cell)?.replication;
   }
 
-  /** Returns the offline nodes, or undefined if the cell's level is too low to record them. */
+  /** Returns the offline nodes, or undefined until the leader has reported them. */
   offline(cell: CellId | ''): Answer['offline'] {
     const { replication, offline = [] } = this.#of(cell) ?? {};
-    // An empty list is not sent. `replication` is sent from the same level on.
+    // An empty list is not sent. `replication` is in every report.
     return replication && offline;
   }
 

@@ -4,7 +4,6 @@
  */
 import { pinnedImages } from '../../core/cell/images/pins.ts';
 import { type CarriedClaim, placeClaims } from '../../core/cell/rules/partitions/carried-claims.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
@@ -19,15 +18,10 @@ import { answerNeeds, type NeedsClock } from '../blobs/needs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
 import { imageHistory } from '../images/history.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
-import { triggerSecret, unlimitedSecret } from '../secrets/trigger-secrets.ts';
+import { triggerSecret } from '../secrets/trigger-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
 import { recordedAnswer } from '../waits/views.ts';
-import {
-  type AuditFilter,
-  listAudit,
-  listTokens,
-  listTokensForOlderNode,
-} from './access-queries.ts';
+import { type AuditFilter, listAudit, listTokens } from './access-queries.ts';
 import { type SeenRun, answerRemovedRuns } from './events/removed-runs.ts';
 import {
   type Final,
@@ -43,7 +37,6 @@ import {
 } from './queries/query.ts';
 import { runQueries } from './queries/runs.ts';
 import { type RowFilter, listRows } from './tables.ts';
-import { unavailable } from './unavailable.ts';
 import { activity } from './views/activity.ts';
 import { queueExplanation } from './views/queue-groups.ts';
 import { queueView } from './views/queue-view.ts';
@@ -75,15 +68,11 @@ const queries = {
     live: runs.size - finished.size,
     finished: finished.size,
   })),
-  fenceTimeout: query(
-    nothing,
-    (state) => ({
-      wantedMs: wantedFenceMs(state),
-      grantedMs: grantedFenceMs(state),
-      offline: offlineNodes(state).map(({ name }) => name),
-    }),
-    { since: 'fenceTimeout' },
-  ),
+  fenceTimeout: query(nothing, (state) => ({
+    wantedMs: wantedFenceMs(state),
+    grantedMs: grantedFenceMs(state),
+    offline: offlineNodes(state).map(({ name }) => name),
+  })),
   queue: query(nothing, (state, _, { context }) => {
     const { now = 0, wall } = context();
     return queueView(state, now, wall);
@@ -101,9 +90,8 @@ const queries = {
         hasWaitingJobs(state, selection) && Math.max(1, countWaitingJobs(state, selection));
       return { acceptedBy: selection.acceptedBy, count: count || 0 };
     },
-    { since: 'storedJobs' },
   ),
-  taskPause: query(text, pauseOfTask, { since: 'taskPauses' }),
+  taskPause: query(text, pauseOfTask),
   explainQueue: query(nothing, (state, _, { context, slice }) => {
     const known = context();
     const wall = known.wall ?? known.now ?? state.now;
@@ -140,12 +128,10 @@ const queries = {
   pinnedImages: query(nothing, pinnedImages),
 
   acceptedWrites: query(text, acceptedWrites),
-  rows: query(fields<RowFilter>({ table: text }), listRows, { since: 'tables' }),
-  tokens: query(textOrNull, listTokensForOlderNode, { since: 'access' }),
-  tokensWithLimits: query(textOrNull, listTokens, { since: 'access' }),
-  audit: query(fields<Partial<AuditFilter>>({}), listAudit, { since: 'access' }),
-  secrets: query(textOrNull, listSecrets, { since: 'secrets' }),
-  secret: query(text, unlimitedSecret),
+  rows: query(fields<RowFilter>({ table: text }), listRows),
+  tokensWithLimits: query(textOrNull, listTokens),
+  audit: query(fields<Partial<AuditFilter>>({}), listAudit),
+  secrets: query(textOrNull, listSecrets),
   triggerSecret: query(
     fields({ secret: text, name: text, id: text, version: text }),
     triggerSecret,
@@ -213,7 +199,6 @@ export function* answerLazily(
   if (row === undefined) return new SkeinError('REQUEST_INVALID', `unknown query ${name}`);
   if (!row.argument(argument))
     return new SkeinError('REQUEST_INVALID', `the argument of the query ${name} is not valid`);
-  if (row.since !== undefined && !supports(state.level, row.since)) return unavailable(row.since);
   const result = row.answer(state, argument, { context: notBefore(state, context), slice, packs });
   return (isGenerator(result) ? yield* result : result) as AnyAnswer;
 }

@@ -1,5 +1,4 @@
 /** Turns a client's request into the log commands that record it. */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
 import { decodeStoredRun } from '../../core/cell/occasions/stored-run.ts';
 import { hasDelay } from '../../core/cell/waits/due-time.ts';
@@ -24,18 +23,15 @@ export function commandsOf(
   leader: Leader,
   staleSession?: SessionId,
 ): Command[] {
-  const request = withStableKey(requestAtLevel(given, leader.level));
+  const request = withStableKey(given);
   const now = leader.stamp();
   switch (request.type) {
     case 'build':
-      return [{ ...request, now, wall: leader.wall(), ...keyScheme(leader) }];
     case 'revisions':
     case 'trigger':
     case 'triggerMark':
       return [{ ...request, now, wall: leader.wall() }];
     case 'fire': {
-      const { fileTimes: _, push: _push, ...released } = request;
-      const fields = supports(leader.level, 'fileTimes') ? request : released;
       const mayBeDelayed =
         request.kind === 'manual' && (request.spec !== '' || request.job?.delayMs !== undefined);
       const clock = mayBeDelayed && agreedWallField(leader);
@@ -45,20 +41,16 @@ export function commandsOf(
         job,
         storeFrom: leader.duties.named.promoter.storeFrom(row, name, job, by),
       };
-      return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader), ...clock, ...limit }];
+      return [{ ...request, now, wall: leader.wall(), ...clock, ...limit }];
     }
     case 'closed':
       return [{ ...request, type: 'rival', now, to: 'over' }];
     case 'removeRun':
-      return [
-        supports(leader.level, 'runRemoval')
-          ? { ...request, type: 'remove', now }
-          : { type: 'retire', now, runs: [request.run] },
-      ];
+      return [{ ...request, type: 'remove', now }];
     case 'rerun':
-      return [{ ...request, now, ...keyScheme(leader) }];
+      return [{ ...request, now }];
     case 'submit': {
-      const common = { ...request, now, ...keyScheme(leader) };
+      const common = { ...request, now };
       const clock = agreedWallField(leader);
       if (bytes.length > SUBMIT_WHOLE_BYTES_MAX)
         return partsOf(bytes).map((part) => ({ ...common, type: 'submitPart', ...part, ...clock }));
@@ -89,7 +81,7 @@ function withAgreedDelay(job: JobSettings, agreedWall: number | undefined): JobS
 /** Whether a request is a delayed job whose due time the leader cannot tell yet. */
 export function awaitsClock(request: ClientRequest, bytes: Uint8Array, leader: Leader): boolean {
   if (request.type !== 'fire' && request.type !== 'submit') return false;
-  if (!supports(leader.level, 'wallDelays') || leader.agreedClock.now() !== undefined) return false;
+  if (leader.agreedClock.now() !== undefined) return false;
   if (request.type === 'fire') {
     const spec = request.spec === '' ? undefined : decodeStoredRun(request.spec);
     return request.job?.delayMs !== undefined || (spec !== undefined && hasDelay(spec));
@@ -99,13 +91,13 @@ export function awaitsClock(request: ClientRequest, bytes: Uint8Array, leader: L
 }
 
 function agreedWallField(leader: Leader): { readonly agreedWall?: number } {
-  const agreedWall = supports(leader.level, 'wallDelays') ? leader.agreedClock.now() : undefined;
+  const agreedWall = leader.agreedClock.now();
   return agreedWall === undefined ? {} : { agreedWall };
 }
 
 /**
- * Removes byte order marks from the start of the key that identifies a run, at every level.
- * Otherwise a request that is repeated after an upgrade would start a second run.
+ * Removes byte order marks from the start of the key that identifies a run. Stored keys have
+ * none, so a repeated request would otherwise start a second run.
  */
 function withStableKey(request: ClientRequest): ClientRequest {
   if ('requestKey' in request)
@@ -113,30 +105,4 @@ function withStableKey(request: ClientRequest): ClientRequest {
   if (request.type === 'upload') return { ...request, key: withoutLeadingMarks(request.key) };
   if ('occasion' in request) return { ...request, occasion: withoutLeadingMarks(request.occasion) };
   return request;
-}
-
-/** Removes the fields that say who made a request, as far as `level` cannot record them. */
-export function requestAtLevel(request: ClientRequest, level: number): ClientRequest {
-  if ('audit' in request && !supports(level, 'auditedWrites')) {
-    const { audit: _audit, ...rest } = request;
-    return requestAtLevel(rest, level);
-  }
-  if (request.type === 'answer' && !supports(level, 'tokenLimits')) {
-    const { token: _token, ...known } = request;
-    return known;
-  }
-  if (supports(level, 'access') || (request.type !== 'submit' && request.type !== 'rerun'))
-    return request;
-  const { by: _by, ...rest } = request;
-  return rest;
-}
-
-/**
- * Selects the old format of idempotency keys while any worker runs an older version. All
- * executions of a module must get the same key, whichever node runs them.
- */
-function keyScheme(leader: Leader): { readonly legacyKeys?: true } {
-  return supports(leader.level, 'requestIdempotency') && leader.hasOlderWorker
-    ? { legacyKeys: true }
-    : {};
 }

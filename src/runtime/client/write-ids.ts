@@ -4,7 +4,6 @@
  * the target is a run. The run ID is not hashed, because a repeated request may no longer resolve
  * to it: the run may have been removed, or `latest` may refer to a newer one.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 
@@ -21,11 +20,9 @@ export function writeId(requestKey: string, operation: readonly string[], runId 
 
 /**
  * Answers the `acceptedWrites` query.
- * @returns The suffix of each accepted write ID that starts with `prefix`, oldest first; null if
- * the cell does not record writes yet.
+ * @returns The suffix of each accepted write ID that starts with `prefix`, oldest first.
  */
-export function acceptedWrites(state: CellState, prefix: string): string[] | null {
-  if (!supports(state.level, 'writeIds')) return null;
+export function acceptedWrites(state: CellState, prefix: string): string[] {
   const found: string[] = [];
   for (const [id, reply] of state.writes)
     if (reply.type === 'ok' && id.startsWith(prefix)) found.push(id.slice(prefix.length));

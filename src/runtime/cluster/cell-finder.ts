@@ -3,7 +3,6 @@
  * closing and switching cells. It consumes beacons and leader hints, and drives the worker and the
  * cell host. See src/runtime/cluster/DESIGN.md.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { outranks } from '../../core/cell/merge/rank.ts';
@@ -275,7 +274,7 @@ export class CellFinder {
       ...(lineage.former.length === 0
         ? {}
         : { former: lineage.former.slice(-BEACON_FORMER_CELLS_MAX) }),
-      ...(supports(level, 'tables') ? { level } : {}),
+      level,
       ...(this.#context.mesh.isLarge(sessions.size) && { nodes: sessions.size }),
     };
   }
@@ -599,8 +598,7 @@ export class CellFinder {
     if (init.takeover === 'never' || replica === undefined || !isMember) return undefined;
     const { voters } = replica.config;
     const lost = voters.filter((voter) => offline.includes(nodeOfMember(voter)));
-    if (2 * lost.length < voters.length || !supports(replica.levelInLog, 'merges'))
-      return undefined;
+    if (2 * lost.length < voters.length) return undefined;
     const { holdsLease, lease } = this.#parts().worker;
     const leaseMs = holdsLease ? lease.remainingMs : 0;
     const inMs = Math.max(leaseMs, timing.stalledMs - this.#silentMs(this.#context.now()));

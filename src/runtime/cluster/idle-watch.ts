@@ -3,7 +3,6 @@
  * less frequent. No timeout changes, so nothing has to wake before the cell can work again. See
  * src/runtime/cluster/DESIGN.md.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { areAllRunsParked } from '../../core/cell/waits/status.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
@@ -85,10 +84,10 @@ export class IdleWatch {
       this.#quiet = { leader, index: replica.appliedIndex, since: context.now() };
   }
 
-  /** Whether every visible node is in this cell, is responding, and understands the `idle` flag. */
+  /** Whether every visible node is in this cell and is responding. */
   #isComplete(leader: Leader, replica: Replica): boolean {
     const { context, beacons } = this.#node;
-    if (!supports(leader.level, 'idleCells') || !replica.mayPlan()) return false;
+    if (!replica.mayPlan()) return false;
     // Replies stand in for beacons, so they must be at least as frequent.
     if (context.idleKeepaliveMs > context.timing.beaconMs) return false;
     const overdueAt = context.now() - this.#overdueMs;
@@ -99,7 +98,7 @@ export class IdleWatch {
       const isInCell = cell?.id === replica.cell && leader.sessions.ofNode(node) !== undefined;
       if (!isInCell && beacons.isFresh(known)) return false;
     }
-    return !leader.hasOlderWorker;
+    return true;
   }
 
   get #overdueMs(): number {

@@ -3,7 +3,6 @@
  * the next. This class decides whether to keep the old log, when to delete it, and when to restore
  * it. See src/core/raft/README.md and src/core/cell/merge/DESIGN.md.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { Contact } from '../../protocol/messages.ts';
@@ -73,8 +72,7 @@ export class LogTransition {
         target,
         targetNodes: [...new Set([...previous.targetNodes, ...targetNodes])],
       };
-    if (replica === undefined || !host.holdsRuns || !supports(replica.levelInLog, 'merges'))
-      return undefined;
+    if (replica === undefined || !host.holdsRuns) return undefined;
     if (mutant(this.#context.init, 'previous-log-wiped')) return undefined;
     const { cell, commitMark } = replica;
     const imported = replica.state.lineage.importedUpTo;

@@ -63,27 +63,15 @@ export class MergeAttempts {
   }
 
   /**
-   * Reports that one of the two cells runs a version too old to merge. The report is delayed,
-   * because a new cell needs a moment to raise its protocol level.
-   */
-  tooOld(isTarget: boolean): void {
-    this.#needsUpgrade(
-      `nodes of the merge ${isTarget ? 'target' : 'source'} run a version of Skein that cannot merge; upgrade them`,
-    );
-  }
-
-  /**
    * Reports that the merge target uses an older log format, so importing this cell would lose part
-   * of this cell's state.
+   * of this cell's state. The report is delayed, because a new cell needs a moment to raise its level.
    */
   targetIsOlder(): void {
-    this.#needsUpgrade(
+    if (this.#merge.report().forMs < MERGE_RETRY_MS) return;
+    this.#merge.blocked(
+      'upgrade-needed',
       'the merge target still uses the log format of an older version of Skein; the merge starts a few seconds after its last node is upgraded',
     );
-  }
-
-  #needsUpgrade(why: string): void {
-    if (this.#merge.report().forMs >= MERGE_RETRY_MS) this.#merge.blocked('upgrade-needed', why);
   }
 
   /**

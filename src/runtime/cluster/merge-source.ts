@@ -4,7 +4,6 @@
  * sent, and the cell closes once the merge target has it all. If the target disappears before that,
  * this cell resumes unchanged. See src/core/cell/merge/DESIGN.md.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { hasExclusiveDivergedCell } from '../../core/cell/state/lineage/remote-executions.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import {
@@ -103,20 +102,15 @@ export class MergeSource {
     const { transport } = this.#context.ports;
     const { state } = replica;
     if (this.#leader === leader || state.closedFor !== '' || target.leader === '') return;
-    const level = transport.isConnected(target.leader)
-      ? transport.levelOf(target.leader)
-      : undefined;
     if (!this.#attempts.isDue(replica.cell, target)) return;
     // If a large run from an earlier term is still being sent, wait for it. The merge target
     // imports it when it arrives.
     const { mergeClient } = this.#hooks;
     if (mergeClient.hasLargeRequest()) return this.#attempts.watch(mergeClient.bytesLeft());
-    if (level === undefined) return this.#attempts.unconnected();
-    if (!supports(Math.min(state.level, level), 'merges'))
-      return this.#attempts.tooOld(!supports(level, 'merges'));
+    if (!transport.isConnected(target.leader)) return this.#attempts.unconnected();
     // Do not merge into a cell of a lower level. Its members may not be able to decode this cell's
     // runs, and would continue them by other rules.
-    if (supports(state.level, 'tables') && (target.level ?? 0) < state.level) {
+    if ((target.level ?? 0) < state.level) {
       if (state.lineage.mergingInto !== '') this.#cancelMerge(leader, () => undefined);
       return this.#attempts.targetIsOlder();
     }
@@ -281,7 +275,6 @@ export class MergeSource {
 
   /** Sends the terms up to the applied index, and returns whether the merge target has them. */
   *#sendTerms(replica: Replica, { id: to, term }: CellSighting): Flow<boolean> {
-    if (!supports(replica.state.level, 'termHistory')) return true;
     // The target would refuse the chunk. That is logged as an error, and an election is not one.
     const hasElected = (this.#hooks.leaderOf(to)?.term ?? term) !== term;
     if (hasElected && !mutant(this.#context.init, 'import-unchecked')) return false;
@@ -382,12 +375,7 @@ export class MergeSource {
       if (reply?.type !== 'ok') this.#attempts.failed(what, bytes.length, reply);
       done(reply?.type === 'ok');
     };
-    // Check the size locally, because an older leader would silently drop a chunk that is too large
-    // for it.
-    const { leader = '' } = this.#hooks.leaderOf(to) ?? {};
-    const { ports, level } = this.#context;
-    const isKnown = leader !== '' && ports.transport.isConnected(leader);
-    const refusal = chunkRefusal(bytes.length, isKnown ? ports.transport.levelOf(leader) : level);
+    const refusal = chunkRefusal(bytes.length);
     if (refusal === undefined)
       this.#hooks.mergeClient.request(to, { type: 'adopt', cell, key }, bytes, answered);
     else this.#context.defer(() => answered(refusal));

@@ -4,7 +4,6 @@
  * neighbours, which carry gossip and copies of files, and dials other nodes when it needs them. See
  * src/runtime/cluster/DESIGN.md#large-clusters.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { Beacon, LeaderHint } from '../../protocol/messages.ts';
@@ -62,8 +61,6 @@ export class Mesh implements Connections {
   readonly #neighbours = new Set<NodeId>();
   /** A node that did not respond to a dial is not waited for again until its next beacon. */
   readonly #unreachable = new WeakSet<KnownNode>();
-  /** The connected nodes that are too old for a sparse mesh. */
-  readonly #older = new Set<NodeId>();
   #sweepAt = -Infinity;
   /** How many more of the nodes found on the local network may be dialled until the next sweep. */
   #newDialsLeft = NEW_DIALS_MAX;
@@ -90,8 +87,7 @@ export class Mesh implements Connections {
   }
 
   isLarge(nodes: number): boolean {
-    const { init, level } = this.#context;
-    return nodes > (init.fullMeshNodesMax ?? FULL_MESH_NODES_MAX) && supports(level, 'sparseMesh');
+    return nodes > (this.#context.init.fullMeshNodesMax ?? FULL_MESH_NODES_MAX);
   }
 
   isDormant(node: NodeId): boolean {
@@ -175,7 +171,6 @@ export class Mesh implements Connections {
     const isNew = !this.#found.has(peer);
     const entry = getOrCreate(this.#found, peer, () => ({ at: 0, isDialled: false }));
     entry.at = this.#context.now();
-    if (!supports(this.#context.level, 'sparseMesh')) return true;
     if (isNew && !this.isSparse) this.#update();
     if (this.isSparse ? !this.#held.has(peer) : isNew) {
       if (this.#newDialsLeft === 0) return false;
@@ -187,7 +182,6 @@ export class Mesh implements Connections {
   }
 
   peerUp(peer: NodeId): void {
-    if (!supports(this.#context.ports.transport.levelOf(peer), 'sparseMesh')) this.#older.add(peer);
     if (this.isSparse) this.#hold(peer, UNUSED_MS);
     const known = this.#node.beacons.node(peer);
     if (known !== undefined) this.#unreachable.delete(known);
@@ -195,7 +189,6 @@ export class Mesh implements Connections {
   }
 
   peerDown(peer: NodeId): void {
-    this.#older.delete(peer);
     // The other end may have closed a connection that it no longer needs.
     if (this.isSparse && !this.#isKept(peer)) this.#release(peer);
   }
@@ -223,9 +216,7 @@ export class Mesh implements Connections {
   #update(): void {
     const { beacons, replica, cell } = this.#node;
     const hasLog = cell !== '' && replica?.state.cellId === cell;
-    // An older member does not report the size of its cell, which a new node must know.
-    const isSparse =
-      this.isLarge(this.size) && !hasLog && ![...this.#older].some((peer) => this.#isMember(peer));
+    const isSparse = this.isLarge(this.size) && !hasLog;
     if (isSparse === this.isSparse) return;
     this.#sparseSince = isSparse ? this.#context.now() : undefined;
     const { transport } = this.#context.ports;
@@ -265,14 +256,9 @@ export class Mesh implements Connections {
     }
   }
 
-  /** Whether a connection stays although it is unused. An older node would only open it again. */
+  /** Whether a connection stays although it is unused.   */
   #isKept(peer: NodeId): boolean {
-    return (
-      this.#neighbours.has(peer) ||
-      this.#older.has(peer) ||
-      this.#dials.has(peer) ||
-      this.#isMember(peer)
-    );
+    return this.#neighbours.has(peer) || this.#dials.has(peer) || this.#isMember(peer);
   }
 
   /** Whether a node stores the log of any cell. Cells find each other through their members. */

@@ -5,8 +5,8 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { KnownNode } from './beacons.ts';
 
 /**
- * Whether another node is roaming. Its last beacon takes precedence, because a cell below level 6
- * does not record the setting.
+ * Whether another node is roaming. Its last beacon takes precedence, because the state may record
+ * an earlier setting.
  */
 export function isRoaming(state: CellState, node: NodeId, known: KnownNode | undefined): boolean {
   const session = state.sessions.get(state.sessionOfNode.get(node) ?? 0);

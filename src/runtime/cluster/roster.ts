@@ -2,7 +2,6 @@
  * Fetches the beacons of all nodes from a member. A node that joins a sparse mesh is not connected
  * to the others, and gossip would take minutes to bring their beacons.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { encodeBeacon } from '../../protocol/bulk-codec.ts';
 import { ROSTER_PAGE_MAX } from '../../protocol/limits.ts';
@@ -76,8 +75,7 @@ export class Roster extends PendingRequests<Page> {
     const { ports } = this.context;
     const members = ports.transport
       .peers()
-      .filter((peer) => storesLog(this.#beacons.node(peer)?.beacon.cell ?? null))
-      .filter((peer) => supports(ports.transport.levelOf(peer), 'sparseMesh'));
+      .filter((peer) => storesLog(this.#beacons.node(peer)?.beacon.cell ?? null));
     const first = Math.floor(ports.random.float() * members.length);
     const order = [...members.slice(first), ...members.slice(0, first)];
     for (const member of order.slice(0, MEMBERS_TRIED_MAX)) {

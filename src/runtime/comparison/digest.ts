@@ -42,8 +42,8 @@ export function* digestOfSections(
 }
 
 /**
- * Encodes a run's stored spec again if it has a byte order mark. Up to level 7, a member kept the
- * submitted bytes, with marks that decoding drops. A replay stores the same spec without them.
+ * Encodes a run's stored spec again if it has a byte order mark. A member may have stored the
+ * submitted bytes, with marks that decoding drops, while a replay stored the same spec without them.
  */
 function* withCanonicalSpec(section: Uint8Array, slice: Slice): Generator<undefined, Uint8Array> {
   if (!containsMarkBytes(section)) return section;

@@ -2,7 +2,6 @@
  * The leader's duty to compare the members' states at one log index. It writes nothing to the log,
  * and only reports what it finds. See DESIGN.md in this directory.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import {
   isMemberOf,
   nodeOfMember,
@@ -114,7 +113,6 @@ export class StateComparison implements Duty {
   }
 
   #isDue(): boolean {
-    if (!supports(this.#replica.state.level, 'stateComparison')) return false;
     const members = this.#reachableMembers();
     if (members.length < 2) return false;
     const last = this.#round;
@@ -127,14 +125,9 @@ export class StateComparison implements Duty {
   }
 
   #reachableMembers(): SoftSession[] {
-    const { self, ports } = this.#context;
-    const canAnswer = (node: NodeId): boolean =>
-      node === self ||
-      (ports.transport.isConnected(node) &&
-        supports(ports.transport.levelOf(node), 'stateComparison'));
     return membersOf(this.#replica.config).flatMap((member) => {
       const session = this.#leadership.sessions.ofNode(nodeOfMember(member));
-      return session?.member === member && canAnswer(session.node) ? [session] : [];
+      return session?.member === member && this.#context.isConnected(session.node) ? [session] : [];
     });
   }
 

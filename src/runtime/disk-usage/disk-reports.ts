@@ -2,7 +2,6 @@
  * Asks nodes what takes their disk space, and answers such requests. A request may start a sweep,
  * but it names no blobs, so a late or repeated one deletes nothing that is needed.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { KeptDirectory } from '../../ports/executor.ts';
@@ -18,7 +17,7 @@ import { DISK_PEER_SILENCE_MS, DISK_REPORTS_KEPT, DISK_REQUEST_REPEAT_MS } from 
 type Request = Extract<DiskMessage, { readonly type: 'askDisk' }>;
 type Reply = Exclude<DiskMessage, Request>;
 
-export type DiskAnswer = DiskReport | 'offline' | 'outdated';
+export type DiskAnswer = DiskReport | 'offline';
 
 export class DiskReports {
   readonly #context: NodeContext;
@@ -41,7 +40,6 @@ export class DiskReports {
     const context = this.#context;
     yield* wait((done) => context.mesh.connect([node], done));
     if (!context.isConnected(node)) return 'offline';
-    if (!this.#canAnswer(node)) return 'outdated';
     const reply = yield* wait<Reply | undefined>((done) =>
       this.#requests.start({
         to: [node],
@@ -60,11 +58,6 @@ export class DiskReports {
 
   peerDown(peer: NodeId): void {
     this.#requests.peerDown(peer);
-  }
-
-  #canAnswer(node: NodeId): boolean {
-    const { self, ports } = this.#context;
-    return node === self || supports(ports.transport.levelOf(node), 'diskReports');
   }
 
   #answer(from: NodeId, request: Request): void {

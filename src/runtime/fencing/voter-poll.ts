@@ -3,7 +3,6 @@
  * node asks the voters for their terms. If these show that no other node is leading, nobody can be
  * counting down its session, because each new leader starts that time again.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { type CellId, isMemberOf, type NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { excludesOtherLeaders, type VoterReport } from '../../core/raft/leader-poll.ts';
@@ -65,17 +64,15 @@ export class VoterPoll {
   }
 
   #pollIfOverdue(): void {
-    const { self, timing, level, ports } = this.#context;
+    const { timing } = this.#context;
     const cell = this.#extensibleCell();
     const isOverdue =
       this.#lease.grantedMs < timing.selfFenceMs - OVERDUE_INTERVALS * timing.keepaliveMs;
-    if (cell === '' || !isOverdue || !supports(level, 'voterPolls')) return;
+    if (cell === '' || !isOverdue) return;
     const sentAt = this.#context.now();
     const reports: VoterReport[] = [];
     this.#polls.start({
-      to: this.#hooks
-        .members()
-        .filter((node) => node === self || supports(ports.transport.levelOf(node), 'voterPolls')),
+      to: this.#hooks.members().filter((node) => this.#context.isConnected(node)),
       send: (id, node) => this.#context.sendWork(node, { type: 'pollVoter', id, cell }),
       onReply: (report, from) => {
         if (isMemberOf(report.member, from)) reports.push(report);

@@ -11,7 +11,7 @@ import type { Replica } from '../member/replica.ts';
 
 /**
  * Returns the terms in the state, and adds those that only the log has. A restarted member has not
- * applied its log yet, and a state below level 9 records no terms.
+ * applied its log yet, and a stored state may lack its early terms.
  */
 export function committedTerms({ cell, state, raft }: Replica): TermHistory {
   const history = state.lineage.terms.map((terms) => ({ ...terms }));

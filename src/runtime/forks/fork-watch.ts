@@ -4,7 +4,6 @@
  * other. See DESIGN.md.
  */
 import { findFork, type Fork } from '../../core/cell/merge/fork.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { TermHistory } from '../../core/cell/state/lineage/term-history.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import {
@@ -199,8 +198,8 @@ export class ForkWatch {
   }
 
   /**
-   * Takes over if a contradicting leader does not leave. It cannot if it runs an older version, or
-   * if it has committed nothing of its own yet.
+   * Takes over if a contradicting leader does not leave. It cannot if it has committed nothing of
+   * its own yet.
    */
   #checkContradiction(now: number): void {
     if (this.#contradiction === undefined) return;
@@ -237,9 +236,9 @@ export class ForkWatch {
     const { replica } = this.#hooks.host();
     const received = this.#peers.get(node)?.received;
     if (replica === undefined || received === undefined || !this.#compares(node)) return undefined;
-    const { self, level, ports } = this.#context;
-    const own = { node: self, level, history: committedTerms(replica) };
-    const theirs = { node, level: ports.transport.levelOf(node), history: received.history };
+    const { self } = this.#context;
+    const own = { node: self, history: committedTerms(replica) };
+    const theirs = { node, history: received.history };
     const fork = findFork(own, theirs) ?? this.#forgottenVote(replica, received);
     if (fork === undefined) return undefined;
     if (fork.later === self) this.#leave(fork, node, lastCommonTermStart(fork, own.history));
@@ -318,10 +317,8 @@ export class ForkWatch {
   }
 
   #compares(node: NodeId): boolean {
-    const { self, level, init, ports } = this.#context;
-    if (node === self || mutant(init, 'terms-not-compared')) return false;
-    if (!ports.transport.isConnected(node)) return supports(level, 'termHistory');
-    return supports(Math.min(level, ports.transport.levelOf(node)), 'termHistory');
+    const { self, init } = this.#context;
+    return node !== self && !mutant(init, 'terms-not-compared');
   }
 
   #request(node: NodeId, intervalMs = REQUEST_AGAIN_MS): void {

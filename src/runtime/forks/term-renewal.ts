@@ -3,7 +3,6 @@
  * machine that returns to a snapshot with its memory is not elected again, so its two branches would
  * otherwise have the same terms. See DESIGN.md.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { nodeOfMember, type LogIndex, type NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
@@ -91,7 +90,7 @@ export class TermRenewal {
     const { incomingMerges, init } = this.#context;
     if (!this.#isDue || !replica.leads || incomingMerges.delaysTerm(this.#seesOtherCell())) return;
     this.#isDue = false;
-    if (!supports(replica.state.level, 'termHistory') || mutant(init, 'term-not-renewed')) return;
+    if (mutant(init, 'term-not-renewed')) return;
     incomingMerges.termRenewed();
     replica.renewTerm();
   }

@@ -1,5 +1,4 @@
 /** Finds the image that a name refers to in the cluster, and has it pulled if no node has it. */
-import { supports } from '../../core/cell/spec/level.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -118,9 +117,7 @@ export class ImageResolver {
   *survey(name: string, image: ImageId): Flow<Survey | ImageFailure> {
     const { self, ports, mesh } = this.#context;
     yield* wait((done) => mesh.connectAll(done));
-    const peers = ports.transport
-      .peers()
-      .filter((peer) => supports(ports.transport.levelOf(peer), 'images'));
+    const peers = ports.transport.peers();
     const answers = yield* all([self, ...peers].map((node) => this.#ask(node, name, image)));
     const [own] = answers;
     // An image that cannot be read may be the newest, so no other is chosen in its place.

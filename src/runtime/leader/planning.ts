@@ -23,7 +23,6 @@ import type { LeaderSessions } from './sessions/leader-sessions.ts';
 import { RestartDelay } from './restart-delay.ts';
 import { coarse, plannable } from './plannable.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import { Recalls } from './ahead/recalls.ts';
 import { startedSpecOf, type TaskOf } from './ahead/started-spec.ts';
 
@@ -166,9 +165,7 @@ export class Planning {
     const heardAfter =
       this.#init.context.now() - this.#init.sessions.ttlMs(this.#init.context.timing.sessionTtlMs);
     const { sessions, context } = this.#init;
-    const canQueue = (node: NodeId): boolean =>
-      supports(this.#state.level, 'claimsAhead') &&
-      (node === context.self || supports(context.ports.transport.levelOf(node), 'claimsAhead'));
+    const canQueue = (node: NodeId): boolean => context.isConnected(node);
     const all = plannable(sessions, context.self, heardAfter, canQueue);
     if (this.#state.tables.sleepers.rows.size === 0 || mutant(context.init, 'works-while-resting'))
       return all;

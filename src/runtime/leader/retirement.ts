@@ -8,7 +8,6 @@ import { isDeletedElsewhere } from '../../core/cell/retention/kept.ts';
 import { finishedLoad, LOAD_MAX, type Load } from '../../core/cell/retention/load.ts';
 import type { RetentionOverride } from '../../core/cell/retention/overrides.ts';
 import { rankingOf } from '../../core/cell/retention/series.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import { RETENTION_OVERRIDES_MAX } from '../../records/limits.ts';
 import { stateLimits, type StateLimit } from '../../records/retention.ts';
@@ -74,10 +73,9 @@ export class Retirement implements Duty {
     const batch = due.slice(0, RETIRED_PER_ENTRY);
     const overrides = overridesIn(batch);
     if (overrides.length > 0) this.#warn(now, overrides);
-    const isRecorded = overrides.length > 0 && supports(state.level, 'retention');
     const fields = {
       runs: batch.map(({ run }) => run.number),
-      ...(isRecorded && { overrides }),
+      ...(overrides.length > 0 && { overrides }),
       ...(uncached.length > 0 && { uncached }),
     };
     const command = { type: 'retire', now: this.#replica.stamp(), ...fields } as const;

@@ -3,7 +3,6 @@
  * rounds of publishers, and tells the nodes when files are spent.
  * See src/core/cell/streams/DESIGN.md.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { stuckList } from './results/out-of-space.ts';
 import type { CellEvent } from '../../core/cell/spec/events.ts';
 import type { Requirement } from '../../core/cell/spec/matching.ts';
@@ -75,8 +74,7 @@ export class Streams implements Duty {
       else this.#checkedAt.set(run, state.appliedIndex);
     }
     for (const run of this.#crowdingRuns()) if (this.#doesNotFit(run)) this.#begin(run);
-    if (supports(state.level, 'outOfSpace'))
-      for (const run of this.#fillingRuns()) this.#failIfStuck(run);
+    for (const run of this.#fillingRuns()) this.#failIfStuck(run);
   }
 
   #fillingRuns(): Set<RunRecord> {

@@ -2,7 +2,6 @@
  * Requests log output from the node that runs a module. Each request completes exactly once, with a
  * piece of the log or with undefined if there was no response.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { BlobMessage } from '../../protocol/blobs/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
@@ -41,20 +40,13 @@ export class LogRequests extends PendingRequests<LogPiece> {
     const request = { type: 'readLog', fence, offset, wait, ...which } as const;
     return this.start({
       to: [node],
-      send: (id) => {
-        // In a sparse mesh, the node's level is unknown until it has been dialled.
-        const index = indexFrom !== undefined && this.#hasIndexes(node) ? { indexFrom } : {};
-        return this.context.sendBlob(node, { ...request, ...index, id });
-      },
+      send: (id) =>
+        this.context.sendBlob(node, {
+          ...request,
+          ...(indexFrom !== undefined && { indexFrom }),
+          id,
+        }),
       done,
     });
-  }
-
-  #hasIndexes(node: NodeId): boolean {
-    const { self, level, ports } = this.context;
-    return supports(
-      Math.min(level, node === self ? level : ports.transport.levelOf(node)),
-      'logIndex',
-    );
   }
 }

@@ -15,7 +15,7 @@ export function serviceLogs(logs: ModuleLogs, service: string): ModuleLogs | Ske
     return new SkeinError(
       'REQUEST_INVALID',
       known.size === 0
-        ? `${module} has no service logs: it has no services, has not run, or ran in a cluster with nodes of an earlier version`
+        ? `${module} has no service logs: it has no services, has not run, or ran under a version of Skein that did not keep them`
         : `${module} has no service ${JSON.stringify(service)}; its services are ${[...known].join(', ')}`,
       { hint: `See the module's own log with \`skein logs ${logs.runId} ${module}\`.` },
     );

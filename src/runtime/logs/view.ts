@@ -1,14 +1,13 @@
 /**
  * Lists where the output of each execution of a module is stored, according to the cell's state.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { logOf } from '../../core/cell/state/files/execution-log.ts';
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence, RunId } from '../../core/lib/ids.ts';
 import { scriptOf } from '../../records/actions.ts';
-import { decodeServices } from '../../records/stored-services.ts';
+import { decodeServices } from '../../upgrade/services/stored-services.ts';
 import type { ModulePhaseShown } from '../api.ts';
 import { nodeName, shownPhase } from '../client/views/views.ts';
 import { isQueued } from '../../core/cell/state/scheduling/queued-ahead.ts';
@@ -19,7 +18,7 @@ export interface ModuleLogs {
   readonly phase: ModulePhaseShown;
   /** Whether the module has finished and will not run again. */
   readonly final: boolean;
-  /** The services that have their own logs. Absent in responses from older nodes. */
+  /** The services that have their own logs.   */
   readonly services?: readonly string[];
   /**
    * For a publisher that works in rounds, the fence of the last one that has ended. The state keeps
@@ -54,17 +53,16 @@ export function moduleLogs(state: CellState, module: ModuleRecord): ModuleLogs {
     module: moduleName(module),
     phase: shownPhase(module.phase, module),
     final: isFinal(module.phase),
-    services: declaredServices(state, module),
+    services: declaredServices(module),
     ...(module.run.streams &&
       specOf(module).publishes !== undefined && { lastRound: module.countedFence }),
     executions: [...byFence.values()].sort((a, b) => a.fence - b.fence),
   };
 }
 
-/** Returns the names of a module's services, or none while the cell cannot keep their logs. */
-function declaredServices(state: CellState, module: ModuleRecord): readonly string[] {
+/** Returns the names of a module's services. */
+function declaredServices(module: ModuleRecord): readonly string[] {
   const { action } = specOf(module);
-  if (!supports(state.level, 'serviceLogs')) return [];
   // The script of a command or of steps begins with the stored form of its services.
   const command = scriptOf(action) ?? '';
   return decodeServices({ command, env: {} }).services.map(({ name }) => name);

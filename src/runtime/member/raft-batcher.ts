@@ -157,7 +157,7 @@ export class RaftBatcher {
     const level = Math.min(this.#context.level, ports.transport.levelOf(node));
     for (const message of coalesce(messages)) {
       const envelope = { cell: this.#cell, from: this.#self, to, message };
-      if (ports.transport.send(node, 'raft', encodeRaft(withoutNodes(envelope, level))))
+      if (ports.transport.send(node, 'raft', encodeRaft(withoutNodes(envelope))))
         init.probe?.sent?.(self, envelope);
     }
   }

@@ -25,12 +25,12 @@ import type {
 } from '../../core/raft/types.ts';
 import type { Timer } from '../../ports/clock.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
-import { commandAtLevel } from '../../protocol/downgrade.ts';
 import {
   commandType,
   decodeCommand,
   encodeCommand,
   partsOf,
+  commandAtLevel,
 } from '../../protocol/command-codec.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../protocol/limits.ts';
 import { AckGate } from './ack-gate.ts';

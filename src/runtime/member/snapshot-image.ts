@@ -31,7 +31,7 @@ import {
   decodeSnapshotValueInSlices,
   encodeSnapshotValueInSlices,
 } from '../../protocol/snapshot-value-codec.ts';
-import { decodeSpecInSlices, encodeStoredSpec } from '../../protocol/spec-codec.ts';
+import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
 import { checkBacklogSection, isBacklogSection } from '../../core/cell/backlog/sections.ts';
 import { BacklogImage } from './backlog-image.ts';
@@ -47,7 +47,7 @@ export const cellHooks: CellHooks = {
   },
   decodeMergeChunk: (parts) => decodeParts(parts, decodeSnapshotValue),
   decodeCommand: (parts) => decodeParts(parts, decodeCommand),
-  encodeSubmit: encodeStoredSpec,
+  encodeSubmit: encodeSpec,
 };
 
 function decodeParts<T>(

@@ -18,7 +18,7 @@ type Survey = {
 type NodeDiskUsage = {
   readonly nodeId: string;
   readonly name: string;
-  readonly status: 'ok' | 'offline' | 'outdated' | 'failed';
+  readonly status: 'ok' | 'offline' | 'failed';
   readonly error: string;
   readonly freedBytes: number;
   readonly keptPath: string;

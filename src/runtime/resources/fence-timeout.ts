@@ -32,7 +32,7 @@ export function fenceTimeoutApi(client: ClusterClient, { context }: NodeRuntime)
         const row = { table: 'fenceTimeout', key: FENCE_TIMEOUT_KEY, row: '' };
         const value = encodeValue('fenceTimeout', { ms });
         const write = writeId(key, ['fenceTimeout', value]);
-        await client.write({ type: 'put', ...row, value, write }, options, 'fenceTimeout');
+        await client.write({ type: 'put', ...row, value, write }, options);
         return client.warned(await fenceTimeout());
       });
     },

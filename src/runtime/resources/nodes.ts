@@ -80,11 +80,7 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
         if (!offline.some(({ nodeId }) => nodeId === id))
           throw new SkeinError('NODE_ONLINE', `${runtime.context.nameOf(id)} is online`);
         const write = writeId(key, operation);
-        await client.write(
-          { type: 'delete', table: 'nodes', key: id, row: '', write },
-          options,
-          'tables',
-        );
+        await client.write({ type: 'delete', table: 'nodes', key: id, row: '', write }, options);
       });
     },
 

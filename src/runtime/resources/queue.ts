@@ -1,5 +1,4 @@
 /** Shows, explains and pauses the queue. */
-import { isSkeinError } from '../../errors.ts';
 import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
 import type {
   CancelledJobs,
@@ -96,24 +95,12 @@ export function queueApi(client: ClusterClient) {
       setTaskPaused(task, false, '', options),
 
     async activeRuns(runs = [], signal) {
-      try {
-        const { answer, led } = await client.readFromLeader('activeRuns', runs, signal);
-        return led ? answer : waitingForLeader(answer);
-      } catch (error) {
-        // An older leader does not support this query, so answer from the local state.
-        if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-        return client.read('activeRuns', runs, { signal });
-      }
+      const { answer, led } = await client.readFromLeader('activeRuns', runs, signal);
+      return led ? answer : waitingForLeader(answer);
     },
 
     async explainQueue(signal) {
-      try {
-        return (await client.readFromLeader('explainQueue', null, signal)).answer;
-      } catch (error) {
-        // An older leader does not support this query, so answer from the local state.
-        if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-        return client.read('explainQueue', null, { signal });
-      }
+      return (await client.readFromLeader('explainQueue', null, signal)).answer;
     },
   } satisfies Resource;
 }

@@ -23,11 +23,7 @@ export function retentionApi(client: ClusterClient, runtime: NodeRuntime) {
       const found = await client.resolve(isLatest(name) ? (earlier.at(-1) ?? name) : name, STRONG);
       const write = writeId(key, operation, found.runId);
       await client.withRunNumber(found, (run) =>
-        client.write(
-          { type: 'keep', run, on, reason, write },
-          withTarget(options, found.runId),
-          'retention',
-        ),
+        client.write({ type: 'keep', run, on, reason, write }, withTarget(options, found.runId)),
       );
       const { kept, ...before } = found.summary;
       const changed = earlier.includes(found.runId) || (kept !== undefined) !== on;
@@ -70,8 +66,7 @@ export function retentionApi(client: ClusterClient, runtime: NodeRuntime) {
         const row = { table: 'retention', key: RETENTION_KEY, row: '' };
         const value = encodeValue('retention', settings);
         const write = writeId(key, ['retention', value]);
-        const feature = settings.cacheAgeMs === undefined ? 'retention' : 'cacheAge';
-        await client.write({ type: 'put', ...row, value, write }, options, feature);
+        await client.write({ type: 'put', ...row, value, write }, options);
         return client.warned(await retention());
       });
     },

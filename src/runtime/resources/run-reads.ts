@@ -60,16 +60,16 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
     async runList({ signal, consistency, git, ...list }) {
       const options = { signal, consistency };
       if (git !== undefined) {
-        // This node filters, because an older one would answer without the filter.
+        // The query has no filter for Git facts, so this node applies it.
         const all = (await client.read('runs', { limit: 0, phase: '' }, options)) as RunSummary[];
         return listOfViews(
           all.filter((run) => hasGit(run, git)),
           list,
         );
       }
-      const answer = await client.read('runs', { limit: 0, phase: '', list }, options);
-      // An older node ignores the list options and returns all its runs.
-      return Array.isArray(answer) ? listOfViews(answer, list) : answer;
+      return (await client.read('runs', { limit: 0, phase: '', list }, options)) as ReturnType<
+        typeof listOfViews
+      >;
     },
 
     run: (run, options) => readRun(client, run, options),

@@ -1,6 +1,4 @@
 /** Starts and previews runs. */
-import { supports } from '../../core/cell/spec/level.ts';
-import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
@@ -34,19 +32,12 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
       try {
         return await promised<number[]>(undefined, (done) => runtime.uploads.report(report, done));
       } catch (error) {
-        const isRefused = ['VERSION_MISMATCH', 'LIMIT_EXCEEDED'] as const;
-        if (report.sequence === 0 && isRefused.some((code) => isSkeinError(error, code)))
-          return undefined;
+        if (report.sequence === 0 && isSkeinError(error, 'LIMIT_EXCEEDED')) return undefined;
         throw error;
       }
     },
 
     async dryRun(spec, signal, { resolve = true } = {}) {
-      const { self, ports } = runtime.context;
-      const leader = runtime.leaderHint().node;
-      const isPeer = leader !== '' && leader !== self && ports.transport.isConnected(leader);
-      if (isPeer && !supports(ports.transport.levelOf(leader), 'dryRun'))
-        throw needsNewer('a dry run');
       const bytes = 'bytes' in spec ? spec.bytes : encodeSpec(spec);
       if (bytes.length > DRY_RUN_BYTES_MAX)
         throw new SkeinError(

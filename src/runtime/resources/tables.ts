@@ -23,8 +23,7 @@ export function tablesApi(client: ClusterClient, runtime: NodeRuntime) {
       // The value is part of the write ID, so that a write with a reused key and a different value
       // is not ignored.
       const operation = [type, table, key, row, type === 'put' ? request.value : ''];
-      const feature = table === 'placement' ? table : 'tables';
-      await client.write({ ...request, write: writeId(requestKey, operation) }, options, feature);
+      await client.write({ ...request, write: writeId(requestKey, operation) }, options);
       return getRows(table, key);
     });
   }

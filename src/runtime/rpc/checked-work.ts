@@ -9,11 +9,10 @@ import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { LARGE_MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import { checkValues, opaqueValuesIn } from '../../protocol/values-check.ts';
-import { decodeOlderWork, decodeWorkUnchecked } from '../../protocol/work-codec.ts';
+import { decodeWorkUnchecked } from '../../protocol/work-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
 import { invalid } from '../../protocol/encoding/reader.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 
 /** The size of one node's waiting messages. Further ones are dropped, and their sender resends them. */
 const WAITING_BYTES_MAX = 2 * LARGE_MESSAGE_BYTES_MAX;
@@ -52,7 +51,7 @@ export class CheckedWork {
 
   /** @throws SkeinError FRAME_INVALID */
   receive(from: NodeId, frame: Uint8Array): void {
-    const message = this.#decode(from, frame);
+    const message = decodeWorkUnchecked(frame);
     // The whole message takes its place in the queue when its last part has arrived.
     if (message.type !== 'messagePart') return this.#add(from, message, frame.length);
     const whole = this.#context.largeMessages.receive(from, message);
@@ -67,14 +66,9 @@ export class CheckedWork {
     this.#queues.delete(peer);
   }
 
-  #decode(from: NodeId, bytes: Uint8Array): WorkMessage {
-    const level = this.#context.ports.transport.levelOf(from);
-    return supports(level, 'oneForm') ? decodeWorkUnchecked(bytes) : decodeOlderWork(bytes);
-  }
-
   /** Decodes a message that came in parts. */
   #decodeWhole(from: NodeId, bytes: Uint8Array): WorkMessage {
-    const message = this.#decode(from, bytes);
+    const message = decodeWorkUnchecked(bytes);
     if (message.type === 'messagePart') throw invalid('the parts of a message hold another part');
     return message;
   }

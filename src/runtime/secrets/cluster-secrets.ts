@@ -120,8 +120,7 @@ export class ClusterSecrets {
   }
 
   #write(request: WriteRequest, options: WriteOptions = {}): Promise<void> {
-    const feature = request.type === 'limitSecret' ? 'limitedSecrets' : undefined;
-    return this.#client.write(request, options, feature).catch((error: unknown) => {
+    return this.#client.write(request, options).catch((error: unknown) => {
       if (!isSkeinError(error, 'LIMIT_EXCEEDED')) throw error;
       const hint = 'Remove a secret with `skein secret rm NAME`.';
       throw new SkeinError(error.code, error.message, { hint, status: 409 });

@@ -36,9 +36,5 @@ export function readSecret(
 ): void {
   const open = (error: SkeinError | undefined, found?: SealedSecret): void =>
     done(error ?? openSecret(runtime.context.ports.sealer, found!));
-  runtime.read('triggerSecret', { secret, name, id, version }, true, (error, found) => {
-    // An older leader does not know the query, and has no limited secrets.
-    if (error?.code === 'REQUEST_INVALID') runtime.read('secret', secret, true, open);
-    else open(error, found);
-  });
+  runtime.read('triggerSecret', { secret, name, id, version }, true, open);
 }

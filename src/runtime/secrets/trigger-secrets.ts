@@ -20,13 +20,6 @@ export interface SecretUser {
  */
 export type SecretReader = (secret: string, trigger?: SecretUser) => Promise<string>;
 
-/** Answers the query `secret`. Older nodes send it for any trigger, so it refuses a limited secret. */
-export function unlimitedSecret(state: CellState, secret: string): SealedSecret | SkeinError {
-  if (limitOf(state, secret) === undefined) return sealedSecret(state, secret, undefined);
-  const message = `the secret ${secret} is limited to triggers, which the node that needs it does not support; upgrade that node`;
-  return new SkeinError('SECRET_UNAVAILABLE', message);
-}
-
 /** Answers the query `triggerSecret`. The asking node may have read a version that is outdated. */
 export function triggerSecret(
   state: CellState,

@@ -66,7 +66,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     runId,
     run: item.run,
     runName: spec.name,
-    // An older leader does not name the submitter, so each run counts as a different one.
+    // Only the claims of functions name the submitter.
     submitter: item.submitter ?? runId,
     ...(trustedTrigger !== undefined && { trustedTrigger }),
     ...(isForkBuild(spec) && { isFork: true }),
@@ -115,8 +115,6 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     inputs: [],
     checkpoint: [],
     idempotencyKey: item.idempotencyKey ?? legacyKey(runId, module.name, item.inputsHash),
-    // Claims have this key from level 5 on, which is also when a cell keeps the logs of services.
-    ...(item.idempotencyKey === undefined && { sharesServiceLogs: true }),
     bundle: (name) => entryOf(spec.bundles, name),
   };
 }

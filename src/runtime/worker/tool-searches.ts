@@ -1,6 +1,5 @@
 /** Asks nodes which tools they have before a run requires them, and answers such requests. */
 import { isAbsenceTool, isProgramTool } from '../../core/cell/spec/builtin-tools.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { FoundTools, WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
@@ -23,16 +22,13 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     tools: readonly WantedTool[],
     done: (answers: readonly FoundTools[]) => void,
   ): void {
-    const { self, level, ports } = this.context;
     const answers: FoundTools[] = [];
     this.start({
       to: nodes,
       ...(tools.every(({ name }) => isAbsenceTool(name)) && { timeoutMs: ABSENCE_ANSWER_MS }),
       send: (id, node) =>
-        supports(
-          node === self ? level : Math.min(level, ports.transport.levelOf(node)),
-          'toolSearches',
-        ) && this.context.sendWork(node, { type: 'findTools', id, tools }),
+        this.context.isConnected(node) &&
+        this.context.sendWork(node, { type: 'findTools', id, tools }),
       onReply: ({ found, missing }, nodeId) => {
         answers.push({ nodeId, found, missing });
         return 'final';

@@ -47,8 +47,8 @@ export class ToolWatch {
   }
 
   #search(required: readonly WantedTool[]): void {
-    // An older leader takes newer built-in tools for programs, and a search would remove them.
-    // Shares have their own health checks.
+    // A leader of the previous release takes newer built-in tools for programs, and a search would
+    // remove them. Shares have their own health checks.
     const tools = required.filter(({ name }) => !isOwnTool(name) && !isSharePath(name));
     const { toolFinder } = this.#context.ports;
     if (toolFinder === undefined || this.#looking || tools.length === 0) return;

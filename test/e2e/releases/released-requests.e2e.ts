@@ -2,7 +2,7 @@
  * A request key that a release has stored still finds its run when the same command is repeated on
  * this build. `node test/e2e/releases/released-requests.e2e.ts --record COMMIT` stores the runs that
  * a release submits. If a change of the compiler fails this test, teach
- * src/runtime/client/same-run.ts the earlier form, and leave the recordings alone.
+ * src/upgrade/requests/same-run.ts the earlier form, and leave the recordings alone.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';

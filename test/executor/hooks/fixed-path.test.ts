@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import test from 'node:test';
 import type { FilesRef, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { canSandbox } from '../../../src/executor/capabilities/bubblewrap.ts';
-import { encodeServices } from '../../../src/records/stored-services.ts';
+import { encodeServices } from '../../../src/upgrade/services/stored-services.ts';
 import { fixed, lacksFixedPath, plainNode, testOnEachNode } from '../fixed-path-nodes.ts';
 import { bench, command, steps, temporaryFolder } from '../harness.ts';
 import { cacheOf, withOutput } from '../workdir/isolation/lab.ts';

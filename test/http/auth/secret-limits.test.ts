@@ -16,7 +16,7 @@ import { SkeinError } from '../../../src/errors.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { listedTarget } from '../../../src/features/notifications/runtime/attempt.ts';
-import { triggerSecret, unlimitedSecret } from '../../../src/runtime/secrets/trigger-secrets.ts';
+import { triggerSecret } from '../../../src/runtime/secrets/trigger-secrets.ts';
 import { within } from '../../runtime/within.ts';
 import { createToken, OWNER, serve } from './access-cluster.ts';
 
@@ -227,7 +227,6 @@ test('nodes use a limited secret only for the settings and addresses of its trig
     false,
     false,
   ]);
-  assert.ok(unlimitedSecret(state, 'KEY') instanceof SkeinError);
 
   const target = (url: string) => listedTarget(node.sealer, state, { ...receiver, url });
   assert.deepEqual(target(ADDRESS), { url: 'https://example.invalid/KEY=1', format: 'json' });

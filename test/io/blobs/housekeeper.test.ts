@@ -315,11 +315,6 @@ test('a refused output has its size in the error, and does not keep a smaller on
   assert.equal((await moveFilesIn(store, [output('small', 500)]))[0]!.size, 500);
 });
 
-test('a full node of a mixed cluster says why batches do not stream', async (t) => {
-  const { put } = lab(t, { quota: { bytes: 1000 }, cellLevel: () => 8 });
-  await assert.rejects(put(new Uint8Array(1001)), /can stream only when every node runs/);
-});
-
 test('garbage collection removes nothing if the cell does not respond', async (t) => {
   const silent: HousekeeperInit['read'] = (_query, _argument, done) =>
     done(new SkeinError('NO_LEADER', 'nobody leads'));

@@ -84,7 +84,7 @@ class Disk {
   }
 
   #open(): DirectoryBlobStore {
-    return Object.assign(new DirectoryBlobStore(this.folder), { mayJournal: () => true });
+    return new DirectoryBlobStore(this.folder);
   }
 
   has(text: string): boolean {
@@ -107,19 +107,6 @@ test('one sync makes a group of blobs survive repeated power losses', options, a
   assert.ok([...texts, 'later'].every((text) => disk.has(text)));
   assert.equal(disk.store.list().length, texts.length + 1);
 });
-
-test(
-  'a version without the journal finds every blob that was synced for it',
-  options,
-  async (t) => {
-    const disk = await Disk.of(t);
-    disk.store.mayJournal = () => false;
-    await disk.put(texts);
-    for (const file of disk.files(JOURNAL)) fs.rmSync(file);
-    disk.cutPower();
-    assert.ok(texts.every((text) => disk.has(text)));
-  },
-);
 
 test('a torn or corrupt record costs only its own blob', options, async (t) => {
   const disk = await Disk.of(t);

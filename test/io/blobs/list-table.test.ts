@@ -16,6 +16,7 @@ import type { SealState } from '../../../src/ports/blobs.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import { encodeDetailsInSlices } from '../../../src/protocol/blobs/details-codec.ts';
 import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
+import { BlobJournal } from '../../../src/io/blobs/journal.ts';
 
 const options = { skip: process.platform === 'win32' && 'Windows gives every blob a file' };
 
@@ -46,8 +47,7 @@ class Bench {
   }
 
   #open(): DirectoryBlobStore {
-    const allowed = { mayJournal: () => true, mayUseListTable: () => true };
-    return Object.assign(new DirectoryBlobStore(this.folder), allowed);
+    return new DirectoryBlobStore(this.folder);
   }
 
   restart(): void {
@@ -98,13 +98,6 @@ test('lists on both sides of the size limit are stored whole', options, async (t
   assert.ok(bench.files().length > 0 && bench.files().length < lists.length);
 });
 
-test('a list gets a file while a rollback is possible', options, async (t) => {
-  const bench = new Bench(t);
-  bench.store.mayUseListTable = () => false;
-  await bench.put(first);
-  assert.deepEqual([bench.files(), fs.existsSync(bench.table)], [[first.cid], false]);
-});
-
 test('the journal restores the slots that a power loss destroys', options, async (t) => {
   const bench = new Bench(t);
   await bench.put(first, second);
@@ -113,10 +106,15 @@ test('the journal restores the slots that a power loss destroys', options, async
   await bench.assertHasOnly(first, second);
 });
 
-test('without the journal, lists share one sync of the table', options, async (t) => {
+/** The store then syncs the files themselves. */
+function breakJournal(t: TestContext): void {
+  t.mock.method(BlobJournal.prototype, 'append', () => Promise.reject(new Error('EIO')));
+}
+
+test('if the journal fails, lists share one sync of the table', options, async (t) => {
   const bench = new Bench(t);
   const sync = t.mock.method(fs, 'fdatasync');
-  bench.store.mayJournal = () => false;
+  breakJournal(t);
   await bench.put(first, second);
   assert.equal(sync.mock.callCount(), 1);
   await bench.put(listOf('third'));
@@ -125,7 +123,7 @@ test('without the journal, lists share one sync of the table', options, async (t
 
 test('a list whose sync fails is not confirmed, and gets a file next time', options, async (t) => {
   const bench = new Bench(t);
-  bench.store.mayJournal = () => false;
+  breakJournal(t);
   const fail = (_fd: number, done: (error: Error) => void): void => done(new Error('EIO'));
   t.mock.method(fs, 'fdatasync', fail, { times: 1 });
   await assert.rejects(bench.put(first), { code: 'BLOB_STORE_FAILED' });

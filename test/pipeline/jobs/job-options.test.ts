@@ -11,7 +11,7 @@ import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { runWaitText } from '../../../src/core/plan/explain/waits.ts';
 import { jobFields } from '../../../src/pipeline/jobs/job-fields.ts';
 import { withJobOptions } from '../../../src/pipeline/jobs/with-job-options.ts';
-import { isSameRun } from '../../../src/runtime/client/same-run.ts';
+import { isSameRun } from '../../../src/upgrade/requests/same-run.ts';
 import { module, spec, start, TestCell, type ModuleSketch } from '../../core/cell/support/cells.ts';
 import { copyOf } from '../../core/cell/support/halves.ts';
 

@@ -17,11 +17,9 @@ import { typedJson, typesOf } from '../../../src/core/lib/value-types.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { planResume } from '../../../src/pipeline/compile/partial-runs/resume-plan.ts';
 import { evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
-import { withoutValueTypes } from '../../../src/protocol/downgrade.ts';
 import { assignItemOf } from '../../../src/runtime/leader/claims/assigner.ts';
 import { executionOf } from '../../../src/runtime/worker/execution.ts';
 import { Bed } from '../../core/cell/support/cache-bed.ts';
-import { cellName } from '../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver } from '../../core/cell/support/halves.ts';
 import { folderWith, load } from '../helpers.ts';
 import { withOrigin } from '../../../src/pipeline/compile/origin.ts';
@@ -163,7 +161,7 @@ test("a cached or resumed result is not reused if a number's type has changed", 
   }
 });
 
-test('number types survive snapshots and merges, and are not sent to older nodes', async (t) => {
+test('number types survive snapshots and merges', async (t) => {
   const compile = await compiler(t);
   const spec = await compile(`
 params: { x: { type: number, default: 1.0 } }
@@ -175,15 +173,7 @@ modules:
   const target = copyOf(bed.cell);
   goOn(target, ['a'], { agreed: target.index });
   let saved = bed.cell;
-  const executed = run(bed, spec, (module) => {
-    const items = [assignItemOf(bed.cell.state, module, module.fence)];
-    const older = withoutValueTypes({
-      type: 'assign',
-      cell: cellName,
-      session: bed.session,
-      items,
-    });
-    assert.doesNotMatch(JSON.stringify(older), /types/);
+  const executed = run(bed, spec, () => {
     saved = copyOf(bed.cell);
     return { values: { list: [1, 1], '#types:list': [0, 1] } };
   });

@@ -18,7 +18,7 @@ import {
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ShareAccess } from '../../../src/pipeline/files/params/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
-import { isSameRun } from '../../../src/runtime/client/same-run.ts';
+import { isSameRun } from '../../../src/upgrade/requests/same-run.ts';
 import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';

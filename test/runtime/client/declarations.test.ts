@@ -23,7 +23,7 @@ function filesWith(glob: string, pattern: RegExp): string[] {
 }
 
 test('log commands are declared in order of the level that introduced them', () => {
-  const levels = [...rows.map(({ since }) => since), LEVEL];
+  const levels = [...rows.map(({ since = 0 }) => since), LEVEL];
   assert.deepEqual(levels, levels.toSorted(ascending));
 });
 

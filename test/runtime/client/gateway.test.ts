@@ -14,7 +14,7 @@ import type { LeaderHint, WorkMessage } from '../../../src/protocol/messages.ts'
 import { runRest } from '../../../src/records/run.ts';
 import { encodeSpec, type EncodedSpec } from '../../../src/protocol/spec-codec.ts';
 import { Gateway } from '../../../src/runtime/client/gateway.ts';
-import { keyUsed, replyAt } from '../../../src/runtime/client/key-used.ts';
+import { keyUsed } from '../../../src/runtime/client/key-used.ts';
 import type { Leader } from '../../../src/runtime/leader/leader.ts';
 import { answerQuery } from '../../../src/runtime/client/queries.ts';
 import { ReadFloor } from '../../../src/runtime/client/read-floor.ts';
@@ -121,15 +121,6 @@ class Fixture {
     });
   }
 }
-
-test('a level 0 node receives REQUEST_INVALID for a reused request key', () => {
-  assert.deepEqual(
-    [replyAt(0, keyUsed), replyAt(1, keyUsed), replyAt(0, answerOk)].map(
-      (reply) => reply?.type === 'error' && reply.code,
-    ),
-    ['REQUEST_INVALID', 'REQUEST_KEY_USED', false],
-  );
-});
 
 test('a write is redirected to the new leader and completes only once', () => {
   const fixture = new Fixture();

@@ -66,32 +66,20 @@ test('merge data is appended to the log in batches, with the final part in its o
 test('rejects an invalid multipart merge request as soon as its first part arrives', () => {
   const { context } = new FakeContext();
   const intake = new RequestIntake(context);
-  const first = (
-    request: ClientRequest,
-    size: number,
-    level: number | undefined,
-    sliceBytes = SLICE_BYTES,
-  ): unknown => {
-    const parts = Math.ceil(size / sliceBytes);
-    const bytes = new Uint8Array(sliceBytes);
+  const first = (request: ClientRequest, size: number, isLeader = true): unknown => {
+    const parts = Math.ceil(size / SLICE_BYTES);
+    const bytes = new Uint8Array(SLICE_BYTES);
     const taken = intake.add(
       sender,
       { type: 'forward', id: 1, cell: cellName, request, part: 0, parts, bytes },
-      level,
+      isLeader,
     );
     return taken instanceof Uint8Array || taken?.type !== 'error' ? taken : taken.code;
   };
-  assert.equal(first(adopt, MERGE_CHUNK_BYTES_MAX, 5), undefined);
-  assert.equal(first(adopt, 2 * MERGE_CHUNK_BYTES_MAX, 5), 'REQUEST_TOO_LARGE');
-  assert.equal(first(adopt, RUN_BYTES_MAX, 4), undefined);
-  assert.equal(first(adopt, 2 * RUN_BYTES_MAX, 4), 'VERSION_MISMATCH');
-  assert.equal(first(adopt, RUN_BYTES_MAX, undefined), null, 'this node does not lead');
+  assert.equal(first(adopt, MERGE_CHUNK_BYTES_MAX), undefined);
+  assert.equal(first(adopt, 2 * MERGE_CHUNK_BYTES_MAX), 'REQUEST_TOO_LARGE');
+  assert.equal(first(adopt, RUN_BYTES_MAX, false), null, 'this node does not lead');
   assert.deepEqual(context.merges.list(), []);
-  const submit: ClientRequest = { type: 'submit', requestKey: 'key' };
-  assert.equal(first(submit, 15 * 2 ** 20, 4, 2 ** 20), undefined);
-  assert.equal(first(submit, 20 * 2 ** 20, 4, 2 ** 20), 'VERSION_MISMATCH');
-  first(adopt, 20 * 2 ** 20, 5, 2 ** 20);
-  assert.equal(context.merges.list()[0]?.obstacle, 'upgrade-needed');
 });
 
 test('an incomplete multipart request expires after two minutes', () => {
@@ -109,7 +97,7 @@ test('an incomplete multipart request expires after two minutes', () => {
         parts: 2,
         bytes: Uint8Array.of(part),
       },
-      5,
+      true,
     );
   add(0);
   fake.pass(60_000);

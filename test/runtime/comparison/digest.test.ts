@@ -5,7 +5,7 @@ import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { digestOfSections } from '../../../src/runtime/comparison/digest.ts';
 import { decode, encode } from 'cborg';
 import { editRun } from '../../../src/core/cell/state/mutate.ts';
-import { decodeSpec, encodeSpec, encodeStoredSpec } from '../../../src/protocol/spec-codec.ts';
+import { decodeSpec, encodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { SnapshotImage } from '../../../src/runtime/member/snapshot-image.ts';
 import { module, spec, succeeded, TestCell } from '../../core/cell/support/cells.ts';
 import { inSmallSlices } from '../../support/slices.ts';
@@ -42,9 +42,9 @@ function digestWithStoredSpec(source: Uint8Array): string {
 
 test('a byte order mark in a stored spec counts only if decoding keeps it', () => {
   const marked = encodeSpec({ ...spec([module('read')]), params: { order: '\uFEFFA-17' } });
-  // An older member keeps the submitted bytes, in which the mark is written once.
+  // A member may have stored the submitted bytes, in which the mark is written once.
   const submitted = encode(decode(marked));
-  const replayed = encodeStoredSpec(decodeSpec(submitted), 7);
+  const replayed = encodeSpec(decodeSpec(submitted));
   assert.equal(digestWithStoredSpec(submitted), digestWithStoredSpec(replayed));
   assert.notEqual(digestWithStoredSpec(marked), digestWithStoredSpec(replayed));
 });

@@ -48,6 +48,8 @@ import {
   type Fields,
   type UnionShape,
   type Variant,
+  trailing,
+  trailingList,
 } from '../../../records/shape.ts';
 import { uploadFields } from '../../../records/upload.ts';
 import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId, Cid } from '../../lib/ids.ts';
@@ -59,7 +61,7 @@ import {
   ROW_VALUE_LENGTH_MAX,
 } from './limits.ts';
 import type { FilesRef, Outcome, RunSpec } from './run-types.ts';
-import { answerFields } from '../../../records/automation/wait.ts';
+import { answerFields, answeringToken } from '../../../records/automation/wait.ts';
 import { stateLimits } from '../../../records/retention.ts';
 import { jobSettings } from '../../../records/automation/job-settings.ts';
 
@@ -79,31 +81,31 @@ const cid = text<Cid>(WIRE_NAME_LENGTH_MAX);
 const run = whole<RunNumber>(0, Number.MAX_SAFE_INTEGER);
 const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 /** Identifies a write, so that a resent copy is applied only once (`writes.ts`). */
-const write = added(5, name);
+const write = trailing(name);
 /** The audit entry of a client's write. It is recorded if, and only if, the write is applied. */
-const audit = added(6, change);
+const audit = trailing(change);
 /**
  * Set if any node in the cell runs an older version. The run then gets idempotency keys in the old
  * format, which that node can compute.
  */
-const legacyKeys = added(5, flag);
+const legacyKeys = trailing(flag);
 /** Who started a run. It is not part of the run's specification or of any key. */
-const by = added(5, actor);
+const by = trailing(actor);
 
 /** Set if the run was accepted without some files, which the table `uploads` accounts for. */
-const awaitsFiles = added(6, flag);
+const awaitsFiles = trailing(flag);
 
 /** The leader's `AgreedClock`, in ms since 1970. It is set only if a job's `delay` may need it. */
-const agreedWall = added(10, whole(1, Number.MAX_SAFE_INTEGER));
+const agreedWall = trailing(whole(1, Number.MAX_SAFE_INTEGER));
 
 /** What a job adds to the stored run of its task. `spec` is then ''. */
-const job = added(10, jobSettings);
+const job = trailing(jobSettings);
 
 /** Set if the client has the role `admin`. A node below level 6 never sets it. */
-const isAdmin = added(6, flag);
+const isAdmin = trailing(flag);
 
 /** Set if an ignored pull request gets the commit status of a success. */
-const isPassed = added(7, flag);
+const isPassed = trailing(flag);
 
 /** The time of day that most nodes agree on, in Unix milliseconds. It can differ from `now`. */
 const wall = whole(0, TRIGGER_TIME_MAX);
@@ -218,7 +220,7 @@ const lookup = struct({
 });
 export type Lookup = Infer<typeof lookup>;
 
-const lookups = added(6, list(lookup, ITEMS_PER_ENTRY_MAX));
+const lookups = trailing(list(lookup, ITEMS_PER_ENTRY_MAX));
 
 /**
  * The fields of commands that have hand-written codecs. Most are on the hot path of every module.
@@ -256,8 +258,8 @@ type Recognition =
   | 'wholeCommand';
 
 export interface CommandRow {
-  /** The level that introduced the command. */
-  readonly since: number;
+  /** The level that introduced the command, if the previous release lacks it. */
+  readonly since?: number;
   /** What the reducer does with the command while the cell merges into another one. */
   readonly whenMoving: 'apply' | 'refuse';
   /** What it does once the cell has closed. `refuseRow` refuses if the cell has tables. */
@@ -289,14 +291,12 @@ const rowWrite = { whenMoving: 'apply', whenClosed: 'refuseRow' } as const;
 export const commands = {
   /** Creates the cell. It is the first entry of every log. */
   genesis: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'content',
     fields: { cellId: cell, clusterName: name, createdAt: time, founder: node },
   },
   /** Registers a node as a worker, and closes its previous session. */
   sessionOpen: {
-    since: 0,
     ...unlessClosed,
     recognisedBy: 'writeId',
     fields: ({ capabilities, running }: CommandParts) => ({
@@ -316,14 +316,12 @@ export const commands = {
   },
   /** Closes a node's session, so that its modules can be assigned to other nodes. */
   sessionExpire: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'target',
     fields: { now, session, reason: choice('silent', 'socket', 'left', 'superseded') },
   },
   /** Creates a run, unless one with this request key exists. */
   submit: {
-    since: 0,
     ...newWork,
     recognisedBy: 'requestKey',
     fields: ({ spec }: CommandParts) => ({
@@ -343,7 +341,6 @@ export const commands = {
    * part creates the run.
    */
   submitPart: {
-    since: 0,
     ...newWork,
     recognisedBy: 'requestKey',
     fields: ({ bytes }: CommandParts) => ({
@@ -360,7 +357,6 @@ export const commands = {
   },
   /** Cancels a run and stops its executions. */
   cancel: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, run, reason, write, audit },
@@ -368,7 +364,6 @@ export const commands = {
   },
   /** Assigns modules to sessions. Each claim gets a fence, or 0 if it is refused. */
   claimBatch: {
-    since: 0,
     ...newWork,
     recognisedBy: 'target',
     fields: ({ claims }: CommandParts) => ({
@@ -376,12 +371,11 @@ export const commands = {
       claims,
       lookups,
       /** Whether the claims need no free capacity, and wait in the queues of their nodes. */
-      ahead: added(6, flag),
+      ahead: trailing(flag),
     }),
   },
   /** Ends claims without a result. */
   release: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'fence',
     fields: ({ running }: CommandParts) => ({ now, reason: releaseReason, claims: running }),
@@ -390,14 +384,12 @@ export const commands = {
    * Records the results of executions. `jitter`, in [0, 1), randomises the delays before retries.
    */
   results: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'fence',
     fields: ({ results }: CommandParts) => ({ now, jitter: time, items: results, lookups }),
   },
   /** Drains a node (`on`), so that it gets no new work, or undrains it. */
   nodeDrain: {
-    since: 0,
     ...rowWrite,
     recognisedBy: 'writeId',
     fields: { now, node, on: flag, write, audit },
@@ -405,19 +397,17 @@ export const commands = {
   },
   /** Removes finished runs that exceed the retention limits. */
   retire: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'target',
     fields: {
       now,
       runs: values(run, ITEMS_PER_ENTRY_MAX),
       /** The triggers and pipelines whose settings would have retained some of the runs. */
-      overrides: added(
-        6,
+      overrides: trailing(
         list(struct({ name, limit: choice(...stateLimits) }), RETENTION_OVERRIDES_MAX),
       ),
       /** The runs that stay, but whose cached results have expired. */
-      uncached: added(6, values(run, ITEMS_PER_ENTRY_MAX)),
+      uncached: trailing(values(run, ITEMS_PER_ENTRY_MAX)),
     },
   },
   /**
@@ -425,7 +415,6 @@ export const commands = {
    * target lacks any of this cell's runs.
    */
   close: {
-    since: 0,
     ...unlessClosed,
     recognisedBy: 'content',
     fields: {
@@ -435,17 +424,16 @@ export const commands = {
        * The merge target has imported all runs as of this log index.
        * @default 0, for a cell without runs
        */
-      upTo: added(3, count),
+      upTo: trailing(count),
       /**
        * The nodes that could lead the merge target. If a node later resumes this cell's log, it
        * waits for these nodes.
        */
-      seniorNodes: added(5, values(node, ITEMS_PER_ENTRY_MAX)),
+      seniorNodes: trailing(values(node, ITEMS_PER_ENTRY_MAX)),
     },
   },
   /** Pauses a run (`on`), so that no more of its modules are claimed, or resumes it. */
   runPause: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, run, on: flag, reason, write, audit },
@@ -453,7 +441,6 @@ export const commands = {
   },
   /** Pauses the queue (`on`), so that no module of any run is claimed, or resumes it. */
   queuePause: {
-    since: 0,
     ...rowWrite,
     recognisedBy: 'writeId',
     fields: { now, on: flag, reason, write, audit },
@@ -464,14 +451,12 @@ export const commands = {
    * one fence per claim, or 0 for a refused claim.
    */
   hedgeBatch: {
-    since: 0,
     ...newWork,
     recognisedBy: 'target',
     fields: ({ claims }: CommandParts) => ({ now, claims }),
   },
   /** Completes ready modules from the result cache, using the platform of the given session. */
   reuse: {
-    since: 0,
     ...newWork,
     recognisedBy: 'target',
     fields: ({ claims }: CommandParts) => ({ now, claims, lookups }),
@@ -482,7 +467,6 @@ export const commands = {
    * regardless, as do their dependants. The reply is the same as for `submit`.
    */
   rerun: {
-    since: 0,
     ...newWork,
     recognisedBy: 'requestKey',
     fields: {
@@ -490,28 +474,26 @@ export const commands = {
       requestKey: name,
       run,
       failedOnly: flag,
-      modules: added(0, values(count, MODULES_PER_RUN_MAX), []),
+      modules: trailingList(values(count, MODULES_PER_RUN_MAX)),
       legacyKeys,
       by,
       /** Sets `keepFailed` in the spec of the new run. */
-      keepFailed: added(5, flag),
+      keepFailed: trailing(flag),
       /** Sets `noCache` in the spec of the new run. */
-      noCache: added(6, flag),
+      noCache: trailing(flag),
       /** Refuses the rerun if another one has succeeded or is unfinished. */
-      skipRepaired: added(10, flag),
+      skipRepaired: trailing(flag),
     },
     request: { position: 5 },
   },
   /** Records copies of files that were created or lost after their result was recorded. */
   holders: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'content',
     fields: { now, items: list(holderItem, ITEMS_PER_ENTRY_MAX) },
   },
   /** Runs modules again, in a new generation, because their files are lost and still needed. */
   invalidate: {
-    since: 0,
     ...unlessMoving,
     recognisedBy: 'target',
     fields: ({ lost }: CommandParts) => ({ now, items: lost }),
@@ -521,7 +503,6 @@ export const commands = {
    * checkpoint is kept.
    */
   checkpoint: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'fence',
     fields: ({ claim, files }: CommandParts) => ({ now, claim, inputsHash: name, files }),
@@ -532,7 +513,6 @@ export const commands = {
    * Raft commits.
    */
   committing: {
-    since: 0,
     ...anyTime,
     recognisedBy: 'fence',
     fields: {
@@ -545,10 +525,9 @@ export const commands = {
    * Raises the cell's level once every member supports it. The log may then use the features of
    * that `LEVEL`.
    */
-  level: { since: 1, ...anyTime, recognisedBy: 'content', fields: { now, level: count } },
+  level: { ...anyTime, recognisedBy: 'content', fields: { now, level: count } },
   /** Removes a finished run early, at a user's request. */
   remove: {
-    since: 1,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, run, write, audit },
@@ -556,7 +535,6 @@ export const commands = {
   },
   /** Records the results of `if` conditions that read the results or outputs of dependencies. */
   decide: {
-    since: 2,
     ...anyTime,
     recognisedBy: 'target',
     fields: ({ bytes }: CommandParts) => ({
@@ -569,7 +547,6 @@ export const commands = {
    * (`gone`).
    */
   rival: {
-    since: 3,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, cell, to: choice('over', 'gone'), write },
@@ -581,7 +558,6 @@ export const commands = {
    * names the user or command that confirmed it.
    */
   vouch: {
-    since: 3,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, node, by: reason, write, audit },
@@ -592,7 +568,6 @@ export const commands = {
    * permanently lost.
    */
   insist: {
-    since: 3,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, write, audit },
@@ -603,7 +578,6 @@ export const commands = {
    * `senior` aborts the merge.
    */
   move: {
-    since: 3,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, senior: text<CellId | ''>(WIRE_NAME_LENGTH_MAX), write },
@@ -613,7 +587,6 @@ export const commands = {
    * chunk.
    */
   adopt: {
-    since: 3,
     ...unlessMoving,
     recognisedBy: 'content',
     fields: ({ bytes }: CommandParts) => ({
@@ -624,7 +597,7 @@ export const commands = {
       parts: count,
       bytes,
       /** The session that the source's leader still has here from before the split. */
-      staleSession: added(10, session),
+      staleSession: trailing(session),
     }),
     // The chunk is in the `bytes` of the enclosing message.
     request: { position: 7, fields: { cell, key: name }, isInternal: true },
@@ -634,7 +607,6 @@ export const commands = {
    * under the key, `row` selects one by id.
    */
   put: {
-    since: 5,
     ...rowWrite,
     recognisedBy: 'writeId',
     fields: {
@@ -644,15 +616,14 @@ export const commands = {
       row: name,
       value: text(ROW_VALUE_LENGTH_MAX),
       write,
-      audit,
       /** If set, `value` only reseals the value with this digest (`secrets/reseal.ts`). */
-      reseals: added(5, name),
+      reseals: trailing(name),
+      audit,
     },
     request: { position: 11 },
   },
   /** Deletes the rows of a key in a replicated table, or only `row` if that is not ''. */
   delete: {
-    since: 5,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, table: name, key: name, row: name, write, audit },
@@ -660,7 +631,6 @@ export const commands = {
   },
   /** Adds entries to the audit log. */
   audit: {
-    since: 5,
     ...unlessClosed,
     recognisedBy: 'ownId',
     fields: { now, changes: list(change, AUDIT_BATCH_MAX) },
@@ -668,7 +638,6 @@ export const commands = {
   },
   /** Records the result of an attempt to deliver the notification with this key in `outbox`. */
   notified: {
-    since: 5,
     ...anyTime,
     recognisedBy: 'target',
     fields: { now, key: name, result: choice('delivered', 'retrying', 'failed'), error: reason },
@@ -678,7 +647,6 @@ export const commands = {
    * `unplaceable`, and `occasion` distinguishes the other events.
    */
   alert: {
-    since: 5,
     ...anyTime,
     recognisedBy: 'ownId',
     fields: {
@@ -693,41 +661,38 @@ export const commands = {
   },
   /** Adds, edits, pauses, resumes or removes a trigger. */
   trigger: {
-    since: 5,
     ...unlessClosed,
     recognisedBy: 'writeId',
-    fields: { now, wall, ...triggerWriteFields, write, audit, expectedVersion, isAdmin },
+    fields: { now, wall, ...triggerWriteFields, write, expectedVersion, audit, isAdmin },
     request: { position: 14 },
   },
   /** Starts the run for one occasion of a trigger, or records why there is none. */
   fire: {
-    since: 5,
     ...newWork,
     recognisedBy: 'ownId',
     fields: {
       now,
       wall,
       ...fireFields,
-      missed: added(5, missedTimes),
+      missed: trailing(missedTimes),
       legacyKeys,
       by,
       /** Withdraws the scheduled time instead, because this version's schedule lacks it. */
-      withdraws: added(6, flag),
-      fileTimes: added(6, fileTimes),
-      push: added(6, pushedRef),
+      withdraws: trailing(flag),
+      fileTimes: trailing(fileTimes),
+      push: trailing(pushedRef),
       agreedWall,
       job,
       /** The job is stored as a record if the cluster has at least this many unfinished runs. */
-      storeFrom: added(10, count),
+      storeFrom: trailing(count),
     },
     request: {
       position: 15,
-      fields: { ...fireFields, by, fileTimes: added(6, fileTimes), push: added(6, pushedRef), job },
+      fields: { ...fireFields, by, fileTimes: trailing(fileTimes), push: trailing(pushedRef), job },
     },
   },
   /** Makes a trigger forget files that a node has found to be deleted. */
   forgetFiles: {
-    since: 5,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, ...forgetFilesFields, write },
@@ -735,7 +700,6 @@ export const commands = {
   },
   /** Records why a node cannot watch the directory of a trigger. */
   watcher: {
-    since: 5,
     ...anyTime,
     recognisedBy: 'writeId',
     fields: { now, ...watcherFields, write },
@@ -743,45 +707,39 @@ export const commands = {
   },
   /** Opens the waits of these runs that are due, and ends those whose time has come. */
   waits: {
-    since: 5,
     ...unlessMoving,
     recognisedBy: 'dueWork',
     fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX), agreedWall },
   },
   /** Approves or rejects a module, or sends an event to a run. */
   answer: {
-    since: 5,
     ...unlessMoving,
     recognisedBy: 'writeId',
-    fields: { now, run, ...answerFields, write, audit },
+    fields: { now, run, ...answerFields, write, token: answeringToken, audit },
     request: { position: 18 },
   },
   /** Binds image names to images for the rest of a run. The first pin of a name wins. */
-  pin: { since: 5, ...anyTime, recognisedBy: 'content', fields: { now, run, images: imagePins } },
+  pin: { ...anyTime, recognisedBy: 'content', fields: { now, run, images: imagePins } },
   /** Assigns a module to an HTTP worker, for its poll with this key. */
   workerClaim: {
-    since: 5,
     ...newWork,
     recognisedBy: 'target',
     fields: { now, run, module: count, worker: name, key: name, lookups },
   },
   /** Gives an HTTP worker back a claim that it is still running. */
   workerReturn: {
-    since: 5,
     ...anyTime,
     recognisedBy: 'fence',
     fields: ({ claim }: CommandParts) => ({ now, claim }),
   },
   /** Appends `bytes` bytes, which end with `tail`, to the log of an HTTP worker's execution. */
   workerLog: {
-    since: 5,
     ...unlessMoving,
     recognisedBy: 'ownId',
     fields: ({ claim }: CommandParts) => ({ now, claim, report: name, bytes: count, tail: reason }),
   },
   /** Replaces the values or short logs of these modules with references to a replicated pack. */
   pack: {
-    since: 6,
     ...anyTime,
     recognisedBy: 'content',
     fields: {
@@ -797,23 +755,20 @@ export const commands = {
   },
   /** Puts the values in a pack back into a finished run, so that another run can reuse them. */
   unpack: {
-    since: 6,
     ...anyTime,
     recognisedBy: 'content',
     fields: ({ packText }: CommandParts) => ({ now, run, cid, content: packText }),
   },
   /** Removes the results whose values are in an unreadable pack from the result cache. */
-  packLost: { since: 6, ...anyTime, recognisedBy: 'content', fields: { now, run, cid } },
+  packLost: { ...anyTime, recognisedBy: 'content', fields: { now, run, cid } },
   /** Carries one part of a large command (`isDivisible`). The last part applies the command. */
   commandPart: {
-    since: 6,
     ...anyTime,
     recognisedBy: 'wholeCommand',
     fields: ({ bytes }: CommandParts) => ({ now, key: name, part: count, parts: count, bytes }),
   },
   /** Records how many files have arrived for the run that has, or will have, the request key `key`. */
   upload: {
-    since: 6,
     ...newWork,
     recognisedBy: 'ownId',
     fields: { now, key: name, ...uploadFields },
@@ -821,7 +776,6 @@ export const commands = {
   },
   /** Fails ready modules whose files will not arrive, judging by the report with this `sequence`. */
   uploadFailed: {
-    since: 6,
     ...unlessMoving,
     recognisedBy: 'target',
     fields: {
@@ -833,17 +787,15 @@ export const commands = {
     },
   },
   /** Records that a node has started these claims from its queue. */
-  start: { since: 6, ...anyTime, recognisedBy: 'fence', fields: { now, starts: queuedStarts } },
+  start: { ...anyTime, recognisedBy: 'fence', fields: { now, starts: queuedStarts } },
   /** Records that the leader has found a problem with a trigger, or that the problem has ended. */
   triggerAlert: {
-    since: 6,
     ...newWork,
     recognisedBy: 'content',
     fields: { now, wall, ...triggerAlertFields },
   },
   /** Dismisses the problems of a trigger, or records the verdict on a delivery's signature. */
   triggerMark: {
-    since: 6,
     ...unlessClosed,
     recognisedBy: 'writeId',
     fields: { now, wall, ...triggerMarkFields, write, audit },
@@ -851,7 +803,6 @@ export const commands = {
   },
   /** Adds replicated segments to the history of runs, and removes others. */
   archive: {
-    since: 6,
     ...newWork,
     recognisedBy: 'writeId',
     fields: {
@@ -868,7 +819,6 @@ export const commands = {
   },
   /** Deletes the summary of an expired run from the history. */
   forgetSummary: {
-    since: 6,
     ...unlessClosed,
     recognisedBy: 'writeId',
     fields: {
@@ -882,14 +832,12 @@ export const commands = {
   },
   /** Fails a run whose `deadline` has passed. With `endsCleanUp`, its clean-up is stopped too. */
   expire: {
-    since: 6,
     ...unlessMoving,
     recognisedBy: 'target',
     fields: { now, run, endsCleanUp: flag },
   },
   /** Adds a backfill of a trigger. */
   backfill: {
-    since: 6,
     ...unlessClosed,
     recognisedBy: 'writeId',
     fields: { now, ...backfillFields, write, audit },
@@ -897,7 +845,6 @@ export const commands = {
   },
   /** Stops the backfills of the trigger with the ID `row`. */
   backfillCancel: {
-    since: 6,
     ...unlessClosed,
     recognisedBy: 'writeId',
     fields: { now, row: name, write, audit },
@@ -905,14 +852,12 @@ export const commands = {
   },
   /** Counts the runs of a backfill that have ended, and starts at most one more. */
   backfillStep: {
-    since: 6,
     ...newWork,
     recognisedBy: 'dueWork',
-    fields: { now, id: name, legacyKeys, compiled: added(6, compiledRun) },
+    fields: { now, id: name, legacyKeys, compiled: trailing(compiledRun) },
   },
   /** Keeps a finished run and its files, or releases it. */
   keep: {
-    since: 6,
     ...newWork,
     recognisedBy: 'writeId',
     fields: { now, run, on: flag, reason, write, audit },
@@ -920,19 +865,17 @@ export const commands = {
   },
   /** Fails or skips those of these items of `foreach: nodes` that their nodes still cannot run. */
   nodesUnavailable: {
-    since: 6,
     ...unlessMoving,
     recognisedBy: 'target',
     fields: { now, run, modules: values(count, ITEMS_PER_ENTRY_MAX) },
   },
   /** Moves the summaries of the bursts that are over to the outbox. */
-  closeBursts: { since: 6, ...unlessClosed, recognisedBy: 'dueWork', fields: { now } },
+  closeBursts: { ...unlessClosed, recognisedBy: 'dueWork', fields: { now } },
   /**
    * Limits a secret to these triggers, or removes its limit if there are none. Unless `value` is '',
    * it also sets the secret, as `put` does.
    */
   limitSecret: {
-    since: 6,
     ...unlessClosed,
     recognisedBy: 'writeId',
     fields: {
@@ -948,7 +891,6 @@ export const commands = {
   },
   /** Queues the revisions of a followed repository, or records its baseline. */
   revisions: {
-    since: 6,
     ...unlessClosed,
     recognisedBy: 'ownId',
     fields: { now, wall, ...revisionsFields },
@@ -956,7 +898,6 @@ export const commands = {
   },
   /** Starts the run for a revision, or records why there is none. */
   build: {
-    since: 6,
     ...newWork,
     recognisedBy: 'ownId',
     fields: {
@@ -967,22 +908,20 @@ export const commands = {
       by,
       isPassed,
       /** Set if the commit is an ancestor of `previous`, or if that is unknown. */
-      isRewind: added(7, flag),
+      isRewind: trailing(flag),
     },
     request: { position: 27 },
   },
   /** Makes the commit status of an unfinished run say what it waits for, or why it will fail. */
   runProgress: {
-    since: 7,
     ...newWork,
     recognisedBy: 'content',
     fields: { now, run, hasFailed: flag, reason },
   },
   /** Makes a run stream, sets its `itemsMax`, and begins those rounds of its publishers that are due. */
-  stream: { since: 9, ...newWork, recognisedBy: 'dueWork', fields: { now, run, itemsMax: count } },
+  stream: { ...newWork, recognisedBy: 'dueWork', fields: { now, run, itemsMax: count } },
   /** Records that the client has saved the results of these items, so that their files are spent. */
   delivered: {
-    since: 9,
     ...newWork,
     recognisedBy: 'content',
     fields: {
@@ -994,14 +933,12 @@ export const commands = {
   },
   /** Fails a `foreach` module, because the files of its run leave no node the space for an item. */
   outOfSpace: {
-    since: 10,
     ...newWork,
     recognisedBy: 'target',
     fields: { now, run, module: count, reason },
   },
   /** Pauses a task (`on`), so that no module of its jobs is claimed, or resumes it. */
   taskPause: {
-    since: 10,
     ...rowWrite,
     recognisedBy: 'writeId',
     fields: { now, task: name, on: flag, reason, write, audit },
@@ -1009,14 +946,12 @@ export const commands = {
   },
   /** Turns the stored jobs with these numbers into runs. */
   promote: {
-    since: 10,
     ...newWork,
     recognisedBy: 'target',
     fields: { now, jobs: values(run, ITEMS_PER_ENTRY_MAX) },
   },
   /** Cancels some of the waiting jobs of a task that were accepted up to this log time. */
   cancelJobs: {
-    since: 10,
     ...newWork,
     recognisedBy: 'writeId',
     fields: { now, task: name, acceptedBy: count, reason, write, audit },

@@ -9,8 +9,7 @@ export interface DeclaredRefusal {
   readonly since: number;
   /** The name of the feature in error messages. */
   readonly name: string;
-  /** Absent if a hand-written rule decides. */
-  readonly usage?: Usage;
+  readonly usage: Usage;
 }
 
 /**
@@ -26,14 +25,15 @@ export function declaredRefusals(
 ): DeclaredRefusal[] {
   /** Lists the refusals of a part, and makes them read it from the whole value. */
   const within = (part: AnyShape, name: string, read: (usage: Usage) => Usage): DeclaredRefusal[] =>
-    declaredRefusals(part, `${path}${name}`, parentSince).map((refusal) =>
-      refusal.usage === undefined ? refusal : { ...refusal, usage: read(refusal.usage) },
-    );
+    declaredRefusals(part, `${path}${name}`, parentSince).map((refusal) => ({
+      ...refusal,
+      usage: read(refusal.usage),
+    }));
   switch (shape.kind) {
     case 'added':
       return [
         ...ownRefusal(shape, path, parentSince),
-        ...declaredRefusals(shape.shape, path, Math.max(shape.since, parentSince)),
+        ...declaredRefusals(shape.shape, path, Math.max(shape.since ?? 0, parentSince)),
       ];
     case 'optional':
       return declaredRefusals(shape.shape, path, parentSince);
@@ -65,7 +65,7 @@ export function declaredRefusals(
 }
 
 function ownRefusal(
-  { since, olderLevels = { type: 'parent' } }: AddedShape,
+  { since = 0, olderLevels = { type: 'parent' } }: AddedShape,
   path: string,
   parentSince: number,
 ): DeclaredRefusal[] {
@@ -78,12 +78,13 @@ function ownRefusal(
       return [];
     case 'drop':
       return [];
-    case 'rule':
-      return [{ since, name: olderLevels.feature }];
-    case 'refuse': {
-      const { feature, identity = (value: unknown) => value } = olderLevels;
-      const usage: Usage = (value) => (value === false ? undefined : identity(value));
-      return [{ since, name: feature, usage }];
-    }
+    case 'refuse':
+      return [
+        {
+          since,
+          name: olderLevels.feature,
+          usage: (value) => (value === false ? undefined : value),
+        },
+      ];
   }
 }

@@ -17,7 +17,7 @@ import { assert, unreachable } from '../../../core/lib/assert.ts';
 import { backoffMs } from '../../../core/lib/backoff.ts';
 import { isSkeinError, type ErrorCode, type SkeinError } from '../../../errors.ts';
 import { FAILURE_CAUSE } from '../../../records/actions.ts';
-import type { ServiceSpec } from '../../../records/stored-services.ts';
+import type { ServiceSpec } from '../../../upgrade/services/stored-services.ts';
 import { Container, hostNetwork } from '../container/container.ts';
 import type { ContainersHead } from '../container/request.ts';
 import type { CommandProcess, CommandTools } from './command-process.ts';
@@ -66,7 +66,6 @@ export interface RunHead extends JobHead, ContainersHead {
   readonly command: string;
   readonly env: Readonly<Record<string, string>>;
   readonly services?: readonly ServiceSpec[];
-  readonly sharesServiceLogs?: boolean;
   readonly sandbox?: boolean;
   readonly temporaryHome?: boolean;
 }

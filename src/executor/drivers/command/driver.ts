@@ -1,6 +1,6 @@
 /** The driver of `run:` modules. Each command is a shell process under the supervisor. */
 import type { Execution } from '../../../ports/executor.ts';
-import { decodeServices } from '../../../records/stored-services.ts';
+import { decodeServices } from '../../../upgrade/services/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import { closeContainers } from '../container/container.ts';
 import { sweepContainers } from '../container/leftovers.ts';
@@ -46,8 +46,6 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
         ...(invocation && { program: programOf(invocation, execution.item, execution.inputs) }),
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
-        ...(services.length > 0 &&
-          execution.sharesServiceLogs === true && { sharesServiceLogs: true }),
         ...containers,
         ...shellSettingsOf(execution.spec),
       };

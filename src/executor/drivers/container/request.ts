@@ -8,7 +8,7 @@ import {
   withContainerTemplates,
   type ContainerSpec,
 } from '../../../records/container.ts';
-import type { ServiceSpec } from '../../../records/stored-services.ts';
+import type { ServiceSpec } from '../../../upgrade/services/stored-services.ts';
 import { expandImageName, knownEngine, type Engine } from '../../capabilities/container-engine.ts';
 import type { Task } from '../driver.ts';
 

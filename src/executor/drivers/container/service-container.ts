@@ -6,7 +6,7 @@
 import { optionValue } from '../../../core/lib/container-arguments.ts';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { ServiceSpec } from '../../../records/stored-services.ts';
+import type { ServiceSpec } from '../../../upgrade/services/stored-services.ts';
 import { callEngine, type Engine } from '../../capabilities/container-engine.ts';
 import type { Variables } from '../../hooks/hook.ts';
 import { isInstallVariable } from '../../hooks/installs.ts';

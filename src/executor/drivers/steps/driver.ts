@@ -2,7 +2,7 @@
  * The driver of `steps:` modules. The job is that of a command, with a sequence of shells in
  * place of the single one.
  */
-import { decodeServices } from '../../../records/stored-services.ts';
+import { decodeServices } from '../../../upgrade/services/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import { CommandJob } from '../command/command-job.ts';
 import {

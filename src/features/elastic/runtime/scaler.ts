@@ -3,7 +3,6 @@
  * has one node run `--on-backlog` for the rest. Each action is committed before it is taken, so a
  * new leader neither repeats it nor resets its count.
  */
-import { supports } from '../../../core/cell/spec/level.ts';
 import { requiredNodeName } from '../../../core/cell/spec/builtin-tools.ts';
 import { nodeFits } from '../../../core/cell/spec/matching.ts';
 import { nodeProblem } from '../../../core/cell/state/scheduling/node-capacity.ts';
@@ -85,8 +84,7 @@ export class Scaler implements Duty {
 
   /** Whether any node uses the feature. */
   #isActive(): boolean {
-    const { level, tables } = this.#init.replica.state;
-    if (!supports(level, 'elastic')) return false;
+    const { tables } = this.#init.replica.state;
     if (tables.sleepers.rows.size > 0) return true;
     return [...this.#init.sessions.all()].some(({ elastic }) => elastic !== undefined);
   }

@@ -1,5 +1,4 @@
 /** Sends Wake-on-LAN packets. Routers do not forward them, so a node in the subnet must do it. */
-import { supports } from '../../../core/cell/spec/level.ts';
 import { isInNetwork } from '../core/wake.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { WakeAddress } from '../../../records/automation/elastic.ts';
@@ -24,10 +23,9 @@ export function sendersFor(
   network: string,
   peers: readonly Peer[],
 ): NodeId[] {
-  const { self, ports } = context;
+  const { self } = context;
   const found = peers
     .filter(({ nodeId }) => context.isConnected(nodeId))
-    .filter(({ nodeId }) => nodeId === self || supports(ports.transport.levelOf(nodeId), 'elastic'))
     .filter((peer) => isInSubnet(peer, network))
     .map(({ nodeId }) => nodeId);
   return found.length > 0 ? found : [self];

@@ -6,7 +6,6 @@
 import { historyKeysOf, isDeleted } from '../core/deletions.ts';
 import { joinPeriods, markOf, NO_PERIOD, periodAt } from '../core/mark.ts';
 import { segmentsOf } from '../core/segments.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import {
   FINISHED_BYTES_MAX,
   FINISHED_MODULES_MAX,
@@ -110,7 +109,7 @@ export class Archiver implements Duty {
   /** Finds the pending runs when leadership begins, and again after a merge. */
   #scan(): void {
     const state = this.#state;
-    if (!supports(state.level, 'history') || state.sharedRevision === this.#scannedRevision) return;
+    if (state.sharedRevision === this.#scannedRevision) return;
     this.#scannedRevision = state.sharedRevision;
     const { storedIndex, mergedIndex } = markOf(state);
     if (mergedIndex === this.#scannedFor) return;

@@ -1,5 +1,5 @@
 /** Reads the history of runs. */
-import { SkeinError, isSkeinError } from '../../../errors.ts';
+import { SkeinError } from '../../../errors.ts';
 import type { ReadOptions } from '../../../runtime/api.ts';
 import type { HistoryPage, HistoryQuery, HistoryRun } from '../../../runtime/api/history.ts';
 import {
@@ -7,7 +7,6 @@ import {
   type ClusterClient,
   type Resource,
 } from '../../../runtime/client/cluster-client.ts';
-import { unavailable } from '../../../runtime/client/unavailable.ts';
 
 export function historyApi(client: ClusterClient) {
   return {
@@ -21,12 +20,7 @@ async function readHistory(
   options?: ReadOptions,
 ): Promise<HistoryPage> {
   const given = Object.entries(query).filter(([, value]) => value !== undefined);
-  try {
-    return await client.read('history', Object.fromEntries(given) as HistoryQuery, options);
-  } catch (error) {
-    // An older node does not know the query.
-    throw isSkeinError(error, 'REQUEST_INVALID') ? unavailable('history') : error;
-  }
+  return client.read('history', Object.fromEntries(given) as HistoryQuery, options);
 }
 
 /**
@@ -39,16 +33,14 @@ export async function findExpiredRun(
 ): Promise<HistoryRun | undefined> {
   const id = name.trim();
   const run = id.includes('-') ? id : `${id}-`;
-  const page = await readHistory(client, { run, limit: 2 }, STRONG).catch((error: unknown) => {
-    if (!isSkeinError(error, 'VERSION_MISMATCH')) throw error;
-  });
-  const [found, another] = page?.runs ?? [];
+  const page = await readHistory(client, { run, limit: 2 }, STRONG);
+  const [found, another] = page.runs;
   if (another !== undefined && another.runId !== found!.runId)
     throw new SkeinError(
       'RUN_NOT_FOUND',
       `several runs have an id that begins with ${JSON.stringify(id)}, such as ${found!.runId} and ${another.runId}`,
     );
-  if (found === undefined && page?.gaps.some(({ cause }) => cause === 'unavailable'))
+  if (found === undefined && page.gaps.some(({ cause }) => cause === 'unavailable'))
     throw new SkeinError(
       'BLOB_NOT_FOUND',
       `run ${JSON.stringify(id.slice(0, 200))} is not retained, and no reachable node has the part of the history that may hold its summary`,

@@ -27,7 +27,7 @@ function callSchema() {
   const poll = { worker: name, key: name, poll: name };
   const report = { claim: name, report: name, log: z.string().max(LOG_LENGTH_PER_CALL_MAX) };
   const audit = (schemaOf(change, z.json()) as z.ZodType<Change>).exactOptional();
-  // The calling node draws the write ID, so that a resent call counts once. Older leaders ignore it.
+  // The calling node draws the write ID, so that a resent call counts once.
   const write = name.exactOptional();
   return z.discriminatedUnion('op', [
     call('register', {
@@ -106,8 +106,8 @@ export interface Preparation {
   readonly listed: readonly string[];
   readonly outputs: NonNullable<Execution['spec']['files']>['outputs'];
   readonly copies: number;
-  /** The cell's level. A leader below level 7 omits it. */
-  readonly level?: number;
+  /** The cell's level. It decides the form of the result, which every later leader must read too. */
+  readonly level: number;
 }
 
 /** The nodes that could store the further copy that a result needs. */

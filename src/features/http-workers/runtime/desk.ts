@@ -3,10 +3,8 @@
  * workers that have gone silent. See src/features/http-workers/DESIGN.md.
  */
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../../../core/cell/spec/limits.ts';
 import type { CellEvent, Command, Json } from '../../../core/cell/spec/types.ts';
-import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import { encodeValue } from '../../../core/cell/tables/values.ts';
 import { mayReturn } from '../core/worker-claims.ts';
@@ -130,7 +128,6 @@ export class WorkerDesk implements Duty {
     const call = readCall(argument);
     if (typeof call === 'string') return done(new SkeinError('REQUEST_INVALID', call));
     if (this.#state.closedFor !== '') return done(undefined);
-    if (!supports(this.#state.level, 'httpWorkers')) return done(needsNewer('an HTTP worker'));
     run(this.#perform(call), { done: (answer) => done(answer as Json | SkeinError | undefined) });
   }
 
@@ -247,8 +244,9 @@ export class WorkerDesk implements Duty {
     command: CommandOf<'put' | 'delete'>,
     audit: Change | undefined,
   ): Flow<null | SkeinError | undefined> {
-    const isAudited = audit !== undefined && supports(this.#state.level, 'auditedWrites');
-    const reply = yield* this.#claims.propose(isAudited ? { ...command, audit } : command);
+    const reply = yield* this.#claims.propose(
+      audit === undefined ? command : { ...command, audit },
+    );
     if (reply?.type !== 'error') return reply && null;
     return new SkeinError(reply.code as ErrorCode, reply.message);
   }

@@ -1,6 +1,5 @@
 /** Sends a node's calls for HTTP workers to the leader. */
 import type { Json, Outcome } from '../../../core/cell/spec/types.ts';
-import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { CopyOrder } from '../../../runtime/blobs/copy-order.ts';
 import type { Blobs } from '../../../runtime/blobs/blobs.ts';
@@ -33,7 +32,5 @@ export function* callLeader<C extends Call>(
   const answer = yield* wait<Json | SkeinError>((done) =>
     init.read(WORKER_QUERY, call, timeoutMs, (error, value) => done(error ?? value ?? null)),
   );
-  // An older leader does not know the query, and says so with the name of the query.
-  const isUnknown = answer instanceof SkeinError && answer.message.endsWith(` ${WORKER_QUERY}`);
-  return isUnknown ? needsNewer('an HTTP worker') : (answer as Replies[C['op']] | SkeinError);
+  return answer as Replies[C['op']] | SkeinError;
 }

@@ -1,9 +1,7 @@
 /** Carries a result inside a JSON call, in the wire form that is validated like a node's result. */
-import { featureLevels, supports } from '../../../core/cell/spec/level.ts';
 import type { ResultItem } from '../../../core/cell/spec/types.ts';
 import type { CellId } from '../../../core/lib/ids.ts';
 import { isSkeinError } from '../../../errors.ts';
-import { ENTRY_DATA_BYTES_MAX } from '../../../protocol/limits.ts';
 import { decodeWork, encodeWork } from '../../../protocol/work-codec.ts';
 import { storableResult } from '../../../protocol/read-back.ts';
 
@@ -12,18 +10,11 @@ const BASE64_PREFIX = 'm';
 /** The number of bytes that are passed to one function call. */
 const CHUNK_BYTES = 8192;
 
-/**
- * Leaders below level 6 read only hexadecimal digits. The denser base64, whose prefix is no such
- * digit, is used for results that are too large for their log anyway.
- * @param cellLevel Decides the form of large values, which every later leader must understand too.
- */
-export function encodeResult(item: ResultItem, cellLevel = 0): string {
-  const isOpaque = supports(cellLevel, 'opaqueValues');
-  const level = isOpaque ? cellLevel : featureLevels.opaqueValues - 1;
+/** Encodes a result as base64. */
+export function encodeResult(item: ResultItem, cellLevel: number): string {
   const items = [storableResult(item)];
-  const bytes = encodeWork({ type: 'results', cell: '' as CellId, id: 0, items }, level);
-  if (isOpaque || bytes.length > ENTRY_DATA_BYTES_MAX) return BASE64_PREFIX + base64Of(bytes);
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const bytes = encodeWork({ type: 'results', cell: '' as CellId, id: 0, items }, cellLevel);
+  return BASE64_PREFIX + base64Of(bytes);
 }
 
 /** Returns undefined if the text is not an encoded result. */
@@ -45,13 +36,8 @@ function base64Of(bytes: Uint8Array): string {
 }
 
 function bytesOf(text: string): Uint8Array {
-  if (text.startsWith(BASE64_PREFIX)) {
-    const binary = atob(text.slice(BASE64_PREFIX.length));
-    const bytes = new Uint8Array(binary.length);
-    for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
-    return bytes;
-  }
-  return Uint8Array.from({ length: text.length >> 1 }, (_, at) =>
-    Number.parseInt(text.slice(2 * at, 2 * at + 2), 16),
-  );
+  const binary = atob(text.slice(BASE64_PREFIX.length));
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
+  return bytes;
 }

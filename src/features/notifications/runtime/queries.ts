@@ -3,5 +3,5 @@ import { nothing, query } from '../../../runtime/client/queries/query.ts';
 import { listReceivers } from './views.ts';
 
 export const notificationQueries = {
-  receivers: query(nothing, listReceivers, { since: 'notifications' }),
+  receivers: query(nothing, listReceivers),
 };

@@ -2,7 +2,6 @@
  * Keeps the commit statuses of unfinished runs current, while this node leads. It proposes only the
  * differences, so a lost proposal is made again.
  */
-import { supports } from '../../../core/cell/spec/level.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
 import { PlacementCheck } from '../../../core/plan/placement-check.ts';
@@ -47,7 +46,7 @@ export class StatusWatch implements Duty {
     const { context, replica } = this.#leadership;
     const { state } = replica;
     const isIdle = state.tables.commitStatuses.rows.size === 0 || state.liveModules === 0;
-    if (isIdle || this.#pending > 0 || !supports(state.level, 'statusProgress')) return;
+    if (isIdle || this.#pending > 0) return;
     const builds = [...state.runs.values()].filter(
       ({ phase, spec }) => !isRunFinal(phase) && spec.occasion?.build !== undefined,
     );

@@ -3,7 +3,5 @@ import { fields, query, text } from '../../../runtime/client/queries/query.ts';
 import { findKnownRef } from './views.ts';
 
 export const repositoryQueries = {
-  knownRef: query(fields({ name: text, id: text, ref: text }), findKnownRef, {
-    since: 'repositories',
-  }),
+  knownRef: query(fields({ name: text, id: text, ref: text }), findKnownRef),
 };

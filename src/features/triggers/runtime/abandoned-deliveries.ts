@@ -3,7 +3,6 @@
  * sender has been answered, so nothing else would start its run or report it.
  */
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { progressOf } from '../core/occasions/progress.ts';
 import { formatDuration } from '../../../core/text/duration.ts';
@@ -47,8 +46,7 @@ export class AbandonedDeliveries implements Duty {
 
   tick(now: number): Pause {
     if (!this.#init.isClockSettled()) return;
-    const state = this.#init.state();
-    if (supports(state.level, 'triggerResults')) this.#search(state, now);
+    this.#search(this.#init.state(), now);
     return SEARCH_EVERY_MS;
   }
 

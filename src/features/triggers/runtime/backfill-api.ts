@@ -99,7 +99,7 @@ export class BackfillApi {
       by: clip(options.by.toWellFormed(), AUDIT_TEXT_LENGTH_MAX),
     };
     const command = { type: 'backfill', name, row, id, request, write } as const;
-    await this.#client.write(command, options, 'backfills');
+    await this.#client.write(command, options);
     const started = await stored();
     if (started === undefined) throw invalid('the backfill of this request key has expired');
     return started;
@@ -109,7 +109,7 @@ export class BackfillApi {
   async cancel(trigger: string, options: WriteOptions = {}): Promise<BackfillView[]> {
     const { id: row } = await this.#triggers.get(trigger);
     const write = this.#writeId(options, ['cancel', row]);
-    await this.#client.write({ type: 'backfillCancel', row, write }, options, 'backfills');
+    await this.#client.write({ type: 'backfillCancel', row, write }, options);
     return this.list(row);
   }
 

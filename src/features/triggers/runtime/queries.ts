@@ -16,15 +16,13 @@ import { runStarter } from './run-starter.ts';
 const internal = { isInternal: true } as const;
 
 export const triggerQueries = {
-  triggers: query(nothing, listTriggers, { since: 'triggers' }),
-  trigger: query(text, findTriggers, { since: 'triggers' }),
+  triggers: query(nothing, listTriggers),
+  trigger: query(text, findTriggers),
   triggerToStart: query(text, findTriggersToStart),
   olderJobs: query(text, findOlderJobs),
-  backfills: query(text, listBackfills, { since: 'backfills' }),
-  timeStatuses: query(fields({ trigger: text, times: listOf(integer) }), statusesOfTimes, {
-    since: 'backfills',
-  }),
-  runStarter: query(text, runStarter, { ...internal, since: 'childJobs' }),
+  backfills: query(text, listBackfills),
+  timeStatuses: query(fields({ trigger: text, times: listOf(integer) }), statusesOfTimes),
+  runStarter: query(text, runStarter, internal),
   watchedTriggers: query(text, watchedTriggers, internal),
   fileAdmission: query(fields({ trigger: text, digests: listOf(text) }), fileAdmission, internal),
   seenFiles: query(

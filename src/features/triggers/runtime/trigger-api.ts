@@ -1,11 +1,9 @@
 /** Implements `TriggerApi` on any node. */
-import { featureLevels, supports } from '../../../core/cell/spec/level.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
-import { needsCompiledTriggers, skipsUnplaceable } from '../core/outline.ts';
 import { hasOneWatcher } from '../core/watchers.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { scheduleProblem, withShortNames } from '../../../core/schedule/cron.ts';
@@ -17,7 +15,6 @@ import {
   BACKLOG_JOBS_MAX,
   JOB_BACKLOG_MAX,
   OCCASION_LENGTH_MAX,
-  TRIGGER_SPEC_LENGTH_MAX,
   FIRED_SPEC_LENGTH_MAX,
 } from '../../../records/automation/trigger-limits.ts';
 import { triggerWriteFields, type OlderJobs } from '../../../records/automation/trigger.ts';
@@ -40,7 +37,6 @@ import type {
 import { audited, withTarget } from '../../../runtime/client/audited.ts';
 import { ClusterClient, STRONG } from '../../../runtime/client/cluster-client.ts';
 import { promised } from '../../../runtime/client/promised.ts';
-import { unavailable } from '../../../runtime/client/unavailable.ts';
 import { writeId } from '../../../runtime/client/write-ids.ts';
 import type { NodeRuntime } from '../../../runtime/node-runtime.ts';
 import { RepositoryApi } from '../../repositories/runtime/repository-api.ts';
@@ -65,11 +61,9 @@ export class RuntimeTriggerApi implements TriggerApi {
     definition: TriggerDefinition,
     { id: row = '', expectedVersion, waiting = false, ...options }: PutTriggerOptions = {},
   ): Promise<TriggerView> {
-    const { path: _path, ...released } = definition;
-    const known = supports(this.#runtime.cellLevel, 'triggerPaths') ? definition : released;
     const value = encodeDefinition(
       name,
-      withWatcher(known, this.#runtime.context.self),
+      withWatcher(definition, this.#runtime.context.self),
       options.isAdmin ?? true,
       waiting,
     );
@@ -79,38 +73,18 @@ export class RuntimeTriggerApi implements TriggerApi {
         `trigger ${name} cannot list its shares for each run, because it has no pipeline file`,
         { hint: 'Write the pipeline in YAML or JSON, and add it with `skein trigger add`.' },
       );
-    // An older leader would store the trigger without the setting.
-    if (
-      skipsUnplaceable(definition.on) &&
-      !supports(this.#runtime.cellLevel, 'unplaceableInTriggers')
-    )
-      throw unavailable('unplaceableInTriggers');
-    if (waiting && !supports(this.#runtime.cellLevel, 'jobUpdates'))
-      throw unavailable('jobUpdates');
-    if (definition.on.keepKeysMs !== undefined && !supports(this.#runtime.cellLevel, 'keptKeys'))
-      throw unavailable('keptKeys');
     await this.#gather(definition.spec);
-    // The write ID leaves out the default watcher, because a client may resend to another node.
-    const sent = encodeDefinition(name, released, false, waiting);
+    // The write ID leaves out the path and the default watcher, because a client may resend to
+    // another node.
+    const { path: _path, ...portable } = definition;
+    const sent = encodeDefinition(name, portable, false, waiting);
     const write = this.#writeId(options, ['put', name, row, sent, expectedVersion ?? 'any']);
     const condition = expectedVersion !== undefined && { expectedVersion };
     await this.#request(
       audited({ type: 'trigger', action: 'put', name, row, value, write, ...condition }, options),
       options,
       definition.spec,
-    ).catch((error: unknown) => {
-      if (waiting && isSkeinError(error, 'VERSION_MISMATCH')) throw unavailable('jobUpdates');
-      if (definition.on.repository?.passFiltered && isSkeinError(error, 'VERSION_MISMATCH'))
-        throw unavailable('passFiltered');
-      if (definition.on.repository && isSkeinError(error, 'VERSION_MISMATCH'))
-        throw unavailable('repositories');
-      if (needsCompiledTriggers(definition) && isSkeinError(error, 'VERSION_MISMATCH'))
-        throw unavailable('compiledTriggers');
-      const needsExpect = definition.on.expectMs !== undefined;
-      throw needsExpect && isSkeinError(error, 'VERSION_MISMATCH')
-        ? unavailable('triggerProblems')
-        : error;
-    });
+    );
     return this.get(row || name);
   }
 
@@ -123,17 +97,11 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 
   async getToStart(trigger: string): Promise<TriggerToStart> {
-    if (!supports(this.#runtime.cellLevel, 'jobBacklog')) return this.get(trigger);
     return onlyOne(trigger, await this.#client.read('triggerToStart', trigger, STRONG));
   }
 
   async olderJobs(id: string): Promise<OlderJobs | undefined> {
-    try {
-      return (await this.#client.read('olderJobs', id, STRONG))[0];
-    } catch (error) {
-      if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-      return undefined;
-    }
+    return (await this.#client.read('olderJobs', id, STRONG))[0];
   }
 
   pause(
@@ -184,9 +152,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     );
     return promised<void>(undefined, (done) =>
       this.#runtime.write(request, done, options.isAbandoned),
-    ).catch((error: unknown) => {
-      throw isSkeinError(error, 'VERSION_MISMATCH') ? unavailable('triggerProblems') : error;
-    });
+    );
   }
 
   async remove(trigger: string, options: WriteOptions = {}): Promise<void> {
@@ -202,14 +168,10 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 
   async fire(request: FireRequest): Promise<FireAnswer> {
-    const { trigger, version, occasion, file, fileTimes, withheld, push, by } = request;
-    const job = supports(this.#runtime.cellLevel, 'storedJobs') ? request.job : undefined;
+    const { trigger, version, occasion, file, fileTimes, withheld, push, by, job } = request;
     const spec = job === undefined ? request.spec : undefined;
     if (occasion.kind !== 'manual') this.#refuseInRehearsal();
-    const lengthMax = supports(this.#runtime.cellLevel, 'compiledTriggers')
-      ? FIRED_SPEC_LENGTH_MAX
-      : TRIGGER_SPEC_LENGTH_MAX;
-    const encoded = spec === undefined ? '' : encodeRun(spec, lengthMax);
+    const encoded = spec === undefined ? '' : encodeRun(spec, FIRED_SPEC_LENGTH_MAX);
     if (spec !== undefined) await this.#gather(spec);
     const fire: Extract<ClientRequest, { type: 'fire' }> = {
       type: 'fire',
@@ -288,9 +250,9 @@ export class RuntimeTriggerApi implements TriggerApi {
         throw new SkeinError(error.code, error.message, {
           hint: 'Ask an admin to make the change.',
         });
-      throw isSkeinError(error, 'VERSION_MISMATCH')
-        ? unsupported(this.#runtime.cellLevel, spec)
-        : error;
+      const feature =
+        isSkeinError(error, 'VERSION_MISMATCH') && spec && unknownAt(this.#runtime.cellLevel, spec);
+      throw feature ? needsNewer(feature) : error;
     });
   }
 }
@@ -335,12 +297,6 @@ export function occasionId(text: string): string {
   if (text !== '' && text.length <= OCCASION_LENGTH_MAX && text.isWellFormed()) return text;
   const digest = new Hasher().text(text).hex();
   return `${shortened(text, OCCASION_LENGTH_MAX - digest.length - 1)}#${digest}`;
-}
-
-/** Explains why the cluster's protocol level is too low for a request that brings `spec`. */
-function unsupported(level: number, spec: RunSpec | undefined): SkeinError {
-  const feature = spec && unknownAt(Math.max(level, featureLevels.triggers), spec);
-  return feature === undefined ? unavailable('triggers') : needsNewer(feature);
 }
 
 /**

@@ -2,7 +2,6 @@
  * Keeps the recorded problems of triggers equal to what `triggerProblems` finds, while this node
  * leads. It proposes only the differences, so a lost proposal is made again at the next check.
  */
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { dueNotification, openAlertsOf, putOffAlertsOf } from '../core/alerts.ts';
 import { triggerProblems, type Problem } from '../core/trigger-problems.ts';
@@ -38,8 +37,7 @@ export class TriggerWatch implements Duty {
 
   tick(): Pause {
     const { state } = this.#replica;
-    if (state.tables.triggers.rows.size === 0 || !supports(state.level, 'triggerProblems')) return;
-    if (this.#pending > 0) return;
+    if (state.tables.triggers.rows.size === 0 || this.#pending > 0) return;
     const found = triggerProblems(state, {
       now: this.#replica.logNow,
       wall: this.#replica.wall,

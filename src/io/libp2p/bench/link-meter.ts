@@ -107,7 +107,7 @@ export class LinkMeter {
       return await within(stream, signal, () => use(stream, connection));
     } catch (error) {
       return {
-        status: (error as Error).name === 'UnsupportedProtocolError' ? 'outdated' : 'failed',
+        status: 'failed',
       };
     }
   }

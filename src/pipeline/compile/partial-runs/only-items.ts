@@ -14,7 +14,7 @@ import {
 import { SkeinError, usageError } from '../../../errors.ts';
 import { scriptOf } from '../../../records/actions.ts';
 import { withStepTemplates } from '../../../records/steps.ts';
-import { itemIndexPrefix } from '../../../records/stored-services.ts';
+import { itemIndexPrefix } from '../../../upgrade/services/stored-services.ts';
 import { renamed, renamedTemplate, type Rename } from '../../expressions/renaming.ts';
 import { withKeys } from '../../fields/module/cache.ts';
 import { hasPlaceholderList } from '../../fields/module/items/lists.ts';

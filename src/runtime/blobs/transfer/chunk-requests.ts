@@ -2,7 +2,6 @@
  * Sends requests for chunks, manifests and packs to other nodes, and reassembles the pieces of each
  * response.
  */
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
 import type { BlobMessage } from '../../../protocol/blobs/blob-codec.ts';
@@ -136,20 +135,16 @@ export class ChunkRequests {
   }
 
   #urgencyOfRequest(ask: ChunkRequest): Urgency {
-    if (ask.isUnstored === true || !this.#knowsLinks(ask.node)) return 'waited';
+    if (ask.isUnstored === true) return 'waited';
     return urgencyFor(ask, mostUrgent(cidsOf(ask).map(this.#urgencyOf)));
-  }
-
-  #knowsLinks(peer: NodeId): boolean {
-    const { level, ports } = this.#context;
-    return supports(Math.min(level, ports.transport.levelOf(peer)), 'links');
   }
 
   #measured(peer: NodeId, receipt: Receipt, isUrgent: boolean): void {
     // Other responses may have been paused, so they can only show that the link is faster.
     const isFaster = (receipt.bytes / receipt.ms) * 1000 > this.rate.bytesPerSecond;
     if (isUrgent || isFaster) this.rate.record(peer, receipt, this.#context.now());
-    if (this.#knowsLinks(peer)) this.#send(peer, { type: 'receipt', ...receipt });
+    if (this.#context.ports.transport.isConnected(peer))
+      this.#send(peer, { type: 'receipt', ...receipt });
   }
 
   /**

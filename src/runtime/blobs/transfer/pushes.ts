@@ -3,7 +3,6 @@
  * would have to look for each file list, request it, and then do the same for its files.
  */
 import type { BlobRef } from '../../../core/cell/spec/files/files.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { tryOr } from '../../../errors.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
@@ -50,7 +49,6 @@ export class Pushes {
     return (
       rate.bytesPerMs === Infinity &&
       transport.isConnected(node) &&
-      supports(Math.min(context.level, transport.levelOf(node)), 'blobPush') &&
       transport.queued(node, 'blob') < PUSH_QUEUED_BYTES_MAX
     );
   }

@@ -1,7 +1,7 @@
 /**
  * Checks reruns and resumes against their chains before the leader appends them. The requests for
  * one pipeline pass one at a time, so that each check sees the runs of all earlier ones. The reducer
- * has no part in this, so the check also protects a cell at a lower level.
+ * has no part in this.
  */
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { findRun } from '../../../core/cell/state/accessors.ts';

@@ -1,7 +1,7 @@
 /**
  * Finds the chain of a run: the runs that are linked to it by reruns and resumes. The links come
  * from the table `runReruns`, which outlives the runs, and from the records of the runs, because the
- * table keeps only the latest rows, and has fewer of them below level 7.
+ * table keeps only the latest rows, and the links of old runs may be missing from it.
  */
 import { findRun, isLatest } from '../../../core/cell/state/accessors.ts';
 import { isSkippedOffline } from '../../../core/cell/state/lists/node-lists.ts';
@@ -24,8 +24,8 @@ export interface Member {
   /** That time in its row of the table. A merge converts only the record's to the target's clock. */
   linkedAt?: number;
   /**
-   * It is `explicit` if its user asked for the whole run, or named modules. Below level 7, the log does
-   * not record that.
+   * It is `explicit` if its user asked for the whole run, or named modules. That is not recorded
+   * for some stored runs.
    */
   kind: 'explicit' | 'other' | 'unknown';
   /** The runs that it reruns or resumes. */

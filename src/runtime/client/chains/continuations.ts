@@ -2,7 +2,6 @@
  * Decides what becomes of `rerun --failed` and `--resume`, given the other runs of the chain. A rerun
  * continues from the newest run if it can. Either is refused if it could repeat an effect.
  */
-import { supports } from '../../../core/cell/spec/level.ts';
 import { refuse } from '../../../core/cell/spec/reply.ts';
 import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
@@ -26,10 +25,10 @@ export function* baseOfRerun(
   named: RunRecord,
   slice: Slice,
 ): Generator<undefined, RunRecord | Reply> {
-  if (!isRunFinal(named.phase)) return liveRefusal(state, named, 'rerun') ?? named;
+  if (!isRunFinal(named.phase)) return liveRefusal(named, 'rerun') ?? named;
   if (!canRerun(named)) return named;
   const member = yield* memberOf(state, named, slice);
-  if (isAlone(state, member) && !mayHaveEffects(state, named)) return named;
+  if (isAlone(state, member) && !hasEffects(named.spec)) return named;
   const index = new RunIndex(state, slice);
   const spec = yield* index.specOf(named);
   function* canContinue(from: Member): Generator<undefined, boolean> {
@@ -66,9 +65,9 @@ export function* resumeRefusal(
     return hasEffects(spec)
       ? refuse('RUN_NOT_FOUND', `run ${spec.resumes.run} does not exist, so it cannot be resumed`)
       : undefined;
-  if (!isRunFinal(named.phase)) return liveRefusal(state, named, 'resumed');
+  if (!isRunFinal(named.phase)) return liveRefusal(named, 'resumed');
   const member = yield* memberOf(state, named, slice);
-  if (isAlone(state, member) && !mayHaveEffects(state, named)) return undefined;
+  if (isAlone(state, member) && !hasEffects(named.spec)) return undefined;
   const checked = yield* checkInSlices(spec, slice);
   // The reducer refuses an invalid spec.
   if ('code' in checked) return undefined;
@@ -94,19 +93,14 @@ export function* mayHaveCreated(
 }
 
 /** A run may finish before the request is applied, and the reducer would then accept it unchecked. */
-function liveRefusal(state: CellState, run: RunRecord, verb: string): Reply | undefined {
-  if (!mayHaveEffects(state, run)) return undefined;
+function liveRefusal(run: RunRecord, verb: string): Reply | undefined {
+  if (!hasEffects(run.spec)) return undefined;
   const message = `run ${run.shortId} has not finished yet; only finished runs can be ${verb}`;
   return refuse('RUN_LIVE', message);
 }
 
 function canRerun(run: RunRecord): boolean {
   return isRunFinal(run.phase) && run.source !== null && hasFailures(run);
-}
-
-/** The summary of a finished run shows its effectful modules only from level 6. */
-function mayHaveEffects({ level }: CellState, { spec }: RunRecord): boolean {
-  return !supports(level, 'mergeFacts') || hasEffects(spec);
 }
 
 function hasEffects({ modules }: RunSpec): boolean {

@@ -1,4 +1,4 @@
-/** Recognises a whole rerun, or one with `--module`, whose kind was not recorded below level 7. */
+/** Recognises a whole rerun, or one with `--module`, whose kind was not recorded. */
 import { usesPins } from '../../../core/cell/images/pins.ts';
 import { isUnreusable } from '../../../core/cell/rules/partitions/foreign-results.ts';
 import { orderInSlices } from '../../../core/cell/spec/needs.ts';

@@ -38,7 +38,7 @@ export function refusalOf(
   const repeat =
     how === 'rerun'
       ? `\`skein runs rerun ${id} --module ${module}\``
-      : command(how, base, overrides(repeats)) + upgradeNote(spec, obstacle);
+      : command(how, base, overrides(repeats));
   if (obstacle.type === 'partition')
     return refuse(
       'RUN_OUTDATED',
@@ -59,12 +59,6 @@ export function refusalOf(
     'RUN_OUTDATED',
     `${cause}; continue with ${command(next.type, next.member, more)}${alternative}`,
   );
-}
-
-/** Without `repeated`, `--rerun` shows only for a module that has succeeded in the resumed run. */
-function upgradeNote({ resumes }: RunSpec, { type }: Obstacle): string {
-  const isUnderstood = resumes!.repeated !== undefined || type === 'unkept';
-  return isUnderstood ? '' : ' (this may need an upgraded command line and node)';
 }
 
 /** Returns the modules whose results a resume keeps because the user named them in `--reuse`. */

@@ -167,8 +167,8 @@ export class RunIndex {
   }
 
   /**
-   * Whether a resume of `base` names a module in `--rerun`. Older clients send no `repeated`, and the
-   * log lacks it below level 7. They only leave out the entry for a module that has succeeded.
+   * Whether a resume of `base` names a module in `--rerun`. A stored resume may lack `repeated`.
+   * It then only leaves out the entry for a module that has succeeded.
    */
   *isNamed(
     { repeated }: Resumes,

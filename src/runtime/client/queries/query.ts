@@ -6,7 +6,6 @@ import type { Slice } from '../../../core/lib/slice.ts';
 import type { ExplainInit } from '../../../core/plan/explain/explain.ts';
 import type { EvaluateCondition } from '../../../ports/conditions.ts';
 import type { Progress } from '../../../ports/executor.ts';
-import type { NamedFeature } from '../unavailable.ts';
 import type { Leaders } from '../views/activity.ts';
 import type { StateBlobAccess } from '../../blobs/state-blobs.ts';
 import type { Flow } from '../../flow.ts';
@@ -57,8 +56,6 @@ export interface Query<Argument, Result> {
     answer: Final<Result>,
     blobs: StateBlobAccess,
   ): Flow<Final<Result>>;
-  /** The feature that the cell must support. */
-  readonly since?: NamedFeature;
   /** Set if a node acts on the answer, which must then come from a leader and not a stand-in. */
   readonly isInternal?: true;
 }
@@ -66,7 +63,7 @@ export interface Query<Argument, Result> {
 export function query<Argument, Result>(
   argument: Check<Argument>,
   answer: Query<Argument, Result>['answer'],
-  options: Pick<Query<Argument, Result>, 'since' | 'isInternal' | 'complete'> = {},
+  options: Pick<Query<Argument, Result>, 'isInternal' | 'complete'> = {},
 ): Query<Argument, Result> {
   return { argument, answer, ...options };
 }

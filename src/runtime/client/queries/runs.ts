@@ -1,5 +1,4 @@
 /** The queries about runs and their modules. */
-import { supports } from '../../../core/cell/spec/level.ts';
 import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import type { RunPhase, RunSpec } from '../../../core/cell/spec/types.ts';
 import {
@@ -54,7 +53,6 @@ const isSolves = fields<Solves>({
   failures: listOf(fields({ name: text, reason: text })),
 });
 
-/** An older node sends no `solves`. */
 const dryRunArgument = fields<{ bytes: string; solves?: Solves }>({
   bytes: text,
   solves: (value): value is Solves | undefined => value === undefined || isSolves(value),
@@ -100,23 +98,17 @@ export const runQueries = {
       dryRun(state, spec, evaluateCondition, slice, fill, { evaluate: packageRequest, solves }),
     );
   }),
-  keptRuns: query(
-    nothing,
-    (state) =>
-      keptRuns(state)
-        .sort((a, b) => b.submittedAt - a.submittedAt)
-        .map((run) => runSummary(state, run)),
-    { since: 'retention' },
+  keptRuns: query(nothing, (state) =>
+    keptRuns(state)
+      .sort((a, b) => b.submittedAt - a.submittedAt)
+      .map((run) => runSummary(state, run)),
   ),
-  retention: query(
-    nothing,
-    (state) => ({ ...clusterRetention(state), overrides: recentOverrides(state) }),
-    { since: 'retention' },
-  ),
+  retention: query(nothing, (state) => ({
+    ...clusterRetention(state),
+    overrides: recentOverrides(state),
+  })),
   delivery: runQuery(deliveryView),
-  streamingSlots: query(nothing, (state) =>
-    supports(state.level, 'streams') ? clusterSlots(state) : null,
-  ),
+  streamingSlots: query(nothing, (state) => clusterSlots(state)),
   hasRequestKey: query(fields({ key: text }), (state, { key }) => state.requests.has(key)),
   runBlobs: runQuery((_, run) => [...new Set(Array.from(blobRefs(run), ({ cid }) => cid))]),
   modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),
@@ -141,7 +133,7 @@ export const runQueries = {
     const whole = withAllLogs(module, packs);
     return whole instanceof SkeinError ? whole : moduleLogs(state, whole);
   }),
-  pastClaim: { ...moduleQuery(pastClaim), since: 'reproductions' as const },
+  pastClaim: moduleQuery(pastClaim),
   explainModule: moduleQuery(explainModule),
 };
 

@@ -1,6 +1,5 @@
 /** Describes the cluster as this node sees it. */
 import { absentNodes } from '../../../core/cell/rules/partitions/diverged-cells.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { roundSlots } from '../../../core/cell/spec/matching.ts';
 import { type NodeId, nodeOfMember } from '../../../core/lib/ids.ts';
 import { safetyOf } from '../../../core/plan/explain/safety.ts';
@@ -125,8 +124,7 @@ function replicationOf(runtime: NodeRuntime): Replication | undefined {
   if (reported !== undefined || current === undefined) return reported;
   // The leader has not reported the counts yet. Show them as being checked, so that a newly
   // joined node does not claim that all files are replicated.
-  const { level, runs } = current.state;
-  return supports(level, 'inventory') ? { ...NOT_COUNTED, checking: runs.size > 0 } : undefined;
+  return { ...NOT_COUNTED, checking: current.state.runs.size > 0 };
 }
 
 function partitionOf(runtime: NodeRuntime): Pick<ClusterStatus, 'apart'> {

@@ -2,14 +2,12 @@
 import { backlogLoad } from '../../../core/cell/rules/backlog/accept.ts';
 import { PARKED_RUNS_MAX } from '../../../core/cell/backlog/window.ts';
 import { recentlyDropped } from '../../../core/cell/retention/dropped-failures.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { liveRunCount, type CellState } from '../../../core/cell/state/state.ts';
 import { formatCount, grouped } from '../../../core/text/count.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import {
   BACKLOG_BYTES_MAX,
   BACKLOG_JOBS_MAX,
-  JOB_BACKLOG_MAX,
   KEPT_KEYS_MAX,
 } from '../../../records/automation/trigger-limits.ts';
 import type { JobWarning, TaskCounts } from '../../api.ts';
@@ -50,19 +48,13 @@ function keyWarning({ backlog }: CellState, now: number): JobWarning[] {
 
 /** Returns how full the queue of jobs is. It is 1 when `trigger` begins to refuse them. */
 export function queueLoad(state: CellState): number {
-  if (supports(state.level, 'storedJobs')) return backlogLoad(state.backlog);
-  return liveRunCount(state) / JOB_BACKLOG_MAX;
+  return backlogLoad(state.backlog);
 }
 
 function limitWarning(state: CellState, { tasks }: WaitingJobs): JobWarning[] {
   const load = queueLoad(state);
   if (load < WARNING_LOAD || tasks.length === 0) return [];
   const outlook = load < 1 ? 'new jobs will soon be refused' : 'new jobs are refused';
-  if (!supports(state.level, 'storedJobs')) {
-    const text = `${grouped(liveRunCount(state))} of ${grouped(JOB_BACKLOG_MAX)} runs are unfinished, so ${outlook}`;
-    const advice = `Upgrade all nodes, which raises the limit to ${grouped(BACKLOG_JOBS_MAX)} waiting jobs`;
-    return [{ code: 'backlog-full', text, advice }];
-  }
   const { size, bytes } = state.backlog;
   const used =
     size / BACKLOG_JOBS_MAX === load

@@ -80,7 +80,7 @@ export function ownBuild({ context: { init, level } }: NodeRuntime): Build {
   return { version, ...(commit !== '' && { commit }), level };
 }
 
-/** A node below level 6 reports no commit, and gives its level only in the handshake. */
+/** A node that does not know its commit gives its level only in the handshake. */
 function buildOf({ context }: NodeRuntime, { node, version, build }: Beacon): Build {
   const { transport } = context.ports;
   if (build === undefined)

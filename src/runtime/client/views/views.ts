@@ -1,6 +1,5 @@
 /** Builds the API's views of runs and modules from the state, on demand. */
 import { rebuildRefOf } from '../../../features/triggers/core/occasions/stand-ins.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { jobOf } from './job-view.ts';
 import { usageFields } from './usage.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
@@ -183,8 +182,7 @@ function repairFields(state: CellState, run: RunRecord): Pick<RunSummary, 'failu
   if (run.phase !== 'failed' && run.phase !== 'cancelled') return {};
   const repair = repairOf(state, run);
   const isInChain = run.spec.repairs !== undefined || rerunsOf(state, run).length > 0;
-  const hasId = isInChain && supports(state.level, 'repairs');
-  return { ...(hasId && { failureId: failureIdOf(state, run) }), ...(repair && { repair }) };
+  return { ...(isInChain && { failureId: failureIdOf(state, run) }), ...(repair && { repair }) };
 }
 
 function paramFields({ spec }: RunRecord): Pick<RunSummary, 'paramSummary' | 'generatedParams'> {
@@ -308,7 +306,7 @@ export function* lazyRunView(
     ...(packages.length > 0 && { packages }),
     ...(tableWarnings && { tableWarnings }),
     ...(unplaceable && { unplaceable }),
-    ...(supports(state.level, 'packs') && areManyWholeLogs(logsLength) && { logsComplete: true }),
+    ...(areManyWholeLogs(logsLength) && { logsComplete: true }),
     moduleList: new MappedList(seen.modules, ({ index }) =>
       moduleView(state, seen, shown.module(index), explainUnmoved),
     ),
@@ -322,7 +320,7 @@ export function* lazyRunView(
   });
 }
 
-/** A run whose logs were dropped below level 6 has filled its budget to within one log. */
+/** A stored run may have had logs dropped. It has then filled its budget to within one log. */
 function areManyWholeLogs(length: number): boolean {
   const room = SUMMARY_TAILS_LENGTH_MAX - length;
   const mayBeCut = room >= 0 && room < TAIL_LENGTH_MAX + LOG_INDEX_INLINE_LENGTH_MAX;

@@ -31,11 +31,9 @@ import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts'
 import type { FilesRef, RunSpec } from '../../../core/cell/spec/types.ts';
 import { own } from '../../../core/lib/own.ts';
 import { absentSources } from '../../../core/plan/absent-inputs.ts';
-import { specForWorker, withShortFailures } from '../../../protocol/downgrade.ts';
 import { encodeSpec } from '../../../protocol/spec-codec.ts';
 import type { AssignItem, WorkMessage } from '../../../protocol/messages.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { LEVEL, supports } from '../../../core/cell/spec/level.ts';
 import type { NodeContext } from '../../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../../paced-sender.ts';
 import type { SoftSession } from '../sessions/leader-sessions.ts';
@@ -60,6 +58,7 @@ import {
 } from '../../../core/cell/spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../../core/cell/state/lists/boolean-columns.ts';
 import { getsFilesOf } from '../../../core/cell/state/failed-files/rule.ts';
+import { specAtLevel } from '../../../records/run.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -68,10 +67,6 @@ import { getsFilesOf } from '../../../core/cell/state/failed-files/rule.ts';
 const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
 /** The maximum number of claims in one message. */
 const ITEMS_PER_MESSAGE_MAX = 256;
-const MISREADS_BOOLEANS =
-  'its node has an older version, which would test TRUE or FALSE in this row as text; upgrade that node, or declare the column as `boolean`';
-const LACKS_ROUNDS =
-  'its node has an older version, which cannot publish a run that streams; upgrade that node';
 
 interface Assignment {
   readonly item: AssignItem;
@@ -138,25 +133,18 @@ export class Assigner {
     const isResent = session.assigned.has(fence);
     session.assigned.set(fence, this.#context.now());
     const origin = this.#init.originOf?.(module);
-    const level = Math.min(this.#context.level, this.#levelOf(session.node));
     const claim = assignItemOf(state, module, fence, origin, session.shortage !== undefined);
-    const isFirst =
-      supports(level, 'firstExecutions') && this.#init.isFirstExecution?.(module) === true;
-    const streams = run.streams && claim.submittedAt === undefined && supports(level, 'streams');
-    const readsAll = supports(this.#levelOf(session.node), 'longFailures');
+    const isFirst = this.#init.isFirstExecution?.(module) === true;
+    const streams = run.streams && claim.submittedAt === undefined;
     const whole = withItemText({
-      ...(readsAll ? claim : withShortFailures(claim)),
+      ...claim,
       ...(isFirst && { isFirstExecution: true }),
       ...(streams && { streams }),
     });
     this.#pacer.count(whole.item?.text?.length ?? 0);
-    if (!supports(level, 'booleanColumns') && testsBooleanCell(module, whole))
-      return this.#init.refused(whole, MISREADS_BOOLEANS);
-    if (!supports(level, 'streams') && whole.round !== undefined)
-      return this.#init.refused(whole, LACKS_ROUNDS);
-    const bytes = claimBytes(whole, level);
+    const bytes = claimBytes(whole);
     if (typeof bytes === 'string') return this.#init.refused(whole, bytes);
-    const mayShare = session.node !== this.#context.self && supports(level, 'longLists');
+    const mayShare = session.node !== this.#context.self;
     const item = mayShare ? this.#sentNeeds.prepare(session, whole, isResent) : whole;
     if (item === undefined) session.assigned.set(fence, Infinity);
     else this.#enqueue(state, session, item, item.needs === whole.needs ? bytes : undefined);
@@ -167,7 +155,7 @@ export class Assigner {
     session: SoftSession,
     item: AssignItem,
     // A claim without its values is smaller than the one that has passed the check.
-    bytes = claimBytes(item, LEVEL) as number,
+    bytes = claimBytes(item) as number,
   ): void {
     if (this.#queues.size === 0) this.#context.defer(() => this.#flush(state));
     const queue = this.#queues.get(session);
@@ -189,9 +177,9 @@ export class Assigner {
 
   #sendSpec(session: SoftSession, run: RunNumber, module: ModuleRecord): boolean {
     const { spec } = module.run;
-    const level = Math.min(LEVEL, this.#levelOf(session.node));
+    const level = this.#levelWith(session.node);
     if (this.#encoded?.spec !== spec || this.#encoded.level !== level) {
-      this.#encoded = { spec, level, bytes: encodeSpec(specForWorker(spec, level)) };
+      this.#encoded = { spec, level, bytes: encodeSpec(specAtLevel(spec, level)) };
     }
     const { bytes } = this.#encoded;
     const { runId } = module.run;
@@ -213,9 +201,9 @@ export class Assigner {
     return transfer.state !== 'lost';
   }
 
-  #levelOf(node: NodeId): number {
-    const { self, ports } = this.#context;
-    return node === self ? LEVEL : ports.transport.levelOf(node);
+  #levelWith(node: NodeId): number {
+    const { self, level, ports } = this.#context;
+    return node === self ? level : Math.min(level, ports.transport.levelOf(node));
   }
 
   #flush(state: CellState): void {
@@ -241,15 +229,13 @@ export class Assigner {
     }
   }
 
-  /** Sends a claim in parts if its node supports that. It counts as sent after the last part. */
+  /** Sends a claim to another node in parts. It counts as sent after the last part. */
   #sendLargeClaim(state: CellState, session: SoftSession, item: AssignItem): void {
     const { node, id, assigned } = session;
-    const level = Math.min(this.#context.level, this.#levelOf(node));
-    if (node === this.#context.self || !supports(level, 'longLists'))
-      return this.#sendClaims(state, session, [item]);
+    if (node === this.#context.self) return this.#sendClaims(state, session, [item]);
     assigned.set(item.fence, Infinity);
     const message = this.#messageOf(state, session, [item]);
-    this.#context.largeMessages.send(node, encodeWork(message, level), {
+    this.#context.largeMessages.send(node, encodeWork(message, this.#levelWith(node)), {
       isWanted: () => state.sessions.get(id)?.claims.has(item.fence) === true,
       ended: () => this.#ended(state, session, item),
     });
@@ -347,8 +333,7 @@ export function assignItemOf(
     ...(secrets && { secrets }),
     ...(codeEdit > 0 && { codeEdit }),
     ...(spec.publishes && { submittedAt: Math.floor(run.submittedAt) }),
-    ...(spec.publishes &&
-      supports(state.level, 'leftovers') && { inputItems: inputItemsOf(module, lost) }),
+    ...(spec.publishes && { inputItems: inputItemsOf(module, lost) }),
     ...(booleanColumns.length > 0 && { booleanColumns }),
     ...(worksInRounds(module) && roundFields(state, module, lost, lacksSpace)),
     ...(packages.length > 0 && { reusablePackages: packages }),

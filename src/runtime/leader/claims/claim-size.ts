@@ -1,14 +1,12 @@
 /** Measures the inputs of a claim, and checks them against the limits of the node that gets it. */
-import { supports } from '../../../core/cell/spec/level.ts';
 import type { Outcome } from '../../../core/cell/spec/types.ts';
 import { utf8Length } from '../../../core/lib/json-text.ts';
 import { assignFields } from '../../../protocol/assign-codec.ts';
-import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from '../../../protocol/limits.ts';
+import { LARGE_MESSAGE_BYTES_MAX } from '../../../protocol/limits.ts';
 import { encodeWire } from '../../../protocol/encoding/message-bytes.ts';
 import type { AssignItem } from '../../../protocol/messages.ts';
-import { INPUT_ARTIFACTS_MAX, INPUT_BYTES_MAX, LEGACY_INPUT_BYTES_MAX } from '../../limits.ts';
+import { INPUT_ARTIFACTS_MAX, INPUT_BYTES_MAX } from '../../limits.ts';
 import { valueBytes } from '../../../core/lib/values/output-values.ts';
-import { withPlainInputs } from '../../../protocol/downgrade.ts';
 
 /** A claim that is estimated at more than this gets a message of its own. */
 export const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
@@ -22,11 +20,8 @@ const GROWTH_MAX = 3;
 const ADVICE =
   'pass large values as artifacts, or list a dependency whose outputs are not needed in `after`';
 
-/**
- * Returns the estimated size of a claim in bytes, or why it is too large.
- * @param level The level of the node that gets the claim.
- */
-export function claimBytes(item: AssignItem, level: number): number | string {
+/** Returns the estimated size of a claim in bytes, or why it is too large. */
+export function claimBytes(item: AssignItem): number | string {
   const { needs, inputs, secrets } = item;
   const andSecrets = secrets === undefined ? '' : ' and its secrets';
   const givenBytes =
@@ -38,18 +33,14 @@ export function claimBytes(item: AssignItem, level: number): number | string {
     return `the output values of its dependencies${andSecrets} total ${givenBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}: ${ADVICE}`;
   if (refs > INPUT_ARTIFACTS_MAX)
     return `its inputs consist of ${refs} artifacts; the limit for one module is ${INPUT_ARTIFACTS_MAX}: combine the files of each item into one output`;
-  const isLegacy = !supports(level, 'longLists');
-  if (isLegacy && inputBytes > LEGACY_INPUT_BYTES_MAX)
-    return `the output values and file references of its dependencies${andSecrets} total ${inputBytes} bytes; the limit for one module is ${LEGACY_INPUT_BYTES_MAX} until all nodes are upgraded: ${ADVICE}`;
   const bytes =
     inputBytes +
     failuresBytes(item) +
     (item.item === null ? 0 : utf8Length(item.item.text ?? JSON.stringify(item.item)));
-  const encodedMax = (isLegacy ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX) - HEADER_BYTES;
+  const encodedMax = LARGE_MESSAGE_BYTES_MAX - HEADER_BYTES;
   // Encoding a large claim is slow, so an upper bound is tried first.
   const mayExceed = GROWTH_MAX * (bytes - refs * REF_BYTES) + refsBytesMax(item) > encodedMax;
-  const sent = mayExceed && !supports(level, 'opaqueValues') ? withPlainInputs(item) : item;
-  const encoded = mayExceed ? encodeWire(assignFields(sent)).length : 0;
+  const encoded = mayExceed ? encodeWire(assignFields(item)).length : 0;
   return encoded > encodedMax
     ? `its input values take ${encoded} bytes when encoded; the limit for one module is ${encodedMax}`
     : bytes;

@@ -18,7 +18,6 @@ import {
   type BlobRef,
 } from '../../../core/cell/spec/files/files.ts';
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { isTaskModule } from '../../../core/cell/spec/task-modules.ts';
 import { logRefs } from '../../../core/cell/state/files/blob-refs.ts';
 import { listedFile } from '../../../core/cell/state/foreach.ts';
@@ -40,7 +39,6 @@ import type { CopyRequests } from '../../blobs/copy-requests.ts';
 import {
   COPIES,
   COPIES_TICK_MS,
-  LOGS_SETTLE_MS,
   UNTRACKED_RETRY_MS,
   UNTRACKED_REQUESTS_MAX,
   UNTRACKED_SCAN_MAX,
@@ -331,17 +329,12 @@ export class UntrackedCopies {
  */
 function* everything(state: CellState, holders: Holders): Generator<Wanted | undefined> {
   for (const run of state.runs.values()) {
-    const isOver = state.finished.has(run.number);
-    // Skip finished runs if background repair is active. `Repair` copies their files, and does so
-    // without evicting other files.
-    if (
-      isOver &&
-      (supports(state.level, 'inventory') || run.finishedAt < state.now - LOGS_SETTLE_MS)
-    ) {
+    // `Repair` copies the files of finished runs, and does so without evicting other files.
+    if (state.finished.has(run.number)) {
       yield undefined;
       continue;
     }
-    if (!isOver) yield broughtWith(state, run, holders);
+    yield broughtWith(state, run, holders);
     for (const module of run.modules) {
       yield logsOf(module);
       if (module.checkpoint !== null) yield checkpointOf(module);

@@ -54,12 +54,8 @@ export interface Leadership {
   readonly knownNode: (node: NodeId) => KnownNode | undefined;
 }
 
-/** Adds the log time, and the wall time and `legacyKeys` to the commands that have these fields. */
-export function stamped(
-  command: Unstamped,
-  replica: Pick<Replica, 'stamp' | 'wall'>,
-  hasOlderWorker: () => boolean,
-): Command {
+/** Adds the log time, and the wall time to the commands that have that field. */
+export function stamped(command: Unstamped, replica: Pick<Replica, 'stamp' | 'wall'>): Command {
   const { fields } = commands[command.type];
   assert(typeof fields !== 'function', 'a duty must propose a command with a fixed set of fields');
   // The encoder accepts a fraction, but no node could read that entry again.
@@ -68,6 +64,5 @@ export function stamped(
     ...('wall' in fields && { wall: replica.wall }),
     ...command,
     now: replica.stamp(),
-    ...('legacyKeys' in fields && hasOlderWorker() && { legacyKeys: true }),
   } as Command;
 }

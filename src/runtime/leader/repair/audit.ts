@@ -28,7 +28,7 @@ import type { Shortfall } from './shortfall.ts';
 
 export interface AuditInit {
   readonly context: NodeContext;
-  readonly inventory: Pick<InventoryRequests, 'ask' | 'canAsk'>;
+  readonly inventory: Pick<InventoryRequests, 'ask'>;
   readonly state: () => CellState;
   /** Returns the nodes that may receive copies. See `Copies.keepers`. */
   readonly targets: () => ReadonlySet<NodeId>;
@@ -178,8 +178,6 @@ export class Audit {
 
   *#askNode(node: NodeId, items: readonly Item[]): Flow {
     const { context, inventory } = this.#init;
-    // A worker with an older version cannot answer, so its copies are not counted.
-    if (context.isConnected(node) && !inventory.canAsk(node)) return;
     if ((this.#silentUntil.get(node) ?? 0) > context.now()) return this.#unanswered(node);
     const blobs = new Map<string, InventoryBlob>();
     for (const item of items)

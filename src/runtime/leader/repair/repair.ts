@@ -5,7 +5,6 @@
  * audit.
  */
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { SUBMITTED } from '../../../core/cell/state/files/blob-refs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
@@ -117,9 +116,7 @@ export class Repair implements Duty {
     this.#stopped = true;
   }
 
-  /** The replication totals; undefined until all members run a version that supports audits. */
-  get replication(): Replication | undefined {
-    if (!this.#isActive) return undefined;
+  get replication(): Replication {
     const { single, offline, away } = this.#shortfall;
     // Count at least one file if any blob is affected, because the blob of an empty directory
     // contains no files.
@@ -136,10 +133,6 @@ export class Repair implements Duty {
       checking: isUncertain && this.#init.state().runs.size + this.#triggerBlobs.size > 0,
       outOfSpace: single.blobs > 0 && (this.#lastRound?.noSpace ?? 0) > 0,
     };
-  }
-
-  get #isActive(): boolean {
-    return supports(this.#init.state().level, 'inventory');
   }
 
   applied(events: readonly CellEvent[]): void {
@@ -220,8 +213,7 @@ export class Repair implements Duty {
    * @returns How many blobs the node should wait for; 0 if they cannot be copied anywhere.
    */
   handOver(node: NodeId, isClosing = false): number {
-    if (this.#isActive && isTemporary(this.#init.state(), node))
-      return this.#handOverForGood(node, isClosing);
+    if (isTemporary(this.#init.state(), node)) return this.#handOverForGood(node, isClosing);
     const targets = this.#init.targets();
     // A leaving node is a target only if no node stays.
     const isHopeless = targets.size === 0 || targets.has(node) || (this.#lastRound?.left ?? 0) > 0;
@@ -282,7 +274,6 @@ export class Repair implements Duty {
 
   /** Starts the work that is due. */
   tick(now: number): void {
-    if (!this.#isActive) return;
     const ofTriggers = triggerBlobs(this.#init.state());
     if (ofTriggers !== this.#triggerBlobs) this.#upset();
     this.#triggerBlobs = ofTriggers;
@@ -327,7 +318,6 @@ export class Repair implements Duty {
   }
 
   #change(number: RunNumber, module: number | 'all'): void {
-    if (!this.#isActive) return;
     if (this.#changeCount >= AUDIT_CHANGES_MAX) return this.#auditLater();
     const modules = this.#changed.get(number) ?? new Set();
     if (modules !== 'all')

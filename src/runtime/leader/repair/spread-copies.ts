@@ -28,7 +28,7 @@ const KEEPERS_MIN = 2;
 export interface SpreadCopiesInit {
   readonly state: () => CellState;
   readonly spreads: Spreads;
-  readonly inventory: Pick<InventoryRequests, 'knowsStripes' | 'keepStripes'>;
+  readonly inventory: Pick<InventoryRequests, 'canAsk' | 'keepStripes'>;
   /** Returns the slots that a node offers now. */
   readonly slotsOf: (node: NodeId) => number;
   readonly rateTo?: RateTo;
@@ -89,8 +89,7 @@ export class SpreadCopies {
   #choose(run: RunRecord, list: Cid, requirement: Requirement, origin: NodeId): Spread | undefined {
     const { inventory, slotsOf, rateTo } = this.#init;
     const state = this.#init.state();
-    const canKeep = (node: NodeId): boolean =>
-      inventory.knowsStripes(node) && !isTemporary(state, node);
+    const canKeep = (node: NodeId): boolean => inventory.canAsk(node) && !isTemporary(state, node);
     const takesWork = (node: NodeId): boolean =>
       slotsOf(node) > 0 && !state.drained.has(node) && !isRoaming(state, node, undefined);
     if (!state.sessionOfNode.has(origin) || !canKeep(origin)) return undefined;

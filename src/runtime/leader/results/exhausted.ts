@@ -8,7 +8,6 @@
  */
 import { matchOf } from '../../../core/cell/rules/every-node/matching-nodes.ts';
 import { offlineNodes } from '../../../core/cell/rules/joined-nodes.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { EARLIER_EXECUTIONS_MAX, EXHAUSTED_MAX } from '../../../core/cell/spec/limits.ts';
 import type { ModuleError } from '../../../core/cell/spec/run-types.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
@@ -27,8 +26,7 @@ import {
 import { runsAlone } from '../../../core/cell/streams/window.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { sizeText } from '../../../core/text/size.ts';
-import { UPGRADE_TO_STREAM } from '../../../core/text/streaming.ts';
-import { OVERSIZED_ITEM, spaceShortageOf } from '../../../ports/disk.ts';
+import { OVERSIZED_ITEM } from '../../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, OUTPUT_BYTES_OUTPUT } from '../../../ports/executor.ts';
 import { blamingFullDisk } from '../../blobs/full-disk.ts';
 import { capacityOf, chainAdvice, holderText, type NodeSpace } from './out-of-space.ts';
@@ -70,12 +68,8 @@ export function attributeExhaustion(
   const cause = isSpace
     ? outcome.error.message.slice(sentence('noSpace', { why: '' }).length)
     : outcome.error.message;
-  const advice =
-    spaceShortageOf(cause) === undefined || cause.includes(UPGRADE_TO_STREAM)
-      ? ''
-      : upgradeAdvice(state, module!);
   const isFilled = isSpace && !cause.includes(OVERSIZED_ITEM);
-  const message = `${isFilled ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)${advice}${isFilled ? chainAdvice(module!) : ''}`;
+  const message = `${isFilled ? holderText(module!) : ''}${cause} (the module was already requeued ${before.length} times for this reason)${isFilled ? chainAdvice(module!) : ''}`;
   // Use the code that the module would get if its command had failed, or if its outputs could not
   // be stored.
   const ownCode = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';
@@ -139,14 +133,6 @@ function mayFitElsewhere(
   });
 }
 
-/** Returns a sentence to append if only the cluster's level keeps a module's run from streaming. */
-function upgradeAdvice({ level }: CellState, module: ModuleRecord): string {
-  if (supports(level, 'streams')) return '';
-  const isBatchItem = module.item !== -1 && specOf(module).invocation !== undefined;
-  const couldStream = isBatchItem || hasReceiver(module) || outputsOfPublisher(module).length > 0;
-  return couldStream ? `. ${UPGRADE_TO_STREAM}` : '';
-}
-
 /**
  * Returns the error for inputs or outputs that no member could ever store. An offline member may
  * have the space.
@@ -170,9 +156,8 @@ function oversizedFilesError(
   const able = [...state.sessions.values()].filter((session) => sessionFits(session, requirement));
   const largest = Math.max(0, ...able.map(({ nodeId }) => spaceOf(nodeId)?.quotaBytes ?? Infinity));
   if (able.length === 0 || bytes <= largest) return undefined;
-  const advice = outputsOfPublisher(module).length > 0 ? upgradeAdvice(state, module) : '';
   return {
     code: isInput ? 'MODULE_INPUT' : 'MODULE_OUTPUT',
-    message: `its ${isInput ? 'inputs' : 'outputs'} have ${sizeText(bytes)}, but the largest --blob-quota of the nodes that could run it is ${sizeText(largest)}; raise that, or add a node with a larger disk${advice}`,
+    message: `its ${isInput ? 'inputs' : 'outputs'} have ${sizeText(bytes)}, but the largest --blob-quota of the nodes that could run it is ${sizeText(largest)}; raise that, or add a node with a larger disk`,
   };
 }

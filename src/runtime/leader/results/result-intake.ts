@@ -6,11 +6,10 @@
 import type { ResultItem, ResultVerdict } from '../../../core/cell/spec/types.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Replica } from '../../member/replica.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
 import { specOf } from '../../../core/cell/state/accessors.ts';
 import { moduleAt, type CellState } from '../../../core/cell/state/state.ts';
 import { isOpaque, type OutputValue } from '../../../core/lib/values/opaque-json.ts';
-import { mayHoldMap, sortedByName } from '../../../core/lib/values/output-values.ts';
+import { mayHoldMap } from '../../../core/lib/values/output-values.ts';
 
 /**
  * The limits on the number and size of the results in one entry. A single worker message always
@@ -113,9 +112,7 @@ export class ResultIntake {
 
   #propose(batch: readonly Queued[]): void {
     const given = batch.length === 1 ? batch[0]!.items : batch.flatMap((queued) => queued.items);
-    const { level } = this.#replica.state;
-    const ordered = supports(level, 'oneForm') ? given : given.map(withSortedOutputs);
-    const items = supports(level, 'keyOrder') ? ordered.map(withKeyOrder) : ordered;
+    const items = given.map(withKeyOrder);
     const jitter = this.#context.ports.random.float();
     this.#replica.propose(
       { type: 'results', now: this.#replica.stamp(), jitter, items },
@@ -131,11 +128,6 @@ export class ResultIntake {
     );
     this.#hooks.proposed(items);
   }
-}
-
-/** An older member sorts the outputs in its snapshots, and would then differ from the others. */
-function withSortedOutputs(item: ResultItem): ResultItem {
-  return { ...item, outcome: { ...item.outcome, values: sortedByName(item.outcome.values) } };
 }
 
 /** Marks a result with maps or unsorted outputs, so that every replica keeps their order. */

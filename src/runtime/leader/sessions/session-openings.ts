@@ -162,15 +162,9 @@ export class SessionOpenings {
   }
 }
 
-/**
- * Whether the session of a node with GPUs was opened before the log could record them. Once it can,
- * the node needs a new session.
- */
-export function omitsGpus({ level, sessions }: CellState, session: SessionId): boolean {
-  return (
-    level >= nodeCapabilities.fields.gpuDevices.since &&
-    sessions.get(session)?.capabilities.gpuDevices === undefined
-  );
+/** Whether a session was stored without GPU devices. A node that has some then needs a new one. */
+export function omitsGpus({ sessions }: CellState, session: SessionId): boolean {
+  return sessions.get(session)?.capabilities.gpuDevices === undefined;
 }
 
 /** Whether a node's tools are unchanged. Tools can be installed and removed while it runs. */

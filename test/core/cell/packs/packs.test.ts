@@ -14,7 +14,6 @@ import type { Cid } from '../../../../src/core/lib/ids.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { isSkeinError } from '../../../../src/errors.ts';
 import { partsOf } from '../../../../src/protocol/command-codec.ts';
-import { commandAtLevel } from '../../../../src/protocol/downgrade.ts';
 import { encodeSnapshotValue } from '../../../../src/protocol/snapshot-value-codec.ts';
 import { answerNeeds, readNeeds } from '../../../../src/runtime/blobs/needs.ts';
 import { retainedBy } from '../../../../src/runtime/blobs/retained.ts';
@@ -79,22 +78,6 @@ test('limits an output value to 1 MiB, or to 4 KiB at older levels', () => {
         bytes > max ? 'MODULE_OUTPUT' : undefined,
       );
     }
-});
-
-test('a result that is too large for an older log format becomes a failure', () => {
-  const item = {
-    run: 1,
-    module: 0,
-    generation: 1,
-    fence: 1,
-    inputsHash: '',
-    outcome: succeeded(values),
-  };
-  const command = commandAtLevel(
-    { type: 'results', now: 1, jitter: 0, items: [item] },
-    featureLevels.packs - 1,
-  );
-  assert.match(JSON.stringify(command), /"ok":false,"values":{}.*until all nodes are upgraded/);
 });
 
 test('moving run data to blobs and restarting does not change query results, unless the blobs are missing', () => {

@@ -14,8 +14,6 @@ import { planWakes } from '../../../../src/features/elastic/core/wake.ts';
 import { nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { Explainer } from '../../../../src/core/plan/explain/explain.ts';
 import { PlacementCheck } from '../../../../src/core/plan/placement-check.ts';
-import { specForWorker } from '../../../../src/protocol/downgrade.ts';
-import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { OFFLINE_NODE_LENGTH_MAX } from '../../../../src/records/limits.ts';
 import type { OfflinePolicy } from '../../../../src/records/module.ts';
 import {
@@ -304,15 +302,6 @@ test("a resumed run takes each node's own result, wherever the node is in the li
   }));
   cell.apply({ type: 'reuse', claims });
   assert.equal(story(cell, reply.run), 'running: a ready, b succeeded, c ready');
-});
-
-test('an older cluster refuses the module, and an older worker is not sent its list', () => {
-  const run = spec([everywhere('fail')]);
-  assert.equal(unknownAt(5, run), 'running on every node');
-  assert.equal(specForWorker(run, 5).modules[0]!.foreach!.source.type, 'list');
-  const cell = new TestCell();
-  cell.apply({ type: 'level', level: 5 });
-  assert.equal(cell.refusal({ type: 'submit', requestKey: 'k', spec: run }), 'REQUEST_INVALID');
 });
 
 test("keys that would let one node's work stand in for another's are refused", () => {

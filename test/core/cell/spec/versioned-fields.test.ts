@@ -4,15 +4,15 @@ import test from 'node:test';
 import { declaredRefusals } from '../../../../src/core/cell/spec/declared-refusals.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import {
-  reducedTo,
   unknownAt,
   versionedFingerprint,
 } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { moduleTemplate } from '../../../../src/records/module.ts';
-import { runRest } from '../../../../src/records/run.ts';
+import { runRest, specAtLevel } from '../../../../src/records/run.ts';
 import * as shapes from '../../../../src/records/shape.ts';
-import { added, refuse } from '../../../../src/records/spec-field.ts';
+import { added, refuse, drop, withParent } from '../../../../src/records/spec-field.ts';
 import { addedFields, sampleOf } from '../../../records/sample-values.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 
 function specOf(run: unknown, module: unknown): RunSpec {
   const modules = [{ ...(module as object), name: 'a', needs: [] }];
@@ -26,6 +26,7 @@ const fields = [
 
 for (const { path, shape, set } of fields) {
   const { since, olderLevels } = shape;
+  if (since === undefined) continue;
   const [spec, without]: RunSpec[] = [set(sampleOf(shape)), set(undefined)];
   if (olderLevels?.type === 'refuse')
     test(`level ${since - 1} refuses ${path}`, () => {
@@ -38,27 +39,35 @@ for (const { path, shape, set } of fields) {
     test(`level ${since - 1} drops ${path}`, () => {
       assert.equal(unknownAt(since - 1, spec!), undefined);
       assert.equal(versionedFingerprint(spec!), versionedFingerprint(without!));
-      // Level 0 gets the spelling of a list's numbers in the place of its values.
-      if (since > 1) assert.deepEqual(reducedTo(since - 1, spec!), reducedTo(since - 1, without!));
+      assert.deepEqual(specAtLevel(spec!, since - 1), specAtLevel(without!, since - 1));
     });
 }
 
-test('a flag that is false is not refused', () => {
-  assert.equal(unknownAt(0, specOf({ noCache: false }, sampleOf(moduleTemplate))), undefined);
-});
-
-test('resumes of one run are the same request, whichever modules they reuse', () => {
-  const [first, second] = [[], [{ module: 0, earlier: 0, forced: false }]].map((modules) =>
-    versionedFingerprint(specOf({ resumes: { run: 'a', modules } }, sampleOf(moduleTemplate))),
+test('a refused field is found in nested records, unless it is a flag that is false', () => {
+  const item = shapes.struct({
+    loud: added(LEVEL, shapes.flag, refuse('`loud`')),
+    hint: added(LEVEL, shapes.flag, drop('it is only shown')),
+    style: added(
+      LEVEL,
+      shapes.struct({ bold: added(LEVEL, shapes.flag, withParent) }),
+      drop('it is only shown'),
+    ),
+  });
+  const refusals = declaredRefusals(shapes.struct({ items: shapes.list(item, 9) }), 'module');
+  assert.deepEqual(
+    refusals.map(({ since, name }) => [since, name]),
+    [[LEVEL, '`loud`']],
   );
-  assert.equal(first, second);
+  const { usage } = refusals[0]!;
+  assert.deepEqual(usage({ items: [{}, { loud: true }] }), [null, true]);
+  assert.equal(usage({ items: [{ loud: false, hint: true }] }), undefined);
 });
 
 test('an added field must say what older levels do, in nested records too', () => {
   // @ts-expect-error The third argument is required.
-  const undecided = added(9, shapes.flag);
-  for (const field of [undecided, shapes.added(9, shapes.flag)]) {
-    const record = shapes.struct({ outer: added(5, shapes.struct({ field }), refuse('`outer`')) });
+  const undecided = added(LEVEL, shapes.flag);
+  for (const field of [undecided, shapes.added(LEVEL, shapes.flag)]) {
+    const record = shapes.struct({ outer: shapes.trailing(shapes.struct({ field })) });
     assert.throws(() => declaredRefusals(record, 'module'), /module\.outer\.field must declare/);
   }
 });

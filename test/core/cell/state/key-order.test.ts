@@ -10,8 +10,11 @@ import type { Command, Json, Outcome } from '../../../../src/core/cell/spec/type
 import { valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { heldValues, stringify } from '../../../../src/core/lib/values/output-values.ts';
-import { decodeCommand, encodeCommand } from '../../../../src/protocol/command-codec.ts';
-import { commandAtLevel } from '../../../../src/protocol/downgrade.ts';
+import {
+  decodeCommand,
+  encodeCommand,
+  commandAtLevel,
+} from '../../../../src/protocol/command-codec.ts';
 import { withKeyOrder } from '../../../../src/runtime/leader/results/result-intake.ts';
 import { module, succeeded, TestCell } from '../support/cells.ts';
 import { end, list, over, valueOf } from '../support/foreach-cells.ts';

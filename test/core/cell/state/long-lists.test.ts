@@ -6,7 +6,7 @@ import {
   stateHash,
   toSections,
 } from '../../../../src/core/cell/snapshot/snapshot.ts';
-import { exactPaths, fileNames } from '../../../../src/core/cell/spec/files/file-names.ts';
+import { fileNames } from '../../../../src/core/cell/spec/files/file-names.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import type {
   FilesRef,
@@ -20,7 +20,6 @@ import { nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { heldValues } from '../../../../src/core/lib/values/output-values.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { SkeinError } from '../../../../src/errors.ts';
-import { commandAtLevel, specForWorker } from '../../../../src/protocol/downgrade.ts';
 import { decodeSpec, encodeSpec } from '../../../../src/protocol/spec-codec.ts';
 import { moduleByName } from '../../../../src/core/cell/state/names/module-index.ts';
 import { specBytesAt } from '../../../../src/runtime/client/spec-bytes.ts';
@@ -139,7 +138,7 @@ test('an item is found by its exact name only', () => {
   assert.deepEqual(found, [0, 1, 2, 13, -1, -1, -1, -1]);
 });
 
-test('the names and digests of a file parameter can be decoded, and older nodes do not get them', () => {
+test('the names and digests of a file parameter can be decoded', () => {
   const paths = numbers(8000).map((at) => `recording-number-${at}.wav`);
   const withFiles = (
     names: string,
@@ -153,15 +152,9 @@ test('the names and digests of a file parameter can be decoded, and older nodes 
   const cacheHints = { reads: [], pipelineFile: '', sourceDigest: '', itemDigests, listParams: [] };
   const cached = withFiles(fileNames(paths), { cache: true, cacheHints });
   assert.deepEqual(decodeSpec(encodeSpec(cached)).modules, cached.modules);
-  assert.ok(encodeSpec(specForWorker(cached, 5)).length < 1000);
-
-  const unnamed = bytesAt(5, withFiles(fileNames(paths)));
-  assert.ok(unnamed instanceof Uint8Array && unnamed.length < 1000);
-  for (const needed of [cached, withFiles(exactPaths(paths)), withFiles('', {}, LONG)])
-    assert.equal((bytesAt(5, needed) as SkeinError).code, 'VERSION_MISMATCH');
 });
 
-test('a long list of files has digests and names, unless an older node reported it', () => {
+test('a long list of files has digests and names, unless its result lacks them', () => {
   const outputs = ['few', 'many'].map((name) => ({ name, pattern: name }));
   const listed = (count: number): [Uint8Array, string] => [
     new Uint8Array(count * DIGEST_BYTES),
@@ -174,14 +167,10 @@ test('a long list of files has digests and names, unless an older node reported 
     digests: { few: few[0], many: many[0] },
     names: { few: few[1], many: many[1] },
   };
-  const item = { run: 1 as RunNumber, module: 0, generation: 1, fence: 1, inputsHash: '', outcome };
-  const old = commandAtLevel({ type: 'results', now: 0, jitter: 0, items: [item] }, 5);
-  assert.ok(old.type === 'results');
-  assert.deepEqual(Object.keys(old.items[0]!.outcome.digests!), ['few']);
-  assert.deepEqual(Object.keys(old.items[0]!.outcome.names!), ['few']);
+  const undigested = { ...outcome, digests: { few: few[0] }, names: { few: few[1] } };
   for (const [reported, title] of [
     [outcome, 'many (file-10000)'],
-    [old.items[0]!.outcome, 'many[10000]'],
+    [undigested, 'many[10000]'],
   ] as const) {
     const [cell, session] = cellAt(6);
     const run = cell.submit([
@@ -227,16 +216,14 @@ test("an item gets a dependency's list that equals its own, as after a cache hit
   assert.deepEqual(assignItemOf(cell.state, cell.module(run, 3), 1).needs, [{}, { list: [1, 2] }]);
 });
 
-test('a claim may gather the files of 100,000 items, unless its node is older', () => {
+test('a claim may gather the files of 100,000 items', () => {
   const [cell] = cellAt(6);
   const claim = assignItemOf(cell.state, cell.module(cell.submit([module('a')]), 0), 1);
   const gathering = (count: number) => ({ ...claim, inputs: [numbers(count).map(() => tree(1))] });
-  assert.equal(typeof claimBytes(gathering(FOREACH_ITEMS_MAX), 6), 'number');
-  assert.equal(typeof claimBytes(gathering(10_000), 5), 'number');
-  assert.match(String(claimBytes(gathering(11_000), 5)), /until all nodes are upgraded/);
-  assert.match(String(claimBytes(gathering(200_001), 6)), /200001 artifacts; the limit .* 200000/);
+  assert.equal(typeof claimBytes(gathering(FOREACH_ITEMS_MAX)), 'number');
+  assert.match(String(claimBytes(gathering(200_001))), /200001 artifacts; the limit .* 200000/);
   const large = { ...claim, needs: [{ text: 'x'.repeat(16 * 1024 * 1024) }] };
-  assert.match(String(claimBytes(large, 6)), /the limit for one module is 16777216/);
+  assert.match(String(claimBytes(large)), /the limit for one module is 16777216/);
 });
 
 test('the key of a module behind a long list without outputs is computed over several claims [full]', () => {

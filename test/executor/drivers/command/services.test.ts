@@ -12,7 +12,7 @@ import { killQuietly } from '../../../../src/executor/process/process-killer.ts'
 import { compileRun } from '../../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
-import { decodeServices } from '../../../../src/records/stored-services.ts';
+import { decodeServices } from '../../../../src/upgrade/services/stored-services.ts';
 import { bench, execution, hasLaunchers, lives, temporaryFolder, until } from '../../harness.ts';
 
 const noRedis = spawnSync('redis-server', ['--version']).status !== 0 && 'needs redis-server';
@@ -153,14 +153,6 @@ test('`$!` is the PID of the service, not of a wrapper shell [full]', async (t) 
   const services = { a: { run: `"$NODE" -e '${program}'`, ready: 'test -e up' } };
   const { ended } = await lab(t, { services, run: 'kill $!; wait $!' });
   assert.equal((await ended).error, null);
-});
-
-test("services write to the module's log if the cell does not support service logs [full]", async (t) => {
-  const started = await compiled(
-    { services: { a: waiting('a', 'echo bye; exit') }, run: 'echo ok' },
-    temporaryFolder(t),
-  );
-  assert.match((await bench(t).run({ ...started, sharesServiceLogs: true })).tail, /^ok\n.*bye\n/s);
 });
 
 test('a service that exits before it is ready fails the module, and its last output is shown [full]', async (t) => {

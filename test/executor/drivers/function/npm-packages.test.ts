@@ -16,7 +16,7 @@ import { confinedTo } from '../../../../src/pipeline/disk.ts';
 import { bundleWithin } from '../../../../src/pipeline/files/bundles/bundle.ts';
 import { encodePart } from '../../../../src/pipeline/files/bundles/npm/archive.ts';
 import { loadPipeline } from '../../../../src/pipeline/load.ts';
-import { isSameRun } from '../../../../src/runtime/client/same-run.ts';
+import { isSameRun } from '../../../../src/upgrade/requests/same-run.ts';
 import { project, type Files } from './npm-project.ts';
 
 const READ_TOWN = "require('fs').readFileSync(__dirname + '/town.txt', 'utf8')";

@@ -14,7 +14,7 @@ import { Cgroups } from '../../../../src/executor/process/cgroups/cgroups.ts';
 import { claimCgroups } from '../../../../src/executor/process/cgroups/delegation.ts';
 import { childrenOf, writeControl } from '../../../../src/executor/process/cgroups/files.ts';
 import { packCache, unpackCache } from '../../../../src/executor/workdir/cache-archive.ts';
-import { encodeServices } from '../../../../src/records/stored-services.ts';
+import { encodeServices } from '../../../../src/upgrade/services/stored-services.ts';
 import { lacksPython, outputsOf, python } from '../../drivers/python/support.ts';
 import { bench, bundled, command, lives, steps, temporaryFolder, until } from '../../harness.ts';
 

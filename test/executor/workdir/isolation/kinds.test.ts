@@ -7,7 +7,7 @@ import type { FilesRef, Outcome } from '../../../../src/core/cell/spec/types.ts'
 import { canSandbox } from '../../../../src/executor/capabilities/bubblewrap.ts';
 import { asScriptFile } from '../../../../src/pipeline/fields/module/action/shebang.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
-import { encodeServices } from '../../../../src/records/stored-services.ts';
+import { encodeServices } from '../../../../src/upgrade/services/stored-services.ts';
 import { lacksPython, outputsOf, python } from '../../drivers/python/support.ts';
 import { bundled, command, steps, until } from '../../harness.ts';
 import type { ExecutionOptions } from '../../harness.ts';

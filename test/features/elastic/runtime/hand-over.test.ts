@@ -41,7 +41,6 @@ class Bench {
       propose: () => undefined,
       stamp: () => cell.now,
       inventory: {
-        canAsk: () => true,
         ask: (node, blobs, source?: string) =>
           wait((done) => {
             if ((source ?? '') !== '' && !this.copiesFail) this.holders.add(node);

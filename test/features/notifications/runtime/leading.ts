@@ -48,7 +48,7 @@ export function leading(
     wall: 0,
   };
   const propose = (unstamped: Unstamped, done?: (answer: object) => void): void => {
-    const command = decodeCommand(encodeCommand(stamped(unstamped, replica, () => false)));
+    const command = decodeCommand(encodeCommand(stamped(unstamped, replica)));
     // Every write may be sent twice.
     cell.apply(command);
     done?.({ reply: cell.apply(command) });

@@ -10,7 +10,6 @@ import { encodeSpec } from '../../../../src/protocol/spec-codec.ts';
 import { decide } from '../../../../src/runtime/client/chains/chain-gate.ts';
 import { keysOfList } from '../../../../src/runtime/client/chains/run-index.ts';
 import { resumingSpec } from '../../../../src/runtime/client/chains/resuming-spec.ts';
-import { replyAt } from '../../../../src/runtime/client/key-used.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 import { list, over, valueOf } from '../../../core/cell/support/foreach-cells.ts';
 import { copyOf, goOn, handOver } from '../../../core/cell/support/halves.ts';
@@ -578,10 +577,4 @@ test('a submitted spec is decoded only if it resumes a run', () => {
   assert.equal(found({ ...spec(effects), keepFailed: true }), undefined);
   assert.equal(found({ ...spec(effects), env: { RUN: run } }), undefined);
   assert.equal(found(spec(effects)), undefined);
-});
-
-test('a node below level 7 gets an error code that it knows', () => {
-  const reply = { type: 'error', code: 'RUN_OUTDATED', message: 'why' } as const;
-  assert.deepEqual(replyAt(6, reply), { ...reply, code: 'REQUEST_INVALID' });
-  assert.deepEqual(replyAt(7, reply), reply);
 });

@@ -9,7 +9,6 @@ import { nodeId, type Cid, type NodeId, type RunNumber } from '../../../../src/c
 import type { FilesRef, LogRef } from '../../../../src/core/cell/spec/types.ts';
 import type { CopyOutcome, CopyRequest } from '../../../../src/runtime/blobs/copy-requests.ts';
 import {
-  LOGS_SETTLE_MS,
   UNTRACKED_RETRY_MS,
   UNTRACKED_REQUESTS_MAX,
   UNTRACKED_ATTEMPTS_MAX,
@@ -98,12 +97,8 @@ test('re-replicates the logs of all attempts if a node is lost just after the ru
   assert.deepEqual(bench.told(), [], 'once');
 });
 
-test('a new leader repeats replication requests for recent runs only', () => {
+test('a new leader repeats replication requests for unfinished runs only', () => {
   const bench = ended();
-  bench.loose.rebuild();
-  assert.equal(bench.told().length, 4);
-  bench.cell.now += LOGS_SETTLE_MS + 1;
-  bench.cell.open('d');
   bench.loose.rebuild();
   assert.deepEqual(bench.told(), []);
 });

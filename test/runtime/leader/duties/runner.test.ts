@@ -112,16 +112,15 @@ test('a stopped runner stops every duty and ticks none', () => {
   assert.deepEqual(calls, ['stop a', 'stop b']);
 });
 
-test('a proposal gets only the times and flags that its command has', () => {
-  const stamp = (command: object, hasOlderWorker: boolean): Command =>
-    stamped(command as Unstamped, { stamp: () => 7, wall: 9 }, () => hasOlderWorker);
-  assert.deepEqual(stamp({ type: 'closeBursts' }, true), { type: 'closeBursts', now: 7 });
-  assert.throws(() => stamp({ type: 'fire', wall: 3.5 }, false), /whole milliseconds/);
-  assert.deepEqual(stamp({ type: 'build' }, false), { type: 'build', now: 7, wall: 9 });
-  assert.deepEqual(stamp({ type: 'fire', wall: 3 }, true), {
+test('a proposal gets only the times that its command has', () => {
+  const stamp = (command: object): Command =>
+    stamped(command as Unstamped, { stamp: () => 7, wall: 9 });
+  assert.deepEqual(stamp({ type: 'closeBursts' }), { type: 'closeBursts', now: 7 });
+  assert.throws(() => stamp({ type: 'fire', wall: 3.5 }), /whole milliseconds/);
+  assert.deepEqual(stamp({ type: 'build' }), { type: 'build', now: 7, wall: 9 });
+  assert.deepEqual(stamp({ type: 'fire', wall: 3 }), {
     type: 'fire',
     now: 7,
     wall: 3,
-    legacyKeys: true,
   });
 });

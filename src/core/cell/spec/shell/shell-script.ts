@@ -1,6 +1,6 @@
 /** Reads the stored form of a command, step or service whose `#!` line names a POSIX-style shell. */
 import { firstSingleQuoted } from '../../../text/shell-quote.ts';
-import { splitDirectory } from '../../../../records/stored-services.ts';
+import { splitDirectory } from '../../../../upgrade/services/stored-services.ts';
 
 /** Matches the start of a script for the default shell. The group has the options of its line. */
 const FOR_DEFAULT_SHELL = /^(?:set( [-+][-+\w ]+); )?(?=[ \t\r\n]*#!)/;

@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { backoffMs } from '../../../../core/lib/backoff.ts';
 import { tryOr } from '../../../../errors.ts';
-import type { ServiceSpec } from '../../../../records/stored-services.ts';
+import type { ServiceSpec } from '../../../../upgrade/services/stored-services.ts';
 import type { OutputLog } from '../../../process/output-log.ts';
 import { Tail } from '../../../shared/tail.ts';
 import type { Enclosure } from '../enclosure.ts';

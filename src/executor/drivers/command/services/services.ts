@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { SkeinError } from '../../../../errors.ts';
-import type { ServiceSpec } from '../../../../records/stored-services.ts';
+import type { ServiceSpec } from '../../../../upgrade/services/stored-services.ts';
 import type { Variables } from '../../../hooks/hook.ts';
 import { logSizes, OutputLog } from '../../../process/output-log.ts';
 import type { JobHead } from '../../../shared/messages.ts';
@@ -27,8 +27,7 @@ const DEATH_LINE_BYTES_MAX = 200;
 export interface ServicesInit {
   /** The ID of the job. */
   readonly id: number;
-  readonly head: ContainersHead &
-    Pick<JobHead, 'gpus'> & { readonly command: string; readonly sharesServiceLogs?: boolean };
+  readonly head: ContainersHead & Pick<JobHead, 'gpus'> & { readonly command: string };
   readonly specs: readonly ServiceSpec[];
   /** The time that each service has to exit after SIGTERM. */
   readonly graceMs: number;
@@ -57,7 +56,7 @@ export class Services {
       tools.isSandboxed !== true &&
       (head.container ?? head.serviceContainers) === undefined;
     this.#areJobs = sharesProcessIds && mayUseServicesAsJobs(head.command);
-    this.#logs = (head.sharesServiceLogs === true ? [] : specs).map(
+    this.#logs = specs.map(
       ({ name }, at) =>
         new OutputLog(
           join(tools.folder, `l${id}-service${at}`),

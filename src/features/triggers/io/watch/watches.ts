@@ -84,7 +84,7 @@ export class Watches {
     this.#runtime.read('watchedTriggers', self, true, (error, value) => {
       if (this.#state === 'stopped') return;
       this.#state = 'idle';
-      // A leader of an older version has no file triggers, and does not know the query.
+      // Without a revision there are no file triggers, so a failed query loses nothing.
       if (error !== undefined && revision !== '') return;
       this.#revision = revision;
       const all = value ?? [];

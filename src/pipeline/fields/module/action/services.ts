@@ -12,7 +12,7 @@ import {
   encodeServices,
   type ServiceSpec,
   type StoredCommand,
-} from '../../../../records/stored-services.ts';
+} from '../../../../upgrade/services/stored-services.ts';
 import { KEY_LENGTH_MAX } from '../../../limits.ts';
 import type { InputEntry } from '../../../text/input.ts';
 import { Fields, isReserved } from '../../../text/map-reader.ts';

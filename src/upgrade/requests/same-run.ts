@@ -4,16 +4,16 @@ import { withoutLongTexts } from '../../core/cell/spec/lists/long-lists.ts';
 import { numberTypesText, withTools } from '../../core/cell/spec/python-number-types.ts';
 import { shellScriptOf } from '../../core/cell/spec/shell/shell-script.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
-import { reducedTo, versionedFingerprint } from '../../core/cell/spec/versioned-fields.ts';
 import { equalBytes } from '../../core/lib/bytes.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { changed } from '../../records/level.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
-import { decodeServices, encodeServices } from '../../records/stored-services.ts';
+import { decodeServices, encodeServices } from '../../upgrade/services/stored-services.ts';
 import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import { filesOfParam } from '../../core/cell/spec/files/files.ts';
+import { firstReleaseForm, requestFingerprint } from './request-identity.ts';
 
 /** Matches `shell: bash` in the text of a YAML or JSON pipeline. */
 const SHELL_BASH = /\bshell["']?\s*:\s*["']?bash\b/;
@@ -80,10 +80,10 @@ function hasSameNumberTypes(a: RunSpec, b: RunSpec): boolean {
 function* isEqual(a: RunSpec, b: RunSpec, slice: Slice): Generator<undefined, boolean> {
   const [first, second] = [withoutDerived(a), withoutDerived(b)];
   return (
-    versionedFingerprint(first) === versionedFingerprint(second) &&
+    requestFingerprint(first) === requestFingerprint(second) &&
     equalBytes(
-      yield* encodeSpecInSlices(reducedTo(0, first), slice),
-      yield* encodeSpecInSlices(reducedTo(0, second), slice),
+      yield* encodeSpecInSlices(firstReleaseForm(first), slice),
+      yield* encodeSpecInSlices(firstReleaseForm(second), slice),
     )
   );
 }

@@ -3,10 +3,9 @@
  * variables for each service. It must never change, because cache keys and request keys are derived
  * from it.
  *
- * The executor decodes the text and runs the services itself. Only nodes at protocol level 4 or
- * below run the text as it is.
+ * The executor decodes the text and runs the services itself.
  */
-import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from './limits.ts';
+import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from '../../records/limits.ts';
 
 export interface ServiceSpec {
   readonly name: string;
