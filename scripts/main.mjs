@@ -116,6 +116,7 @@ rmSync(dist, { recursive: true, force: true });
 await bundle();
 writeFileSync(path.join(dist, 'commit.txt'), `${commit}\n`);
 await writeHelpTopics(root, dist);
+copyFrozenReducer();
 copyPythonRunner();
 copyPythonClient();
 cpSync(path.join(root, 'examples/first-tasks'), path.join(dist, 'first-tasks'), {
@@ -243,6 +244,12 @@ function onlyCommand(included) {
       );
     },
   };
+}
+
+/** `src/upgrade/frozen/load.ts` loads this file by its path, and only for old data. */
+function copyFrozenReducer() {
+  const name = 'reducer-0.7.0.cjs';
+  cpSync(path.join(root, 'src/upgrade/frozen', name), path.join(dist, name));
 }
 
 function copyPythonRunner() {

@@ -5,16 +5,13 @@
 import { moduleName } from '../core/cell/state/accessors.ts';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { apply, skip } from '../core/cell/cell.ts';
-import type { CellState } from '../core/cell/state/state.ts';
 import type { Term } from '../core/lib/ids.ts';
-import type { Entry } from '../core/raft/types.ts';
+import { runToCompletion } from '../core/lib/slice.ts';
 import { encodeEntry } from '../protocol/entry-codec.ts';
-import { restoreImage } from '../runtime/member/snapshot-image.ts';
+import { replayLog, type ReplayOptions, type StoredLog } from '../runtime/member/replay-log.ts';
+import type { DiskReader } from '../runtime/storage/names.ts';
 import { recoverLog } from '../runtime/storage/recover.ts';
 import { DirectoryDisk } from './disk/disk.ts';
-import { completedBy } from '../core/cell/packs/parts.ts';
-import { commandOfEntry } from '../protocol/logged-command.ts';
 
 /** A module result that the log records as accepted. */
 export interface RecordedResult {
@@ -34,7 +31,7 @@ export interface OfflineLog {
   ) => { readonly term: Term; readonly bytes: Uint8Array } | undefined;
   /**
    * Returns the accepted results in log order, up to and including index `upTo`. Results before a
-   * snapshot are not included.
+   * snapshot, or in the old part of an upgraded log, are not included.
    */
   readonly results: (upTo?: number) => RecordedResult[];
   readonly damaged: string;
@@ -43,7 +40,8 @@ export interface OfflineLog {
 /** @param dataDir The data directory of a stopped node. */
 export function readOfflineLog(dataDir: string): OfflineLog {
   const folder = join(dataDir, 'log');
-  const recovered = existsSync(folder) ? recoverLog(new DirectoryDisk(folder)) : undefined;
+  const disk = existsSync(folder) ? new DirectoryDisk(folder) : undefined;
+  const recovered = disk && recoverLog(disk);
   const entries = recovered?.entries ?? [];
   const first = entries[0]?.index ?? 0;
   return {
@@ -54,23 +52,17 @@ export function readOfflineLog(dataDir: string): OfflineLog {
       const entry = entries[index - first];
       return entry === undefined ? undefined : { term: entry.term, bytes: encodeEntry(entry) };
     },
-    results: (upTo = Infinity) =>
-      replay(restoreImage(recovered?.snapshot?.sections), entries, upTo),
+    results: (upTo = Infinity) => {
+      const earlier = entries.filter(({ index }) => index <= upTo);
+      return disk ? recordedResults({ snapshot: recovered?.snapshot, entries: earlier }, disk) : [];
+    },
   };
 }
 
-function replay(state: CellState, entries: readonly Entry[], upTo: number): RecordedResult[] {
+function recordedResults(log: StoredLog, disk: DiskReader): RecordedResult[] {
   const recorded: RecordedResult[] = [];
-  for (const entry of entries) {
-    if (entry.index > upTo) break;
-    if (entry.kind === 'noop' || entry.kind === 'config') {
-      skip(state, entry.index);
-      continue;
-    }
-    const stored = commandOfEntry(entry);
-    const command = stored.type === 'commandPart' ? completedBy(state, stored) : stored;
-    const { reply } = apply(state, entry.index, stored);
-    if (command?.type !== 'results' || reply.type !== 'results') continue;
+  const applied: ReplayOptions['applied'] = (state, command, reply) => {
+    if (command.type !== 'results' || reply.type !== 'results') return;
     for (const [position, item] of command.items.entries()) {
       const run = state.runs.get(item.run);
       if (reply.verdicts[position] !== 'accepted' || run === undefined) continue;
@@ -81,7 +73,8 @@ function replay(state: CellState, entries: readonly Entry[], upTo: number): Reco
         ok: item.outcome.ok,
       });
     }
-  }
+  };
+  runToCompletion((slice) => replayLog(log, { disk, applied }, slice));
   return recorded;
 }
 

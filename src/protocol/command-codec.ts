@@ -18,7 +18,7 @@ import {
   SUBMIT_PART_BYTES,
 } from './limits.ts';
 import { encodeWire, inKeyOrder } from './encoding/message-bytes.ts';
-import { decodeLeniently, decodeWire, invalid, type Reader } from './encoding/reader.ts';
+import { decodeWire, invalid, type Reader } from './encoding/reader.ts';
 import { customCodec, codecOf } from './record-codec.ts';
 import {
   capabilitiesCodec,
@@ -80,14 +80,6 @@ export function encodeCommand(command: Command): Uint8Array {
 /** @throws SkeinError FRAME_INVALID */
 export function decodeCommand(bytes: Uint8Array): Command {
   return checked(readEntireList(codec, decodeWire(bytes)));
-}
-
-/**
- * See `commandOfEntry`.
- * @throws SkeinError FRAME_INVALID
- */
-export function decodeCommandLeniently(bytes: Uint8Array): Command {
-  return checked(readEntireList(codec, decodeLeniently(bytes)));
 }
 
 /**

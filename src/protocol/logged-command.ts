@@ -2,21 +2,12 @@
 import type { Command } from '../core/cell/spec/types.ts';
 import type { Entry } from '../core/raft/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
-import { decodeCommand, decodeCommandLeniently } from './command-codec.ts';
+import { decodeCommand } from './command-codec.ts';
 
-/**
- * Up to level 7, a leader could commit a command that exceeded the limits of the decoder. Such a
- * command is read as that leader applied it, so that the reducer comes to the same result.
- * @throws SkeinError LOG_DAMAGED
- */
+/** @throws SkeinError LOG_DAMAGED */
 export function commandOfEntry({ index, data }: Pick<Entry, 'index' | 'data'>): Command {
   try {
     return decodeCommand(data);
-  } catch (error) {
-    if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
-  }
-  try {
-    return decodeCommandLeniently(data);
   } catch (cause) {
     if (!isSkeinError(cause, 'FRAME_INVALID')) throw cause;
     throw new SkeinError(

@@ -11,6 +11,7 @@ import { MESSAGE_BYTES_MAX } from '../protocol/limits.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { encodeWork, readBackOwnWork } from '../protocol/work-codec.ts';
 import { FULL_MESH, type Connections } from './cluster/connections.ts';
+import { IncompatiblePeers } from './cluster/incompatible-peers.ts';
 import { KeyWait } from './cluster/key-wait.ts';
 import { MergeReports } from './cluster/merge-reports.ts';
 import { IncomingMerges } from './forks/incoming-merges.ts';
@@ -50,6 +51,7 @@ export class NodeContext {
   readonly merges: MergeReports = new MergeReports(this);
   readonly incomingMerges: IncomingMerges = new IncomingMerges(this);
   readonly keyWait: KeyWait = new KeyWait(this);
+  readonly incompatiblePeers: IncompatiblePeers = new IncompatiblePeers(this);
   /** Dials the nodes that a large cluster does not keep connected. The runtime sets this. */
   mesh: Connections = FULL_MESH;
   /** Delivers a message to this node as if it came from the network. The runtime sets this. */

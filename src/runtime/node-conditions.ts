@@ -60,6 +60,8 @@ export type ConditionCode =
   | 'version-mismatch'
   /** The node's version is too old to read the cluster's log, so it stores no copy. */
   | 'version-too-old'
+  /** The log cannot reach a current level, because a voter or standby runs an old release. */
+  | 'upgrade-waits'
   /** `--hours` or `--not-on-battery` keeps the node from taking work. */
   | 'off-hours'
   | 'on-battery'

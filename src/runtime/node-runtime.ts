@@ -609,7 +609,7 @@ export class NodeRuntime {
       message: (from, channel, bytes) => this.#inbox.receive(from, channel, bytes),
       peerUp: (peer, bootId) => this.#peerUp(peer, bootId),
       peerDown: (peer) => this.#peerDown(peer),
-      incompatiblePeer: (peer, why) => this.#finder.incompatiblePeer(peer, why),
+      incompatiblePeer: (peer, why) => this.context.incompatiblePeers.met(peer, why),
       gossip: (from, bytes) => this.beacons.receive(from, bytes, 'gossip'),
       found: (peer) => this.#mesh.found(peer),
     });
@@ -684,6 +684,8 @@ export class NodeRuntime {
   get current(): Replica | undefined {
     const { replica } = this;
     if (replica === undefined || replica.state.cellId === '') return undefined;
+    // The copy of an old log's state is not kept current.
+    if (replica.oldLevel !== undefined && this.host.hasLiveLeader()) return undefined;
     const { node } = this.#finder.target();
     const { transport } = this.context.ports;
     const answeredFor = this.host.leaderSilentMs - this.leaderReport.silentMs(this.context.now());
@@ -860,6 +862,7 @@ export class NodeRuntime {
     options: WriteOptions = {},
   ): void {
     if (this.context.keyWait.isWaiting) return done(this.context.keyWait.refusal());
+    if (this.host.upgradeGate.forbidsTakeover) return done(this.host.upgradeGate.refusal());
     // Also check for a live leader, because `phase` can still be `stalled` just after an election.
     // A takeover would then cost the working cell a voter.
     const isStalled = this.phase === 'stalled' && !this.host.hasLiveLeader();
@@ -909,7 +912,7 @@ export class NodeRuntime {
   #peerUp(peer: NodeId, bootId: string): void {
     this.forks.peerUp(peer);
     this.beacons.sendTo(peer);
-    this.#finder.peerUp(peer);
+    this.context.incompatiblePeers.peerUp(peer);
     this.host.peerUp(peer, bootId);
     this.worker.peerUp(peer);
     this.blobs.peerUp();

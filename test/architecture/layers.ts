@@ -15,6 +15,8 @@ export function layerOf(file: string): string {
   if (file.startsWith('src/upgrade/state/')) return 'src/core';
   if (file.startsWith('src/upgrade/services/')) return 'src/records';
   if (file.startsWith('src/upgrade/requests/')) return 'src/runtime';
+  if (file.startsWith('src/upgrade/replay/')) return 'src/runtime';
+  if (file.startsWith('src/upgrade/frozen/')) return 'src/upgrade/frozen';
   const [top = '', next] = file.split('/');
   return top === 'src' ? `src/${next}` : top;
 }

@@ -1,5 +1,5 @@
 /** What this version says of all samples, in base64: `released/COMMIT.json` keeps it of each released one. */
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../src/core/cell/spec/level.ts';
 import { encodeHello } from '../../src/io/libp2p/channels/hello.ts';
 import { WIRE_VERSION } from '../../src/io/libp2p/limits.ts';
 import { encodeBlob } from '../../src/protocol/blobs/blob-codec.ts';
@@ -17,6 +17,8 @@ const hello = {
   clusterName: 'skein',
   version: '1',
   level: LEVEL,
+  levelMin: LEVEL_MIN,
+  pathCost: 0,
 };
 
 export function allSaid(): Record<string, string[]> {

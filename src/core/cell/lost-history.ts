@@ -4,7 +4,6 @@
  */
 import type { TriggerHold } from '../../records/automation/trigger.ts';
 import { apply } from './cell.ts';
-import { featureLevels, supports } from './spec/level.ts';
 import { specOf } from './state/accessors.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from './state/state.ts';
 import { hasEffects, holdTrigger } from '../../features/triggers/core/holds.ts';
@@ -51,13 +50,6 @@ export function holdEffects(
       if (on.repository !== undefined) triggers.add(name);
       if (on.repository?.webhookSecret) webhooks.add(name);
       if (on.schedule.length === 0 && (on.files ?? on.repository) === undefined) continue;
-      // A missed time fires before the leader would raise the level.
-      if (!supports(state.level, 'mergeFacts'))
-        apply(state, state.appliedIndex + 1, {
-          type: 'level',
-          now,
-          level: featureLevels.mergeFacts,
-        });
       // A trigger without effects gets a hold too, because a lost edit may be made again.
       holdTrigger(state, id, { until: now, cause });
       if (hasEffects(decodeStoredRun(spec))) triggers.add(name);

@@ -20,12 +20,12 @@ import { apply } from '../../core/cell/cell.ts';
 import { addHolderOfCachedResults } from '../../core/cell/rules/holders.ts';
 import { isSilent } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import { holdEffects, stopForRehearsal, type HeldEffects } from '../../core/cell/lost-history.ts';
-import { LEVEL } from '../../core/cell/spec/level.ts';
 import { succeed } from '../../core/cell/successor.ts';
 import { fileTriggers, hasOneWatcher } from '../../features/triggers/core/watchers.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
 import { usageError } from '../../errors.ts';
-import { restoreImage } from '../../runtime/member/snapshot-image.ts';
+import { runToCompletion } from '../../core/lib/slice.ts';
+import { restoreSnapshot } from '../../runtime/member/snapshot-image.ts';
 import { keyIdsInUse } from '../../runtime/secrets/sealed-rows.ts';
 import { DirectoryBlobStore } from '../blobs/directory-store.ts';
 import { syncDirectory } from '../blobs/file-operations.ts';
@@ -120,8 +120,9 @@ async function unpack(
       size > PACKED_BYTES_MAX ? importFile(store, content) : small.add(await buffer(content)),
   }).finally(() => small.end().finally(() => store.close()));
 
-  const state = restoreImage(sections);
-  const { level } = state;
+  const { state, storedLevel } = runToCompletion((slice) =>
+    restoreSnapshot(sections, undefined, slice),
+  );
   const cellId = randomBytes(16).toString('hex') as CellId;
   // No node counts as absent, or exclusive modules would wait for nodes that no longer exist.
   succeed(state, {
@@ -129,8 +130,7 @@ async function unpack(
     agreed: state.appliedIndex,
     absent: [],
     yields: false,
-    // An older version would ignore the mark of a rehearsal, so it must not read the log.
-    level: isRehearsal ? LEVEL : level,
+    level: state.level,
   });
   // A takeover allows a session TTL for the old cell's executions to end, and takes no signal or
   // approval until then. A restored cell has no lease to wait out.
@@ -155,7 +155,7 @@ async function unpack(
   const unwatched = fileTriggers(state).flatMap(({ name, files }) =>
     hasOneWatcher(files) ? [name] : [],
   );
-  const isLevelRaised = state.level > level;
+  const isLevelRaised = state.level !== storedLevel;
   return { ...inspected, held, droppedJobs, isLevelRaised, unwatched, keyIds: keyIdsInUse(state) };
 }
 

@@ -16,15 +16,28 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Channel, TransportEvents } from '../../ports/transport.ts';
 import { bareAddress, isRelayed, socketAddress, webSocketUrl } from './addresses.ts';
 import type { StreamSockets } from './blob-stream/sockets.ts';
-import { decodeHello, encodeHello, refusal, type Hello } from './channels/hello.ts';
+import {
+  decodeHello,
+  encodeHello,
+  isTooOld,
+  refusal,
+  refusingHello,
+  type Hello,
+  type Software,
+} from './channels/hello.ts';
 import { readChannel } from './channels/in-channel.ts';
-import { BOOTS_REMEMBERED_MAX, DIAL_TIMEOUT_MS, KNOWN_PEERS_MAX } from './limits.ts';
+import {
+  BOOTS_REMEMBERED_MAX,
+  DIAL_TIMEOUT_MS,
+  KNOWN_PEERS_MAX,
+  REJECTION_KEPT_MS,
+} from './limits.ts';
 import { Link } from './channels/link.ts';
 import type { TransportLog } from './transport-log.ts';
 import { batchWindowUpdates } from './tuning.ts';
 
 export interface PeerTableInit {
-  readonly hello: Hello;
+  readonly hello: Omit<Hello, 'pathCost'>;
   readonly clock: Clock;
   readonly notes: TransportLog;
   readonly events: TransportEvents;
@@ -42,13 +55,10 @@ export interface PeerTableInit {
   readonly gone: (peer: NodeId, wasUp: boolean) => void;
   readonly refused: (peer: NodeId) => void;
   /**
-   * Called if the peer uses another protocol version.
+   * Called if the peer has an incompatible version.
    * @param other The peer's versions, if its hello arrived.
    */
-  readonly incompatible: (
-    link: Link,
-    other: Pick<Hello, 'wireVersion' | 'version'> | undefined,
-  ) => void;
+  readonly incompatible: (link: Link, other: Software | undefined) => void;
 }
 
 interface Peer {
@@ -68,6 +78,8 @@ export class PeerTable {
   /** The boot IDs of each peer's earlier processes. */
   readonly #earlierBoots = new Map<NodeId, readonly string[]>();
   readonly #helloListeners = new Set<(link: Link, bootId: string) => void>();
+  /** When each peer that is more than one release behind was last refused, oldest first. */
+  readonly #tooOldAt = new Map<NodeId, number>();
   #order = 0;
 
   constructor(init: PeerTableInit) {
@@ -90,6 +102,11 @@ export class PeerTable {
   /** Returns whether the peer has any connection, with or without a hello. */
   hasLink(peer: NodeId): boolean {
     return this.#peers.has(peer);
+  }
+
+  /** Whether the peer was recently refused as too old. */
+  isTooOld(peer: NodeId): boolean {
+    return this.#init.clock.now() - (this.#tooOldAt.get(peer) ?? -Infinity) < REJECTION_KEPT_MS;
   }
 
   up(): NodeId[] {
@@ -143,7 +160,9 @@ export class PeerTable {
     };
     peer.links.add(link);
     this.#peers.set(link.peer, peer);
-    link.open();
+    // An old node accepts this hello, and redials at once when it is then refused. Its own hello
+    // shows whether it has been upgraded since.
+    if (!this.isTooOld(link.peer)) link.open();
   }
 
   disconnected(connection: Connection): void {
@@ -186,7 +205,8 @@ export class PeerTable {
     const why = refusal(this.#init.hello, hello);
     if (why === 'version-mismatch') {
       this.#init.incompatible(link, hello);
-      this.#refuse(link);
+      if (isTooOld(hello, this.#init.hello)) this.#refuseOld(link, hello);
+      else this.#refuse(link);
       return false;
     }
     if (why !== undefined) {
@@ -217,7 +237,7 @@ export class PeerTable {
     }
     if (link.hello !== undefined) return true;
     // Both ends must compare connections alike, or each would close the one that the other keeps.
-    link.cost = Math.max(link.cost, hello.pathCost ?? 0);
+    link.cost = Math.max(link.cost, hello.pathCost);
     this.#init.rated(link);
     return this.#admit(link, hello);
   }
@@ -247,6 +267,8 @@ export class PeerTable {
       return false;
     }
     link.acceptHello(hello);
+    link.open();
+    this.#tooOldAt.delete(link.peer);
     this.#enableBlobStreams(link);
     this.#promote(link.peer, this.#peers.get(link.peer) ?? peer);
     for (const listener of this.#helloListeners) listener(link, hello.bootId);
@@ -338,8 +360,17 @@ export class PeerTable {
     if (peer.links.size === 0) this.#init.gone(link.peer, peer.wasUp);
   }
 
-  #refuse(link: Link): void {
-    link.refuse();
+  #refuseOld(link: Link, { levelMin }: Hello): void {
+    this.#tooOldAt.delete(link.peer);
+    this.#tooOldAt.set(link.peer, this.#init.clock.now());
+    for (const oldest of this.#tooOldAt.keys())
+      if (this.#tooOldAt.size > KNOWN_PEERS_MAX) this.#tooOldAt.delete(oldest);
+    const own = { ...this.#init.hello, pathCost: link.ownCost };
+    this.#refuse(link, levelMin === 0 ? encodeHello(refusingHello(own)) : undefined);
+  }
+
+  #refuse(link: Link, hello?: Uint8Array): void {
+    link.refuse(hello);
     this.#init.refused(link.peer);
   }
 

@@ -5,7 +5,7 @@
  */
 import type { Connection, IdentifyResult, PrivateKey } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { LEVEL } from '../../core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import type { Neighbour } from '../../core/text/neighbours.ts';
@@ -353,7 +353,10 @@ class TransportOnLibp2p implements Libp2pTransport {
     });
     for (const connection of this.#node.getConnections()) table.connected(connection);
     this.#admit((channel, stream, connection) => table.inbound(channel, stream, connection));
-    this.#gossip.start((from, bytes) => events.gossip(from, bytes));
+    this.#gossip.start((from, bytes) => {
+      // A node of the previous release passes on the beacons of nodes that are too old for this one.
+      if (!table.isTooOld(from)) events.gossip(from, bytes);
+    });
     const repair = new GossipRepair(this.#node, beaconTopic(this.#init.clusterName));
     this.#node.services.gossip.addEventListener('gossipsub:heartbeat', () =>
       repair.check(table.up().map((peer) => table.primary(peer)!.connection)),
@@ -586,6 +589,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       clusterName,
       version,
       level,
+      levelMin: Math.min(level, LEVEL_MIN),
     };
     const table = new PeerTable({
       hello,

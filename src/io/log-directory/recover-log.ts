@@ -22,7 +22,7 @@ import { isMemberOf, memberId, type CellId, type NodeId } from '../../core/lib/i
 import { membersOf } from '../../core/raft/config.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
-import { MISSED_EFFECTS_REASON } from '../../runtime/member/missed-effects.ts';
+import { MISSED_EFFECTS_REASON } from '../../upgrade/replay/missed-effects.ts';
 import { DiskGuard } from '../../runtime/storage/disk-guard.ts';
 import { writeIdentity } from '../../runtime/storage/identity.ts';
 import { LogStore } from '../../runtime/storage/log-store.ts';
@@ -59,7 +59,7 @@ export async function rebuildLog(
   const { state, config } = salvaged;
   const lostBytes = salvaged.losses.reduce((sum, { bytes }) => sum + bytes, 0);
   const isComplete = lostBytes + salvaged.missing === 0;
-  const missed = salvaged.runsToPause.map((run) => state.runs.get(run)!);
+  const missed = salvaged.runsToPause;
   const held = isComplete
     ? { runs: pauseRuns(state, missed, MISSED_EFFECTS_REASON, now), triggers: [], webhooks: [] }
     : holdEffects(state, 'recovery', now);

@@ -35,11 +35,6 @@ const ABANDON_AFTER_MS = 5000;
  */
 const HEAD_START_SHARE_MAX = 2 / 3;
 const HINT_ADDRESSES_MAX = 16;
-/**
- * How long this node refrains from creating a cell after it meets a peer with an incompatible
- * version. Such a peer is redialled every minute.
- */
-const INCOMPATIBLE_PEER_MS = 3 * 60_000;
 
 /** What the node is doing about its cell. `since` is when the phase began, in monotonic ms. */
 type Phase =
@@ -89,8 +84,6 @@ export class CellFinder {
   #generation = 0;
   /** The cell that this node, which has no log, has left for a successor that yields to it. */
   #yieldedTo: CellId | '' = '';
-  /** Peers with an incompatible version, and when each was last seen. */
-  readonly #incompatiblePeers = new Map<NodeId, number>();
   readonly #knownCell: KnownCell;
   readonly #logTransition: LogTransition;
 
@@ -274,7 +267,7 @@ export class CellFinder {
       ...(lineage.former.length === 0
         ? {}
         : { former: lineage.former.slice(-BEACON_FORMER_CELLS_MAX) }),
-      level,
+      level: replica.oldLevel ?? level,
       ...(this.#context.mesh.isLarge(sessions.size) && { nodes: sessions.size }),
     };
   }
@@ -559,6 +552,7 @@ export class CellFinder {
       (forks.hasLostVoter && !host.hasLiveLeader());
     // A node that is cut off stays so across a pause, or it would turn its clients away again.
     if (!cutOff.isWaiting && !isLeaderGone) return undefined;
+    if (host.upgradeGate.forbidsTakeover) return undefined;
     if (host.restorable !== undefined) return this.#logTransition.dueTakeover(cell);
     if (host.replica === undefined || host.busy) return undefined;
     const outcome = decideTakeover(takeoverFacts(this.#factSources(), host.replica));
@@ -592,9 +586,9 @@ export class CellFinder {
 
   /** Predicts the takeover that follows if the `offline` nodes stay unreachable, if there is one. */
   comingTakeover(offline: readonly NodeId[]): { inMs: number; yields: boolean } | undefined {
-    const { replica, isMember } = this.#parts().host;
+    const { replica, isMember, upgradeGate } = this.#parts().host;
     const { init, timing, keyWait } = this.#context;
-    if (keyWait.isWaiting) return undefined;
+    if (keyWait.isWaiting || upgradeGate.forbidsTakeover) return undefined;
     if (init.takeover === 'never' || replica === undefined || !isMember) return undefined;
     const { voters } = replica.config;
     const lost = voters.filter((voter) => offline.includes(nodeOfMember(voter)));
@@ -605,37 +599,14 @@ export class CellFinder {
     return { inMs, yields: this.wouldYield };
   }
 
-  /**
-   * Records a peer with an incompatible version. It may belong to the cluster that this node is
-   * searching for.
-   */
-  incompatiblePeer(peer: NodeId, why: string): void {
-    this.#incompatiblePeers.set(peer, this.#context.now());
-    this.#context.troubles.report('version-mismatch', why, INCOMPATIBLE_PEER_MS);
-  }
-
-  /**
-   * Forgets a peer's version mismatch once the peer connects. Either it was upgraded, or it had
-   * only just started listening when the mismatch was reported.
-   */
-  peerUp(peer: NodeId): void {
-    if (this.#incompatiblePeers.delete(peer) && this.#incompatiblePeers.size === 0)
-      this.#context.troubles.clear('version-mismatch');
-  }
-
-  #seesIncompatiblePeer(now: number): boolean {
-    for (const [peer, metAt] of this.#incompatiblePeers)
-      if (now - metAt >= INCOMPATIBLE_PEER_MS) this.#incompatiblePeers.delete(peer);
-    return this.#incompatiblePeers.size > 0;
-  }
-
   #seek(since: number, now: number): void {
     const { host, beacons } = this.#parts();
     this.#maybeJoin();
     if (this.cell !== '' || !this.#context.init.vote || host.busy || host.damaged !== undefined)
       return;
     const { seekMs, seekStepMs, stalledMs } = this.#context.timing;
-    if (this.#seesIncompatiblePeer(now)) return;
+    // Such a peer may belong to the cluster that this node is searching for.
+    if (this.#context.incompatiblePeers.list().length > 0) return;
     // The search counts from the registry's first answer, so that beacons have time to arrive.
     if (this.#context.ports.isDiscovering?.() === true) return this.#becomeSeeking();
     // Wait longer if a beacon names a leaderless cell, which is probably holding an election, or if

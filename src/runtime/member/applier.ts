@@ -55,11 +55,16 @@ export interface ApplierHooks {
   entry(index: LogIndex): Entry;
   /** Decodes an entry's command. Called once per entry. Undefined stops the applier. */
   command(entry: Entry): Command | undefined;
+  /**
+   * Returns the work of applying an entry that is too old for today's reducer, or else undefined.
+   * The work ends with whether it has succeeded. If not, the applier stops.
+   */
+  applyIfOld?(entry: Entry, slice: Slice): Generator<undefined, boolean> | undefined;
   /** Whether `applied` needs a split command as a whole, which costs decoding it twice. */
   needsWholeCommands?(): boolean;
   /**
    * Called right after an entry is applied.
-   * @param applied Undefined for an entry without a command.
+   * @param applied Undefined for an entry without a command, and for an old one.
    */
   applied(entry: Entry, command: Command | undefined, applied: Applied | undefined): void;
   /**
@@ -161,6 +166,12 @@ export class Applier {
     this.#prepare(allWithLongLists(state));
   }
 
+  /** Exchanges the state for another form of it. Call this only from work that the applier runs. */
+  exchange(state: CellState): void {
+    this.#state = state;
+    this.#prepare(allWithLongLists(state));
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#work = undefined;
@@ -215,6 +226,11 @@ export class Applier {
   #begin(entry: Entry): void {
     this.#slice.spent(ENTRY_STEPS + entry.data.length / BYTES_PER_STEP);
     if (entry.data.length >= LARGE_ENTRY_BYTES) this.#largeBytes += entry.data.length;
+    const oldWork = this.#hooks.applyIfOld?.(entry, this.#slice);
+    if (oldWork !== undefined) {
+      this.#work = this.#asOld(entry, oldWork);
+      return;
+    }
     if (entry.kind === 'noop' || entry.kind === 'config') {
       skip(this.#state, entry.index);
       this.#ended(entry, undefined, undefined);
@@ -236,6 +252,11 @@ export class Applier {
   *#inSlices(entry: Entry, command: Long): Generator<undefined, void> {
     const applied = yield* applyInSlices(this.#state, entry.index, command, this.#slice);
     this.#ended(entry, command, applied);
+  }
+
+  *#asOld(entry: Entry, work: Generator<undefined, boolean>): Generator<undefined, void> {
+    if (yield* work) this.#ended(entry, undefined, undefined);
+    else this.stop();
   }
 
   #ended(entry: Entry, command: Command | undefined, applied: Applied | undefined): void {

@@ -4,7 +4,6 @@
  * acknowledged before the write it depends on is synced. Planning, sessions and clients use the
  * state through the hooks.
  */
-import { supports } from '../../core/cell/spec/level.ts';
 import { assert } from '../../core/lib/assert.ts';
 import type { CellId, LogIndex, MemberId, Term } from '../../core/lib/ids.ts';
 import type { Applied, CellState } from '../../core/cell/cell.ts';
@@ -41,7 +40,7 @@ import { LogClock } from './log-clock.ts';
 import { RunAges } from './run-ages.ts';
 import { PendingReads, type ReadDone } from './pending-reads.ts';
 import { Proposals, type ProposalDone } from './proposals.ts';
-import { SnapshotImage, restoreImage } from './snapshot-image.ts';
+import { readBackWhole, restoreSnapshot, SnapshotImage, type Restored } from './snapshot-image.ts';
 import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { Snapshot } from '../storage/snapshot-file.ts';
 import { SectionPreparer } from './section-preparer.ts';
@@ -54,9 +53,12 @@ import { withLookups } from '../../core/cell/lookups/lookups.ts';
 import { isDivisible } from '../../core/cell/packs/parts.ts';
 import type { VoterReport } from '../../core/raft/leader-poll.ts';
 import { describeUnstorable } from '../../protocol/read-back.ts';
-import { commandIfReadable, commandOfEntry } from '../../protocol/logged-command.ts';
-import { writeEvidence, type Evidence } from './missed-effects-file.ts';
-import { MissedEffects } from './missed-effects.ts';
+import { commandOfEntry } from '../../protocol/logged-command.ts';
+import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
+import { writeEvidence, type Evidence } from '../../upgrade/replay/evidence-file.ts';
+import { MissedEffects } from '../../upgrade/replay/missed-effects.ts';
+import type { OldLog } from '../../upgrade/replay/old-log.ts';
+import { OldReplica } from '../../upgrade/replay/old-replica.ts';
 import { inTurns } from '../turns.ts';
 import { hasDeadlines } from '../../core/cell/backlog/job-run.ts';
 import type { Encoding } from './backlog-image.ts';
@@ -64,7 +66,7 @@ import type { Encoding } from './backlog-image.ts';
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
   applied(index: LogIndex, events: readonly CellEvent[]): void;
-  /** Called when the state was replaced by a leader's snapshot. */
+  /** Called when the state was replaced without any events, as by a leader's snapshot. */
   replaced(state: CellState): void;
   role(role: Role, term: Term, leader: MemberId | '', isSameLeader: boolean): void;
   /** Called when the log has got a new configuration, which is in effect at once. */
@@ -82,8 +84,8 @@ export interface ReplicaInit {
   readonly cell: CellId;
   readonly log: LogStore;
   readonly recovered: Recovered;
-  /** The state of the recovered snapshot, if the caller has restored it already. */
-  readonly state?: CellState | undefined;
+  /** The recovered snapshot, if the caller has restored it already. */
+  readonly restored?: Restored | undefined;
   /** Whether this process has just created the log. */
   readonly isNewLog?: boolean;
   readonly hooks: ReplicaHooks;
@@ -98,7 +100,7 @@ export class Replica {
   /** Tracks how long finished runs have been retained. */
   readonly ages: RunAges;
   readonly commitMark: CommitMark;
-  readonly missedEffects = new MissedEffects();
+  missedEffects: MissedEffects;
   readonly #context: NodeContext;
   readonly #log: LogStore;
   readonly #hooks: ReplicaHooks;
@@ -110,6 +112,8 @@ export class Replica {
   readonly #applier: Applier;
   readonly #proposals: Proposals;
   readonly #reads = new PendingReads();
+  /** Undefined once the log is known to have a level that today's reducer may apply. */
+  #old: OldReplica | undefined;
   /** Whether the log found at startup has been synced to disk. */
   #ready = false;
   #timer: Timer | undefined;
@@ -127,7 +131,7 @@ export class Replica {
     | {
         readonly meta: SnapshotMeta;
         readonly sections: readonly Uint8Array[];
-        readonly state: CellState;
+        readonly restored: Restored;
       }
     | undefined;
   #lastRole: Role = 'follower';
@@ -174,24 +178,24 @@ export class Replica {
     this.#syncedTerm = recovered.hard.term;
     const { lastIndex } = this.raft;
     this.#lastAtStartup = { index: lastIndex, term: this.raft.termAt(lastIndex) ?? 0 };
-    this.#applier = new Applier(
-      context,
-      init.state ?? restoreImage(recovered.snapshot?.sections, mutants),
-      this.raft.snapshot.index,
-      {
-        entry: (index) => this.raft.entry(index)!,
-        command: (entry) => this.#commandOf(entry),
-        needsWholeCommands: () =>
-          context.init.probe !== undefined || this.missedEffects.needsAllResults(this.state),
-        applied: (entry, command, applied) => this.#applied(entry, command, applied),
-        continued: () => this.#afterStep(),
-        leads: () => this.leads,
-      },
-    );
-    this.missedEffects.load(this.state, context.ports.disk);
+    const sections = recovered.snapshot?.sections;
+    const restored =
+      init.restored ?? runToCompletion((slice) => restoreSnapshot(sections, mutants, slice));
+    this.#old = OldReplica.of(context, this.raft, sections, restored);
+    this.#applier = new Applier(context, restored.state, this.raft.snapshot.index, {
+      entry: (index) => this.raft.entry(index)!,
+      command: (entry) => this.#commandOf(entry),
+      applyIfOld: (entry, slice) =>
+        this.#old?.takes(entry) === true ? this.#applyOld(this.#old, entry, slice) : undefined,
+      needsWholeCommands: () => context.init.probe !== undefined,
+      applied: (entry, command, applied) => this.#applied(entry, command, applied),
+      continued: () => this.#afterStep(),
+      leads: () => this.leads,
+    });
+    this.missedEffects = MissedEffects.load(this.state, context.ports.disk);
     this.#image = new SnapshotImage();
     this.#preparer = new SectionPreparer(context, this.#image, () =>
-      this.#stopped ? undefined : this.state,
+      this.#stopped || this.oldLevel !== undefined ? undefined : this.state,
     );
     this.#pace = new SnapshotPace(storage);
     this.#pace.taken(recovered.snapshot?.sections ?? []);
@@ -204,7 +208,7 @@ export class Replica {
 
   /**
    * The state as of `appliedIndex`, which can trail the commit index while a large submission is
-   * applied.
+   * applied. While the log is old, this is a copy that may be several seconds behind.
    */
   get state(): CellState {
     return this.#applier.state;
@@ -238,7 +242,8 @@ export class Replica {
   get holdsRuns(): boolean {
     const { established, closedFor } = this.state;
     if (established || closedFor !== '') return established;
-    for (let index = this.appliedIndex + 1; index <= this.raft.lastIndex; index += 1)
+    const first = Math.max(this.state.appliedIndex + 1, this.raft.firstIndex);
+    for (let index = first; index <= this.raft.lastIndex; index += 1)
       if (establishesCell(this.raft.entry(index)!)) return true;
     return false;
   }
@@ -257,22 +262,28 @@ export class Replica {
     return this.raft.config;
   }
 
-  /**
-   * The cell's protocol level, taking unapplied entries into account. They matter because a node
-   * that restarts without a quorum applies no entries.
-   */
-  get levelInLog(): number {
-    const command = this.#lastUnapplied('level');
-    return command?.type === 'level' ? command.level : this.state.level;
+  /** Whether the applied entries have brought the log to a level that today's reducer may apply. */
+  get hasChangedOver(): boolean {
+    return this.#old === undefined;
   }
 
-  #lastUnapplied(type: Command['type']): Command | undefined {
-    for (let index = this.raft.lastIndex; index > this.appliedIndex; index -= 1) {
+  /** The cell's level while the frozen reducer applies its log, and otherwise undefined. */
+  get oldLevel(): number | undefined {
+    return this.#old?.log?.level;
+  }
+
+  /** Whether not even the unapplied entries would make the replica change over. */
+  get isOldToItsEnd(): boolean {
+    return this.#old?.endsAfter(this.appliedIndex) === false;
+  }
+
+  #hasUnappliedClose(): boolean {
+    const first = Math.max(this.state.appliedIndex + 1, this.raft.firstIndex);
+    for (let index = this.raft.lastIndex; index >= first; index -= 1) {
       const { kind, data } = this.raft.entry(index)!;
-      if (kind === 'command' && commandType(data) === type)
-        return commandIfReadable({ index, data });
+      if (kind === 'command' && commandType(data) === 'close') return true;
     }
-    return undefined;
+    return false;
   }
 
   /** Whether no other member can become the leader, or take part in a commit. */
@@ -292,7 +303,7 @@ export class Replica {
    * its leases must then end.
    */
   voterReport(): VoterReport | undefined {
-    const mayBeClosed = this.state.closedFor !== '' || this.#lastUnapplied('close') !== undefined;
+    const mayBeClosed = this.state.closedFor !== '' || this.#hasUnappliedClose();
     if (!this.#ready || mayBeClosed) return undefined;
     const lastIndex = Math.max(this.raft.persistedIndex, this.raft.snapshot.index);
     const { voters, outgoing } = this.raft.configAt(lastIndex);
@@ -352,9 +363,9 @@ export class Replica {
 
   /** Continues to lead in a new term, if this node has the only vote. */
   renewTerm(): void {
-    // Every version applies this command, and it removes nothing.
-    const empty = commandAtLevel({ type: 'retire', now: this.stamp(), runs: [] }, this.state.level);
-    this.#step({ type: 'renewTerm', now: this.#context.now(), command: encodeCommand(empty) });
+    if (!this.hasChangedOver) return;
+    const empty = encodeCommand({ type: 'retire', now: this.stamp(), runs: [] });
+    this.#step({ type: 'renewTerm', now: this.#context.now(), command: empty });
   }
 
   transfer(target: MemberId): void {
@@ -385,14 +396,14 @@ export class Replica {
     term: Term,
     meta: SnapshotMeta,
     sections: readonly Uint8Array[],
-    state: CellState,
+    restored: Restored,
   ): void {
     if (meta.index <= this.appliedIndex || this.#installing) return;
     this.#installing = true;
     this.#log.installSnapshot(meta, sections, () => {
       this.#installing = false;
       if (this.#stopped || meta.index <= this.appliedIndex) return;
-      this.#arrived = { meta, sections, state };
+      this.#arrived = { meta, sections, restored };
       this.#step({ type: 'snapshotArrived', now: this.#context.now(), from, term, meta });
       this.#arrived = undefined;
     });
@@ -497,7 +508,7 @@ export class Replica {
   }
 
   #proposeLarge(command: Command, data: Uint8Array, done: ProposalDone | undefined): void {
-    if (!isDivisible(command) || !supports(this.state.level, 'packs')) {
+    if (!isDivisible(command)) {
       // Reject an oversized command here. Otherwise the Raft core would reject its whole batch.
       const message = `a ${command.type} command of ${data.length} bytes exceeds the log entry limit of ${ENTRY_DATA_BYTES_MAX} bytes`;
       this.#context.note('error', 'command-too-large', message, { command: command.type });
@@ -550,22 +561,26 @@ export class Replica {
    * `done` is not called if the replica stops. Later entries may have been applied by then.
    * @param atIndex Is called while the state is still that of the snapshot.
    */
-  capture(done: (snapshot: Snapshot<Bytes>) => void, atIndex?: () => void): void {
+  capture(done: (snapshot: Snapshot<Bytes>) => void, atIndex?: (evidence: Evidence) => void): void {
     const [context, image, raft] = [this.#context, this.#image, this.raft];
     const finish = (backlog: Encoding<Bytes>, { meta, sections }: Snapshot<Bytes>): void =>
       inTurns(context, backlog, (pages) => {
         if (!this.#stopped) done({ meta, sections: [...sections, ...pages] });
       });
+    const oldLog = (): OldLog | undefined => this.#old?.log;
+    const missedEffects = (): MissedEffects => this.missedEffects;
     this.#applier.between(function* (state, index, slice) {
       const startedAt = context.now();
-      const sections = yield* image.encodeRuns(state, slice);
+      const old = oldLog();
+      const sections = yield* old?.encode(slice) ?? image.encodeRuns(state, slice);
+      const evidence = old ? yield* old.evidence(slice) : missedEffects().evidence(state);
       const backlog = image.backlog.freeze(state.backlog);
       const heldMs = Math.round(context.now() - startedAt);
       const message = `capturing the state at log entry ${index} held up later entries for ${heldMs} ms`;
       context.note('debug', 'state-captured', message, { index, heldMs });
       const term = raft.termAt(index);
       assert(term !== undefined, 'the last applied entry must have a term');
-      atIndex?.();
+      atIndex?.(evidence);
       const meta = { index, term, config: raft.configAt(index) };
       finish(backlog, { meta, sections });
     });
@@ -680,14 +695,55 @@ export class Replica {
       arrived !== undefined && arrived.meta.index === meta.index,
       'the snapshot to install must be the one that just arrived',
     );
-    this.#applier.replace(arrived.state, meta.index);
+    const { state } = arrived.restored;
+    this.#old = OldReplica.of(this.#context, this.raft, arrived.sections, arrived.restored);
+    this.#applier.replace(state, meta.index);
     this.#image.clear();
     this.#preparer.changed();
     this.#noopTerm = undefined;
     this.#pace.begun();
     this.#pace.taken(arrived.sections);
-    this.missedEffects.restored(arrived.state);
-    this.#hooks.replaced(arrived.state);
+    this.missedEffects = new MissedEffects();
+    this.#hooks.replaced(state);
+  }
+
+  /** Gives an entry to the frozen reducer, and changes over to today's if it ends the old log. */
+  *#applyOld(old: OldReplica, entry: Entry, slice: Slice): Generator<undefined, boolean> {
+    try {
+      const changed = yield* old.apply(entry, slice);
+      if (changed === undefined) return true;
+      this.#old = undefined;
+      this.missedEffects = changed.missedEffects;
+      this.#exchangeState(changed.state);
+      // With a snapshot, the next start needs no old code.
+      this.#pace.hurry();
+      const message =
+        'converted the data of an older release; only a backup can take this node back';
+      this.#context.note('info', 'log-upgraded', message, { index: entry.index });
+      return true;
+    } catch (error) {
+      if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
+      this.#context.ports.fatal(error);
+      return false;
+    }
+  }
+
+  /** Brings the copy of an old log's state up to date, if that is due. Call this at each tick. */
+  refreshCopy(): void {
+    const isBehind = this.state.appliedIndex < this.appliedIndex;
+    if (isBehind && this.#old?.claimsCopy() === true)
+      this.#applier.between((_state, _index, slice) => this.#copyOldState(slice));
+  }
+
+  *#copyOldState(slice: Slice): Generator<undefined, void> {
+    const log = this.#old?.log;
+    if (log !== undefined) this.#exchangeState(yield* log.copy(this.#context.init.mutants, slice));
+  }
+
+  #exchangeState(state: CellState): void {
+    this.#applier.exchange(state);
+    this.#image.clear();
+    this.#hooks.replaced(state);
   }
 
   /**
@@ -716,19 +772,22 @@ export class Replica {
 
   #applied(entry: Entry, command: Command | undefined, applied: Applied | undefined): void {
     const { index } = entry;
-    recordTerm(this.state, entry, this.raft.configAt(index));
+    // The first command that today's reducer applies to a new log sets its level.
+    if (command?.type === 'level') this.#old = undefined;
+    if (this.hasChangedOver) recordTerm(this.state, entry, this.raft.configAt(index));
     if (entry.kind === 'noop' || this.#noopTerm === undefined) this.#noopTerm = entry.term;
     this.#pace.applied(entry);
     this.#preparer.changed();
     const pending = this.#proposals.applied(index);
-    if (!this.leads && index > this.#lastAtStartup.index) this.#logClock.observe(this.state.now);
+    const isNew = index > this.#lastAtStartup.index && this.oldLevel === undefined;
+    if (!this.leads && isNew) this.#logClock.observe(this.state.now);
     const probe = this.#context.init.probe;
     const events = applied?.events ?? [];
     probe?.applied?.(this.#context.self, this.cell, entry, command, applied?.reply, events);
     // A cell's only voter knows that its whole log is committed, so it needs no commit mark.
     const needsMark = this.config.voters.some((voter) => voter !== this.self);
-    if (needsMark) this.commitMark.advance(entry.kind === 'config' || createsRun(command));
-    if (command && applied) this.missedEffects.applied(this.state, command, applied.reply);
+    if (needsMark) this.commitMark.advance(entry.kind === 'config' || createsRun(entry));
+    if (command && applied) this.missedEffects.applied(command, applied.reply);
     this.#hooks.applied(index, events);
     this.#reads.applied(index);
     const done = pending?.done;
@@ -787,20 +846,27 @@ export class Replica {
   #maybeSnapshot(): void {
     const entries = this.appliedIndex - this.raft.snapshot.index;
     if (this.#isSnapshotting || this.#stopped) return;
+    // A snapshot of a log that has applied no command would not show whether the log is old.
+    if (!this.hasChangedOver && this.oldLevel === undefined) return;
     if (!this.#pace.isDue(entries)) return;
     this.#isSnapshotting = true;
     this.#pace.begun();
     let evidence: Evidence;
+    let isOld: boolean;
     this.capture(
       ({ meta, sections }) => {
         this.#pace.taken(sections);
         inTurns(
           this.#context,
-          (slice) => this.#image.readBack(sections, slice),
+          (slice) =>
+            isOld ? readBackWhole(sections, slice) : this.#image.readBack(sections, slice),
           (problem) => this.#snapshotChecked({ meta, sections }, evidence, problem),
         );
       },
-      () => (evidence = this.missedEffects.evidence(this.state)),
+      (found) => {
+        evidence = found;
+        isOld = !this.hasChangedOver;
+      },
     );
   }
 
@@ -841,6 +907,7 @@ export class Replica {
   }
 }
 
-function createsRun(command: Command | undefined): boolean {
-  return command?.type === 'submit' || command?.type === 'submitPart' || command?.type === 'rerun';
+function createsRun({ kind, data }: Entry): boolean {
+  const type = kind === 'command' ? commandType(data) : undefined;
+  return type === 'submit' || type === 'submitPart' || type === 'rerun';
 }

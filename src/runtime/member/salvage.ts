@@ -5,14 +5,20 @@
  */
 import { apply, skip } from '../../core/cell/cell.ts';
 import { fromPieces, toSections } from '../../core/cell/snapshot/snapshot.ts';
-import { createCell, type CellState } from '../../core/cell/state/state.ts';
-import type { CellId, LogIndex, NodeId, RunNumber, Term } from '../../core/lib/ids.ts';
+import { createCell, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
+import type { Command } from '../../core/cell/spec/types.ts';
+import type { CellId, LogIndex, NodeId, Term } from '../../core/lib/ids.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
+import { EMPTY_CONFIG } from '../../core/raft/config.ts';
 import type { Config, Entry, SnapshotMeta } from '../../core/raft/types.ts';
 import { errorMessage, isSkeinError } from '../../errors.ts';
 import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
-import { MissedEffects } from './missed-effects.ts';
-import { cellHooks, restoreImage } from './snapshot-image.ts';
+import { runToCompletion } from '../../core/lib/slice.ts';
+import { encodeCommand } from '../../protocol/command-codec.ts';
+import { salvageSnapshot } from '../../upgrade/replay/frozen-reducer.ts';
+import { isOldHeader, isReadableAsOld } from '../../upgrade/replay/old-data.ts';
+import { replayLog, type StoredLog } from './replay-log.ts';
+import { cellHooks, restoreSnapshot, type Restored } from './snapshot-image.ts';
 import {
   decodePayload,
   findFrame,
@@ -56,10 +62,18 @@ export interface Salvaged {
   /** The number of log entries that could not be recovered, up to the last readable entry. */
   readonly missing: number;
   /** The runs whose effects an older leader may have run, although `state` says otherwise. */
-  readonly runsToPause: readonly RunNumber[];
+  readonly runsToPause: readonly RunRecord[];
 }
 
 type Replayed = Pick<Salvaged, 'state' | 'missing' | 'runsToPause'>;
+
+/** What is readable of a snapshot. */
+interface Base {
+  readonly restored: Restored;
+  /** The sections that `restored` was read from. Only an old snapshot is read from them again. */
+  readonly sections: readonly Uint8Array[];
+  readonly isIntact: boolean;
+}
 
 interface Read {
   readonly entries: Entry[];
@@ -91,7 +105,7 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
   let best: Replayed | undefined;
   for (const file of [...snapshots, undefined]) {
     const base = file === undefined ? undefined : readSnapshot(disk, file, cell, read);
-    const found = replay(disk, base?.state ?? createCell(cellHooks), read.entries, cell, node);
+    const found = replay(disk, base, read.entries, cell, node);
     if (
       best === undefined ||
       countWork(found.state) > countWork(best.state) ||
@@ -174,7 +188,7 @@ function readSnapshot(
   { file, index, term }: SnapshotFile,
   cell: CellId | '',
   read: Read,
-): { readonly state: CellState; readonly isIntact: boolean } | undefined {
+): Base | undefined {
   const bytes = bytesOf(disk, file, read.losses);
   read.lastIndex = Math.max(read.lastIndex, index);
   read.term = Math.max(read.term, term);
@@ -187,24 +201,38 @@ function readSnapshot(
     const meta = decodeSnapshotMeta(bytes);
     if ((read.snapshot?.index ?? 0) < index) read.snapshot = meta;
     snapshot = decodeSnapshot(bytes);
-    return { state: restoreImage(snapshot.sections), isIntact: true };
+    return { ...restore(snapshot.sections), isIntact: true };
   } catch (error) {
     lost(error);
   }
-  const [head, ...runs] = (snapshot?.sections ?? snapshotPieces(bytes)).map(decodeSection);
+  const pieces = snapshot?.sections ?? snapshotPieces(bytes);
+  const [head, ...runs] = pieces.map(decodeSection);
   const header = head ?? headerAt(index, cell);
   if (header === undefined) return undefined;
   try {
+    if (isOldHeader(header)) {
+      const readable = pieces.filter(
+        (piece): piece is Uint8Array => decodeSection(piece) !== undefined,
+      );
+      return { ...restore(salvageSnapshot(readable)), isIntact: false };
+    }
     const state = fromPieces(
       header,
       runs.filter((run) => run !== undefined),
       cellHooks,
     );
-    return { state, isIntact: false };
+    return { restored: { state, storedLevel: state.level }, sections: [], isIntact: false };
   } catch (error) {
     lost(error);
     return undefined;
   }
+}
+
+function restore(sections: readonly Uint8Array[]): Omit<Base, 'isIntact'> {
+  return {
+    restored: runToCompletion((slice) => restoreSnapshot(sections, undefined, slice)),
+    sections,
+  };
 }
 
 function decodeSection(section: Uint8Array | undefined): EncodedValue | undefined {
@@ -223,58 +251,45 @@ function decodeSection(section: Uint8Array | undefined): EncodedValue | undefine
 function headerAt(index: LogIndex, cell: CellId | ''): EncodedValue | undefined {
   if (cell === '') return undefined;
   const state = createCell(cellHooks);
-  applyGenesis(state, cell, '', 0);
+  apply(state, 1, genesisOf(cell, '', 0));
   if (index > 1) skip(state, index);
   state.established = true;
   return toSections(state).header;
 }
 
-function applyGenesis(
-  state: CellState,
-  cellId: CellId,
-  founder: NodeId | '',
-  createdAt: number,
-): void {
-  apply(state, 1, {
-    type: 'genesis',
-    cellId,
-    clusterName: '',
-    createdAt,
-    founder: founder as NodeId,
-  });
+function genesisOf(cellId: CellId, founder: NodeId | '', createdAt: number): Command {
+  return { type: 'genesis', cellId, clusterName: '', createdAt, founder: founder as NodeId };
 }
 
 function replay(
   disk: DiskReader,
-  state: CellState,
-  entries: readonly Entry[],
+  base: Base | undefined,
+  stored: readonly Entry[],
   cell: CellId | '',
   node: NodeId | '',
 ): Replayed {
-  const missedEffects = new MissedEffects();
-  missedEffects.load(state, { list: () => disk.list(), read: (file) => bytesOf(disk, file, []) });
-  let missing = 0;
-  for (const entry of entries) {
-    if (entry.index <= state.appliedIndex) continue;
-    // The genesis entry is lost. Recreate it, because the reducer ignores all commands without it.
-    if (state.cellId === '' && entry.kind !== 'genesis' && cell !== '')
-      applyGenesis(state, cell, node, timeOf(entries));
-    missing += entry.index - state.appliedIndex - 1;
-    if (entry.kind === 'noop' || entry.kind === 'config') {
-      skip(state, entry.index);
-      continue;
-    }
-    const command = commandIfReadable(entry);
-    if (command === undefined) {
-      missing += 1;
-      skip(state, entry.index);
-      continue;
-    }
-    const whole = missedEffects.wholeCommand(state, command);
-    const { reply } = apply(state, entry.index, command);
-    missedEffects.applied(state, whole, reply);
+  const index = base?.restored.state.appliedIndex ?? 0;
+  const meta = { index, term: 0, config: EMPTY_CONFIG };
+  const snapshot = base && { meta, sections: base.sections };
+  const later = stored.filter((entry) => entry.index > index);
+  // The reducer ignores all commands without the genesis entry, so a lost one is recreated.
+  if (base === undefined && later.length > 0 && later[0]!.kind !== 'genesis' && cell !== '') {
+    const data = encodeCommand(genesisOf(cell, node, timeOf(stored)));
+    later.unshift({ index: 1, term: 1, kind: 'genesis', data });
   }
-  return { state, missing, runsToPause: missedEffects.runsToPause(state) };
+  const entries = later.filter((entry) => isReadable(entry, { snapshot, entries: later }));
+  const options = {
+    disk: { list: () => disk.list(), read: (file: string) => bytesOf(disk, file, []) },
+    restored: base?.restored,
+    hasGaps: true,
+  };
+  const replayed = runToCompletion((slice) => replayLog({ snapshot, entries }, options, slice));
+  return { ...replayed, missing: (later.at(-1)?.index ?? index) - index - entries.length };
+}
+
+function isReadable(entry: Entry, log: StoredLog): boolean {
+  if (entry.kind === 'noop' || entry.kind === 'config') return true;
+  return commandIfReadable(entry) !== undefined || isReadableAsOld(entry, log);
 }
 
 /** Returns the timestamp of the first readable command, in Unix milliseconds. */

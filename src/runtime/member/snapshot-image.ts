@@ -34,6 +34,8 @@ import {
 import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
 import { checkBacklogSection, isBacklogSection } from '../../core/cell/backlog/sections.ts';
+import { frozenReducer, raiseSnapshot } from '../../upgrade/replay/frozen-reducer.ts';
+import { isOldHeader, levelOfHeader } from '../../upgrade/replay/old-data.ts';
 import { BacklogImage } from './backlog-image.ts';
 
 export const cellHooks: CellHooks = {
@@ -201,51 +203,75 @@ export class SnapshotImage {
   }
 }
 
+/** Like `SnapshotImage.readBack`, for an old snapshot, whose sections cannot be read one by one. */
+export function* readBackWhole(
+  sections: readonly Bytes[],
+  slice: Slice,
+): Generator<undefined, string> {
+  try {
+    yield* restoreSnapshot(sections.map(wholeBytes), undefined, slice);
+    return '';
+  } catch (error) {
+    return errorMessage(error);
+  }
+}
+
 /** Reads the ID of a snapshot's cell, and of its predecessors, from the header section. */
 export function headOf(section: Uint8Array | undefined): {
   readonly cellId: CellId | '';
   readonly former: readonly CellId[];
 } {
+  if (section === undefined) return { cellId: '', former: [] };
   try {
-    const state =
-      section === undefined ? undefined : headerOf(decodeSnapshotValue(section), cellHooks);
-    return { cellId: state?.cellId ?? '', former: state?.lineage.former.map(({ id }) => id) ?? [] };
+    const header = decodeSnapshotValue(section);
+    if (isOldHeader(header)) return frozenReducer().headOf(section);
+    const { cellId, lineage } = headerOf(header, cellHooks);
+    return { cellId, former: lineage.former.map(({ id }) => id) };
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     return { cellId: '', former: [] };
   }
 }
 
+export interface Restored {
+  /** For an old snapshot, this is a raised copy, to which its log's entries must not be applied. */
+  readonly state: CellState;
+  /** The level of the snapshot, or undefined if there is none. */
+  readonly storedLevel: number | undefined;
+}
+
 /**
- * Decodes the state from snapshot sections, or returns an empty cell if there are none.
- * @param mutants For tests only.
+ * Decodes the state from the sections of a snapshot of any release, or returns an empty cell if
+ * there are none. Use `replayLog` if entries follow the snapshot.
  * @throws SkeinError LOG_DAMAGED
  */
-export function restoreImage(
-  sections: readonly Uint8Array[] | undefined,
-  mutants?: Mutants<CellMutant>,
-): CellState {
-  return runToCompletion((slice) => restoreImageInSlices(sections, mutants, slice));
+export function restoreImage(sections: readonly Uint8Array[] | undefined): CellState {
+  return runToCompletion((slice) => restoreSnapshot(sections, undefined, slice)).state;
 }
 
 /**
  * The same in slices. It holds the decoded form of only one run at a time.
+ * @param mutants For tests only.
  * @throws SkeinError LOG_DAMAGED, in any slice.
  */
-export function* restoreImageInSlices(
+export function* restoreSnapshot(
   sections: readonly Uint8Array[] | undefined,
   mutants: Mutants<CellMutant> | undefined,
   slice: Slice,
-): Generator<undefined, CellState> {
+): Generator<undefined, Restored> {
   const header = sections?.[0];
   const hooks = mutants === undefined ? cellHooks : { ...cellHooks, mutants };
-  if (sections === undefined || header === undefined) return createCell(hooks);
+  if (sections === undefined || header === undefined)
+    return { state: createCell(hooks), storedLevel: undefined };
   function* runs(rest: readonly Uint8Array[]): Generator<EncodedValue | undefined, void> {
     for (const section of rest) yield yield* decodeSnapshotValueInSlices(section, slice);
   }
   try {
     const decoded = yield* decodeSnapshotValueInSlices(header, slice);
-    return yield* fromSectionsInSlices(decoded, runs(sections.slice(1)), hooks, slice);
+    const state = isOldHeader(decoded)
+      ? (yield* restoreSnapshot(yield* raiseSnapshot(sections, slice), mutants, slice)).state
+      : yield* fromSectionsInSlices(decoded, runs(sections.slice(1)), hooks, slice);
+    return { state, storedLevel: levelOfHeader(decoded) };
   } catch (error) {
     if (isSkeinError(error, 'FRAME_INVALID'))
       throw new SkeinError(

@@ -35,6 +35,7 @@ export class SnapshotPace {
   #snapshotBytes = 0;
   /** The size of the entries applied since the newest snapshot was started. */
   #logBytes = 0;
+  #isHurried = false;
 
   constructor({
     snapshotEntries = SNAPSHOT_ENTRIES,
@@ -53,6 +54,12 @@ export class SnapshotPace {
   /** Records that a snapshot is starting. Later entries count toward the next one. */
   begun(): void {
     this.#logBytes = 0;
+    this.#isHurried = false;
+  }
+
+  /** Makes the next snapshot due at once. */
+  hurry(): void {
+    this.#isHurried = true;
   }
 
   /**
@@ -65,6 +72,7 @@ export class SnapshotPace {
 
   /** @param entries The number of entries applied since the last snapshot. */
   isDue(entries: number): boolean {
+    if (this.#isHurried) return true;
     const logBytes = this.#factor * this.#logBytes;
     if (this.#factor * entries < this.#entriesMin && logBytes < SNAPSHOT_LOG_BYTES) return false;
     if (this.#factor * entries >= LOG_ENTRIES_MAX) return true;

@@ -2,6 +2,7 @@
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError } from '../../errors.ts';
 import { commandOfEntry } from '../../protocol/logged-command.ts';
+import { isReadableAsOld } from '../../upgrade/replay/old-data.ts';
 import type { DiskReader } from './names.ts';
 import { recoverLogInSlices, type Recovered } from './recover.ts';
 
@@ -21,6 +22,7 @@ export function* recoverReadableLog(
       commandOfEntry(entry);
     } catch (error) {
       if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
+      if (isReadableAsOld(entry, recovered)) continue;
       return { ...recovered, damage: { file: 'log', offset: 0, reason: error.message } };
     }
     if (slice.spent(ENTRY_STEPS + entry.data.length / BYTES_PER_STEP)) yield undefined;

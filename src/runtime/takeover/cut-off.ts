@@ -4,7 +4,6 @@
  * Meanwhile it answers reads from its own log. See src/runtime/takeover/DESIGN.md.
  */
 import { absentNodes } from '../../core/cell/rules/partitions/diverged-cells.ts';
-import { supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -126,19 +125,14 @@ export class CutOff {
 
   /** Whether no awaited node is missing, or a visible node depends on this one having a leader. */
   #isNeededByNodes({ awaited }: DueTakeover): boolean {
-    const context = this.#context;
-    if (!supports(context.level, 'standIns') || mutant(context.init, 'minority-founds-at-once'))
-      return true;
+    if (mutant(this.#context.init, 'minority-founds-at-once')) return true;
     if (awaited.every((node) => this.#isVisible(node))) return true;
     const beacons = this.#hooks.beacons();
     for (const known of beacons.nodes()) {
       if (!beacons.isFresh(known)) continue;
-      const { node, cell } = known.beacon;
+      const { cell } = known.beacon;
       // Only a leader can merge with another cell, or admit a node that has none.
       if (cell?.id !== this.#hooks.cell()) return true;
-      // An older node sends its clients' requests only to a leader.
-      if (context.isConnected(node) && !supports(context.ports.transport.levelOf(node), 'standIns'))
-        return true;
     }
     return false;
   }

@@ -1,5 +1,4 @@
 /** Gathers the facts for `decideTakeover` from a node's log and from the beacons of other nodes. */
-import { supports } from '../../core/cell/spec/level.ts';
 import { nodeOfMember, type CellId, type NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { CellHost } from '../cell-host.ts';
@@ -31,7 +30,6 @@ export function takeoverFacts(sources: FactSources, replica: Replica): TakeoverF
     isClosed: replica.state.closedFor !== '',
     seesLeader: beacons.leaderOf(replica.cell) !== undefined,
     canElect: sources.hasEmptyVoter !== true && canElect(sources, replica),
-    canMerge: () => supports(replica.levelInLog, 'merges') || isReplaced(sources, replica),
   };
 }
 
@@ -73,22 +71,4 @@ function canVote({ context, beacons, cell: ownCell }: FactSources, node: NodeId)
   if (cell?.id !== ownCell) return false;
   // A node whose log is damaged reports no term. It must not keep this one from a successor.
   return cell.term > 0 || beacons.successorOf(cell.id) === undefined;
-}
-
-/**
- * Whether the cell has given way to one that can merge: a successor, or a cell with so many of its
- * voters that no quorum is left. Even a log from before takeovers existed may then continue.
- */
-function isReplaced({ context, beacons }: FactSources, { cell, config }: Replica): boolean {
-  const { init, level } = context;
-  if (!supports(level, 'merges') || mutant(init, 'old-log-ignores-successor')) return false;
-  if (beacons.successorOf(cell) !== undefined) return true;
-  const hasMoved = (voter: NodeId): boolean => {
-    const other = beacons.node(voter)?.beacon.cell?.id ?? cell;
-    return other !== cell && supports(beacons.leaderOf(other)?.level ?? 0, 'merges');
-  };
-  return [config.voters, config.outgoing].some(
-    (voters) =>
-      voters.length > 0 && 2 * voters.map(nodeOfMember).filter(hasMoved).length >= voters.length,
-  );
 }

@@ -25,8 +25,6 @@ export interface TakeoverFacts extends YieldFacts {
   readonly seesLeader: boolean;
   /** Whether the reachable voters are enough to elect a leader. */
   readonly canElect: boolean;
-  /** Whether a cell that continues this log could merge later. It may have to search the log. */
-  readonly canMerge: () => boolean;
 }
 
 export type TakeoverOutcome =
@@ -43,7 +41,7 @@ export type TakeoverOutcome =
 export function decideTakeover(facts: TakeoverFacts): TakeoverOutcome {
   if (facts.setting === 'never' && !facts.hasLostVoter) return 'wait';
   if (!facts.hasUsefulLog || facts.isClosed) return 'wait';
-  if (facts.seesLeader || facts.canElect || !facts.canMerge()) return 'wait';
+  if (facts.seesLeader || facts.canElect) return 'wait';
   return mustYield(facts) ? 'yield' : 'continue';
 }
 

@@ -13,6 +13,7 @@ import type { NodeId } from '../../../src/core/lib/ids.ts';
 import { encodeFrame } from '../../../src/io/libp2p/channels/frame.ts';
 import { encodeHello } from '../../../src/io/libp2p/channels/hello.ts';
 import { Connector } from '../../../src/io/libp2p/connect.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import { WIRE_VERSION } from '../../../src/io/libp2p/limits.ts';
 import { privateNetwork } from '../../../src/io/libp2p/protector.ts';
 import type { Note } from '../../../src/ports/observer.ts';
@@ -142,7 +143,9 @@ test('invalid data from an authenticated peer closes its streams without crashin
       bootId: 'b',
       clusterName: 'test',
       version: '0',
-      level: 0,
+      level: LEVEL,
+      levelMin: LEVEL_MIN,
+      pathCost: 0,
     }),
   ]);
   const attacks: readonly (readonly Uint8Array[])[] = [
@@ -199,7 +202,9 @@ test('rejects a peer with a newer protocol version, and says what to install [fu
         bootId: 'b',
         clusterName: 'test',
         version: '9.9.9',
-        level: 9,
+        level: LEVEL,
+        levelMin: LEVEL_MIN,
+        pathCost: 0,
       }),
     ]),
   ]);
@@ -226,7 +231,9 @@ test("rejects a peer that presents another node's ID", async (t) => {
         bootId: 'b',
         clusterName: 'test',
         version: '0',
-        level: 0,
+        level: LEVEL,
+        levelMin: LEVEL_MIN,
+        pathCost: 0,
       }),
     ]),
   ]);

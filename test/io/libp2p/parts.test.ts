@@ -44,7 +44,9 @@ const hello: Hello = {
   bootId: 'boot',
   clusterName: 'skein',
   version: '1.2.3',
-  level: 1,
+  level: 11,
+  levelMin: 10,
+  pathCost: 2,
 };
 
 test('a handshake message round-trips, and fields from later versions are ignored', () => {
@@ -108,6 +110,26 @@ test('a version mismatch error says which node to upgrade and which version to i
   assert.match(versionAdvice(hello, 'there', newer), /too old .*: install Skein 9\.9\.9 here$/);
   assert.match(versionAdvice(newer, 'there', hello), /too new .*: install Skein 9\.9\.9 there$/);
   assert.match(versionAdvice(hello, 'there', undefined), /install the same version on both$/);
+});
+
+test('nodes that are two releases apart refuse each other, and both name the one to upgrade', () => {
+  const previous = { ...hello, level: 10, levelMin: 0 };
+  const old = { ...hello, version: '0.6.0', level: 9, levelMin: 0 };
+  assert.deepEqual([refusal(hello, previous), refusal(previous, hello)], [undefined, undefined]);
+  assert.deepEqual(
+    [refusal(hello, old), refusal(old, hello)],
+    ['version-mismatch', 'version-mismatch'],
+  );
+  const remedy =
+    'stop all nodes that are this old, install Skein 1.2.3 on them, and start them again';
+  assert.equal(
+    versionAdvice(hello, 'there', old),
+    `the node at there, Skein 0.6.0, is too old for this node, Skein 1.2.3: ${remedy}`,
+  );
+  assert.equal(
+    versionAdvice(old, 'there', hello),
+    `this node, Skein 0.6.0, is too old for the node at there, Skein 1.2.3: ${remedy}`,
+  );
 });
 
 test("detects a peer's protocol version without a handshake message", () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Reply } from '../../../src/core/cell/spec/types.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import { acceptedRuns, DiskNode, filesOf, withCommand } from '../storage/accepted-runs.ts';
+import { acceptedRuns, DiskNode, filesOf } from '../storage/accepted-runs.ts';
 
 function pauseQueue({ host, fake }: DiskNode, reason: string): Reply | undefined {
   let reply: Reply | undefined;
@@ -27,12 +27,6 @@ test('a command that cannot be read back stays out of the log', () => {
   assert.ok(reply?.type === 'error');
   assert.match(reply.message, /^`reason` of the queuePause request cannot be stored/);
   assert.equal(new DiskNode(node.image).start().host.replica!.state.queuePaused, null);
-});
-
-test('such a command from an older leader is applied as that leader applied it', () => {
-  const command = { type: 'queuePause', now: 1, on: true, reason: 'x'.repeat(5000) } as const;
-  const node = new DiskNode(withCommand(acceptedRuns(1, Infinity), command)).start();
-  assert.match(node.host.replica!.state.queuePaused!.reason, /^x+$/);
 });
 
 const corruptions: Record<string, (state: CellState) => void> = {

@@ -1,6 +1,6 @@
 import { test } from 'node:test';
 import { decideTakeover, mustYield, type YieldFacts } from '../../../src/runtime/takeover/rule.ts';
-import { BOOLEANS, checkDecision, expensive } from '../../support/decision-table.ts';
+import { BOOLEANS, checkDecision } from '../../support/decision-table.ts';
 
 const yieldFacts = {
   setting: ['two', 'always', 'never'],
@@ -8,15 +8,14 @@ const yieldFacts = {
   isSecondOfTwo: BOOLEANS,
 } as const;
 
-test('a member takes over only if its open cell can have no leader, and a merge is possible', () => {
+test('a member takes over only if its open cell can have no leader', () => {
   const allowed = [
     { setting: ['two', 'always'] },
     { setting: 'never', hasLostVoter: true },
   ] as const;
   const ifAllowed = <Facts>(facts: Facts) => allowed.map((one) => ({ ...one, ...facts }));
   const open = { hasUsefulLog: true, isClosed: false } as const;
-  const noQuorum = { ...open, seesLeader: false, canElect: false } as const;
-  const due = { ...noQuorum, canMerge: true } as const;
+  const due = { ...open, seesLeader: false, canElect: false } as const;
   const stationary = [
     { ...due, isRoaming: false, setting: 'two' },
     { ...due, isRoaming: false, setting: 'never', hasLostVoter: true },
@@ -29,9 +28,8 @@ test('a member takes over only if its open cell can have no leader, and a merge 
       isClosed: BOOLEANS,
       seesLeader: BOOLEANS,
       canElect: BOOLEANS,
-      canMerge: expensive(BOOLEANS),
     },
-    combinations: 768,
+    combinations: 384,
     rules: {
       wait: [
         { setting: 'never', hasLostVoter: false },
@@ -39,7 +37,6 @@ test('a member takes over only if its open cell can have no leader, and a merge 
         ...ifAllowed({ hasUsefulLog: true, isClosed: true }),
         ...ifAllowed({ ...open, seesLeader: true }),
         ...ifAllowed({ ...open, seesLeader: false, canElect: true }),
-        ...ifAllowed({ ...noQuorum, canMerge: false }),
       ],
       yield: [
         ...ifAllowed({ ...due, isRoaming: true }),

@@ -15,8 +15,10 @@ export interface Hello {
   readonly version: string;
   /** The sender's feature level (`LEVEL`). */
   readonly level: number;
-  /** How the sender rates this connection (`PATH_COSTS`). It is absent below level 8. */
-  readonly pathCost?: number;
+  /** The lowest level of the nodes that the sender works with, or 0 if it does not say. */
+  readonly levelMin: number;
+  /** How the sender rates this connection (`PATH_COSTS`). */
+  readonly pathCost: number;
 }
 
 const FIELD_LENGTH_MAX = 256;
@@ -33,7 +35,8 @@ export function encodeHello(hello: Hello): Uint8Array {
     hello.clusterName,
     hello.version,
     hello.level,
-    ...(hello.pathCost === undefined ? [] : [hello.pathCost]),
+    hello.pathCost,
+    hello.levelMin,
   ]);
 }
 
@@ -44,20 +47,19 @@ export function decodeHello(bytes: Uint8Array): Hello {
       'FRAME_TOO_LARGE',
       `a hello message of ${bytes.byteLength} bytes exceeds the limit of ${HELLO_BYTES_MAX}`,
     );
-  const [wireVersion, nodeId, bootId, clusterName, version, level = 0, pathCost] =
+  const [wireVersion, nodeId, bootId, clusterName, version, level, pathCost, levelMin] =
     decodedArray(bytes);
   if (typeof wireVersion !== 'number' || !Number.isSafeInteger(wireVersion) || wireVersion < 1)
     throw badField('version');
-  if (typeof level !== 'number' || !Number.isSafeInteger(level) || level < 0)
-    throw badField('level');
   return {
     wireVersion,
     nodeId: text(nodeId, 'node id'),
     bootId: text(bootId, 'boot id'),
     clusterName: text(clusterName, 'cluster name'),
     version: text(version, 'software version'),
-    level,
-    ...(typeof pathCost === 'number' && { pathCost }),
+    level: count(level, 'level'),
+    levelMin: count(levelMin, 'lowest level'),
+    pathCost: count(pathCost, 'path cost'),
   };
 }
 
@@ -66,14 +68,31 @@ export function decodeHello(bytes: Uint8Array): Hello {
  * same result.
  */
 export function refusal(
-  own: Hello,
+  own: Omit<Hello, 'pathCost'>,
   other: Hello,
 ): 'version-mismatch' | 'cluster-name-mismatch' | undefined {
   if (other.clusterName !== own.clusterName) return 'cluster-name-mismatch';
-  return other.wireVersion === own.wireVersion ? undefined : 'version-mismatch';
+  const isCompatible =
+    other.wireVersion === own.wireVersion && !isTooOld(other, own) && !isTooOld(own, other);
+  return isCompatible ? undefined : 'version-mismatch';
 }
 
-type Software = Pick<Hello, 'wireVersion' | 'version'>;
+/** Whether a node is more than one release behind another. */
+export function isTooOld(node: Software, other: Software): boolean {
+  return node.level !== undefined && node.level < (other.levelMin ?? 0);
+}
+
+/**
+ * Returns a hello that makes a node refuse this one although it does not know `levelMin`. That node
+ * then reports that it is too old, and which version to install.
+ */
+export function refusingHello(own: Hello): Hello {
+  return { ...own, wireVersion: own.wireVersion + 1 };
+}
+
+/** The levels are unknown if no hello has arrived. */
+export type Software = Pick<Hello, 'wireVersion' | 'version'> &
+  Partial<Pick<Hello, 'level' | 'levelMin'>>;
 
 /**
  * Returns advice on which version to install on which node.
@@ -81,12 +100,19 @@ type Software = Pick<Hello, 'wireVersion' | 'version'>;
  */
 export function versionAdvice(own: Software, address: string, other: Software | undefined): string {
   const here = `this node, Skein ${own.version}`;
-  if (other === undefined || other.wireVersion === own.wireVersion)
-    return `the node at ${address} uses a different protocol version from ${here}: install the same version on both`;
+  const different = `the node at ${address} uses a different protocol version from ${here}: install the same version on both`;
+  if (other === undefined) return different;
   const there = `the node at ${address}, Skein ${other.version}`;
+  if (isTooOld(other, own)) return `${there}, is too old for ${here}: ${upgradeAll(own)}`;
+  if (isTooOld(own, other)) return `${here}, is too old for ${there}: ${upgradeAll(other)}`;
+  if (other.wireVersion === own.wireVersion) return different;
   return other.wireVersion > own.wireVersion
     ? `${here}, is too old for ${there}: install Skein ${other.version} here`
     : `${here}, is too new for ${there}: install Skein ${own.version} there`;
+}
+
+function upgradeAll({ version }: Software): string {
+  return `stop all nodes that are this old, install Skein ${version} on them, and start them again`;
 }
 
 function decodedArray(bytes: Uint8Array): readonly unknown[] {
@@ -109,6 +135,13 @@ function decodedArray(bytes: Uint8Array): readonly unknown[] {
 function text(value: unknown, name: string): string {
   if (typeof value !== 'string' || value.length === 0 || value.length > FIELD_LENGTH_MAX)
     throw badField(name);
+  return value;
+}
+
+/** The hello of an early release ends before these fields, and must be read to be refused. */
+function count(value: unknown, name: string): number {
+  if (value === undefined) return 0;
+  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0) throw badField(name);
   return value;
 }
 

@@ -71,6 +71,9 @@ export class Link {
   blobs: BlobChannel | undefined;
   readonly #out: Readonly<Record<Channel, OutChannel>>;
   readonly #clock: Clock;
+  readonly #channelInit: (channel: Channel) => OutChannelInit;
+  /** The stream that carries the hello of a refusal, if there is one. */
+  #refusal: OutChannel | undefined;
   #timer: Timer | undefined;
   #helloSent = false;
   #refused = false;
@@ -94,6 +97,7 @@ export class Link {
       opened: () => this.#sentHello(),
       unsupported: () => init.unsupported(this),
     });
+    this.#channelInit = channelInit;
     this.#out = {
       raft: new HotOutChannel(channelInit('raft')),
       work: new HotOutChannel(channelInit('work')),
@@ -144,13 +148,17 @@ export class Link {
   /**
    * Rejects an incompatible peer. The connection is closed only after our hello message has been
    * sent, so that the peer can also log the mismatch.
+   * @param hello A hello to send on a stream of its own, for a peer that would accept the usual one.
    */
-  refuse(): void {
+  refuse(hello?: Uint8Array): void {
     if (this.#refused) return;
     this.#refused = true;
-    this.#timer?.cancel();
-    if (this.#helloSent) return this.#closeSoon(REFUSAL_LINGER_MS / 10);
-    this.#timer = this.#clock.setTimer(REFUSAL_LINGER_MS, () => this.abort('refused'));
+    this.#closeSoon(
+      this.#helloSent && hello === undefined ? REFUSAL_LINGER_MS / 10 : REFUSAL_LINGER_MS,
+    );
+    if (hello === undefined) return this.open();
+    this.#refusal = new HotOutChannel({ ...this.#channelInit('bulk'), hello });
+    this.#refusal.open();
   }
 
   abort(reason: string): void {
@@ -162,13 +170,14 @@ export class Link {
   closed(): void {
     this.#timer?.cancel();
     this.blobs?.close();
+    this.#refusal?.close();
     for (const channel of channels) this.#out[channel].close();
   }
 
   #sentHello(): void {
     if (this.#helloSent) return;
     this.#helloSent = true;
-    if (this.#refused) this.#closeSoon(REFUSAL_LINGER_MS / 10);
+    if (this.#refused && this.#refusal === undefined) this.#closeSoon(REFUSAL_LINGER_MS / 10);
   }
 
   #closeSoon(afterMs: number): void {

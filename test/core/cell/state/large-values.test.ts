@@ -5,10 +5,7 @@ import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { valuesKey } from '../../../../src/core/cell/state/packs/refs.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
-import {
-  restoreImageInSlices,
-  SnapshotImage,
-} from '../../../../src/runtime/member/snapshot-image.ts';
+import { restoreSnapshot, SnapshotImage } from '../../../../src/runtime/member/snapshot-image.ts';
 import { inSmallSlices } from '../../../support/slices.ts';
 import { module, succeeded, TestCell } from '../support/cells.ts';
 import { list, over } from '../support/foreach-cells.ts';
@@ -60,9 +57,7 @@ test('large values have the hashes and sizes that they had in version 0.3.0', ()
 test('a snapshot with large values is restored to the same state, one value at a time', () => {
   const { state } = gathered().cell;
   const sections = runToCompletion((slice) => new SnapshotImage().encode(state, slice));
-  const { result, slices } = inSmallSlices((slice) =>
-    restoreImageInSlices(sections, undefined, slice),
-  );
-  assert.equal(stateHash(result), stateHash(state));
+  const { result, slices } = inSmallSlices((slice) => restoreSnapshot(sections, undefined, slice));
+  assert.equal(stateHash(result.state), stateHash(state));
   assert.ok(slices > 2 * TABLES, `${slices} slices to decode and to read the values`);
 });

@@ -32,10 +32,7 @@ import {
   allWithLongLists,
   prepareLongLists,
 } from '../../../../src/core/cell/state/reading/long-lists.ts';
-import {
-  restoreImageInSlices,
-  SnapshotImage,
-} from '../../../../src/runtime/member/snapshot-image.ts';
+import { restoreSnapshot, SnapshotImage } from '../../../../src/runtime/member/snapshot-image.ts';
 import { prepareClaims } from '../../../../src/core/cell/lookups/prepare-claims.ts';
 import { inSmallSlices } from '../../../support/slices.ts';
 
@@ -307,9 +304,9 @@ test('a snapshot with a long list is restored in slices, to the same state', () 
   const { state } = gathering().cell;
   const sections = runToCompletion((slice) => new SnapshotImage().encode(state, slice));
   const restore = (given: readonly Uint8Array[]) =>
-    inSmallSlices((slice) => restoreImageInSlices(given, undefined, slice));
+    inSmallSlices((slice) => restoreSnapshot(given, undefined, slice));
   const { result, slices } = restore(sections);
-  assert.equal(stateHash(result), stateHash(state));
+  assert.equal(stateHash(result.state), stateHash(state));
   assert.ok(slices > 200, `${slices} slices`);
   const [header, run] = sections as [Uint8Array, Uint8Array];
   for (const damaged of [run.subarray(0, -1), Uint8Array.from([...run, 0])])

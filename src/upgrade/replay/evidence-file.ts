@@ -5,8 +5,8 @@
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellId, Fence, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import type { Disk, DiskDone } from '../../ports/disk.ts';
-import type { DiskReader } from '../storage/names.ts';
-import { readSmall, writeSmall } from '../storage/small-file.ts';
+import type { DiskReader } from '../../runtime/storage/names.ts';
+import { readSmall, writeSmall } from '../../runtime/storage/small-file.ts';
 
 const FILE = 'missed-effects';
 

@@ -7,22 +7,24 @@ import test from 'node:test';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { fenceAt } from '../../../src/core/cell/state/lineage/lineage.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import { memberId, nodeId } from '../../../src/core/lib/ids.ts';
+import { nodeId } from '../../../src/core/lib/ids.ts';
 import { checkLog } from '../../../src/io/log-directory/check-log.ts';
 import { rebuildLog } from '../../../src/io/log-directory/recover-log.ts';
-import { encodeCommand } from '../../../src/protocol/command-codec.ts';
-import { MISSED_EFFECTS_REASON } from '../../../src/runtime/member/missed-effects.ts';
+import { MISSED_EFFECTS_REASON } from '../../../src/upgrade/replay/missed-effects.ts';
 import { recoverLog } from '../../../src/runtime/storage/recover.ts';
 import { imageReader } from '../../../sim/ports/disk.ts';
 import { cellName, module, spec, start as now, succeeded } from '../../core/cell/support/cells.ts';
-import { DiskNode, filesOf, joinedBy, withCommand, type Image } from '../storage/accepted-runs.ts';
+import {
+  DiskNode,
+  filesOf,
+  joinedBy,
+  withCommand,
+  type Image,
+} from '../../runtime/storage/accepted-runs.ts';
+import { follow, foundedAt } from './old-logs.ts';
 
 const self = nodeId('self');
-const founder = new DiskNode();
-Object.defineProperty(founder.fake.context, 'level', { value: 7 });
-founder.start().host.found();
-founder.fake.pass(5000);
-const accepted = withCommand(founder.image, {
+const accepted = withCommand(foundedAt(7), {
   type: 'submit',
   now,
   requestKey: 'order',
@@ -48,37 +50,21 @@ const result: Command = {
 const finished = withCommand(claimed, result);
 const onFollower = joinedBy(finished, 'other', 'voters');
 
+const rise: Command = { type: 'level', now, level: 10 };
+
 /** Lets a follower commit its log and these commands, and replace them with a snapshot. */
 function compacted(image: Image, ...commands: Command[]): Image {
   const node = new DiskNode(image, { snapshotEntries: 1, snapshotLogBytesMax: 0 }).start();
-  const replica = node.host.replica!;
-  const { lastIndex, term: lastTerm } = replica.raft;
-  const term = lastTerm + 1;
-  const commit = lastIndex + commands.length;
-  replica.receive(memberId(nodeId('other'), '1'), {
-    type: 'append',
-    term,
-    prevIndex: lastIndex,
-    prevTerm: replica.raft.termAt(lastIndex)!,
-    entries: commands.map((command, at) => ({
-      index: lastIndex + 1 + at,
-      term,
-      kind: 'command',
-      data: encodeCommand(command),
-    })),
-    commit,
-    sentAt: 0,
-    round: 0,
-  });
-  node.fake.pass(1000);
-  assert.equal(replica.raft.snapshot.index, commit);
+  follow(node, ...commands);
+  const { raft } = node.host.replica!;
+  assert.equal(raft.snapshot.index, raft.lastIndex);
   assert.notDeepEqual(filesOf(node.image).snapshots, []);
   return node.image;
 }
 
 function runsToPause(image: Image): number[] {
   const { missedEffects, state } = new DiskNode(image).start().host.replica!;
-  return missedEffects.runsToPause(state);
+  return missedEffects.runsToPause(state).map(({ number }) => number);
 }
 
 function assertPaused({ runs }: CellState): void {
@@ -86,7 +72,11 @@ function assertPaused({ runs }: CellState): void {
 }
 
 test('a follower remembers a missed effect across snapshots and restarts, until the pause', () => {
-  const image = compacted(compacted(onFollower), { type: 'queuePause', now, on: true, reason: '' });
+  const image = compacted(compacted(compacted(onFollower), rise), {
+    type: 'retire',
+    now,
+    runs: [],
+  });
   assert.deepEqual(runsToPause(image), [run]);
   const pause = { type: 'runPause', now, run, on: true, reason: MISSED_EFFECTS_REASON } as const;
   assert.deepEqual(runsToPause(compacted(image, pause, { ...pause, on: false })), []);
@@ -94,8 +84,8 @@ test('a follower remembers a missed effect across snapshots and restarts, until 
 
 test('a follower recognises a result whose claim precedes its snapshot and restart', () => {
   const image = compacted(joinedBy(claimed, 'other', 'voters'));
-  assert.deepEqual(runsToPause(image), []);
-  assert.deepEqual(runsToPause(compacted(image, result)), [run]);
+  assert.deepEqual(runsToPause(compacted(image, rise)), []);
+  assert.deepEqual(runsToPause(compacted(image, result, rise)), [run]);
 });
 
 test('a takeover pauses the run', () => {
