@@ -91,6 +91,6 @@ function boostTerm(stem: string): number {
 /** Ranks the guides first, and the pages about Skein's history and development last. */
 function boostDocument(address: string): number {
   if (/^\/(?:start|guides|cluster|behaviour|troubleshooting)\b/.test(address)) return 2;
-  if (/^\/(?:upgrade|contributing|architecture|project\/[A-Z])/.test(address)) return 0.4;
+  if (/^\/(?:contributing|architecture|project\/[A-Z])/.test(address)) return 0.4;
   return address.startsWith('/reference/api/') ? 0.7 : 1;
 }

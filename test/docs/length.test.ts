@@ -15,9 +15,6 @@ const LOOKUP_WORDS_MAX: Readonly<Record<string, number>> = {
   'docs/troubleshooting.md': 1500,
 };
 
-/** Upgrade notes grow with every release, and shortening them would make their steps unclear. */
-const manual = handwritten.filter(({ file }) => !file.startsWith('docs/upgrade/'));
-
 /** Counts as `wc -w` does. */
 function wordsIn(pages: readonly Pick<Page, 'text'>[]): number {
   return pages.flatMap(({ text }) => text.match(/\S+/g) ?? []).length;
@@ -41,8 +38,8 @@ test(`all guides together have at most ${ALL_GUIDES_WORDS_MAX} words`, () => {
   assert.ok(wordsIn(guides) <= ALL_GUIDES_WORDS_MAX, `they have ${wordsIn(guides)}`);
 });
 
-test(`the handwritten pages other than upgrade notes have at most ${MANUAL_WORDS_MAX} words`, () => {
-  assert.ok(wordsIn(manual) <= MANUAL_WORDS_MAX, `they have ${wordsIn(manual)}`);
+test(`the handwritten pages have at most ${MANUAL_WORDS_MAX} words`, () => {
+  assert.ok(wordsIn(handwritten) <= MANUAL_WORDS_MAX, `they have ${wordsIn(handwritten)}`);
 });
 
 test(`the handwritten text of the generated pages has at most ${GENERATED_PAGES_WORDS_MAX} words`, () => {

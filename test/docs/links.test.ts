@@ -5,9 +5,6 @@ import path from 'node:path';
 import test from 'node:test';
 import { pages, repository, type Page } from './support/pages.ts';
 
-/** This page is the table of contents of the upgrade notes. */
-const UPGRADE_PAGE = 'docs/cluster/upgrade.md';
-
 const anchorsOf = new Map(pages.map(({ file, anchors }) => [file, anchors]));
 
 /** @param target A path from the repository's root, with an optional anchor. */
@@ -35,8 +32,8 @@ test('every link and anchor in the pages resolves', () => {
 });
 
 test('every page of the manual is in a table of contents', () => {
-  const manual = pages.filter(({ file }) => /^(?:docs|upgrade-notes)\//.test(file));
-  const indexes = manual.filter(({ file }) => file.endsWith('/README.md') || file === UPGRADE_PAGE);
+  const manual = pages.filter(({ file }) => file.startsWith('docs/'));
+  const indexes = manual.filter(({ file }) => file.endsWith('/README.md'));
   const listed = new Set(['docs/README.md', ...indexes.flatMap(linksOf)]);
   assert.deepEqual(
     manual.map(({ file }) => file).filter((file) => !listed.has(file)),

@@ -53,7 +53,7 @@ test('the sidebar follows the contents, and lists the pages of a directory below
   ]);
 });
 
-test("the manual has no broken link, and the site's sidebar has all pages but the upgrade notes", () => {
+test("the manual has no broken link, and the site's sidebar has all pages", () => {
   const manual = readManual(repository);
   assert.deepEqual(brokenLinks(repository, manual), []);
   const linksOf = ({ link = '', items = [] }: SidebarItem): string[] => [
@@ -66,7 +66,7 @@ test("the manual has no broken link, and the site's sidebar has all pages but th
       .map((link) => `docs${link}.md`),
   );
   assert.deepEqual(
-    [...manual.keys()].filter((file) => /^docs\/(?!upgrade\/)/.test(file) && !listed.has(file)),
+    [...manual.keys()].filter((file) => file.startsWith('docs/') && !listed.has(file)),
     [],
   );
 });

@@ -37,7 +37,7 @@ export interface Page {
 
 const patterns = [
   '*.md',
-  '{docs,upgrade-notes}/**/*.md',
+  'docs/**/*.md',
   '{src,sim,bench,examples,deploy,clients}/**/*.md',
   'test/**/README.md',
 ];
