@@ -29,11 +29,11 @@ export type {
   RetryEnd,
   Size,
 } from './pipeline/builder.ts';
-export { compileRun, expandPipeline } from './pipeline/library.ts';
+export { compileRun } from './pipeline/library.ts';
 export type { BlobPlace } from './pipeline/files/params/param-files.ts';
 export type { FileOptions } from './pipeline/files/params/submit-files.ts';
 export type { GitFacts } from './core/cell/spec/types.ts';
-export { loadPipeline, type PipelineText } from './pipeline/load.ts';
+export { expandPipeline, loadPipeline, type PipelineText } from './pipeline/load.ts';
 export type { Pipeline, PipelineModule } from './pipeline/model.ts';
 export type { ParamSpec } from './pipeline/params/spec.ts';
 export { resolveParams } from './pipeline/params/resolve.ts';

@@ -1,7 +1,4 @@
-/**
- * How a client that names several nodes asks for one that has the majority. Older nodes ignore the
- * header.
- */
+/** How a client that names several nodes asks for one that has the majority. */
 
 /** The name of the header, in both the request and the response. */
 export const QUORUM_HEADER = 'x-skein-quorum';

@@ -1,6 +1,7 @@
 /** Declares commands as rows, and gives each the client and the printers that its options select. */
 import type { StartNode } from '../start/running-node.ts';
 import type { Client } from '../client/client.ts';
+import { isNotUnderstood } from '../client/old-node.ts';
 import { clientFor } from './client/connect.ts';
 import { withNamedRun, type NameRule } from './client/names/named-run.ts';
 import { writer, type Write } from './client/writes/write.ts';
@@ -86,14 +87,21 @@ export function addCommand(
   for (const subcommand of subcommands) addCommand(command, subcommand, context);
   if (run === undefined) return;
   command.action(async () => {
-    const session = sessionOf(command, context);
+    const connection: Connection = {};
+    const session = sessionOf(command, context, connection);
     const values: unknown[] = command.processedArgs;
     const [first, ...rest] = values;
     const takesRun = command.registeredArguments[0]?.name() === 'run' && typeof first === 'string';
-    const code = takesRun
-      ? await withNamedRun(session, first, nameRuleOf(row), (id) => run(session, id, ...rest))
-      : await run(session, ...values);
-    context.exitCode = code ?? exitCodes.ok;
+    try {
+      const code = takesRun
+        ? await withNamedRun(session, first, nameRuleOf(row), (id) => run(session, id, ...rest))
+        : await run(session, ...values);
+      context.exitCode = code ?? exitCodes.ok;
+    } catch (error) {
+      // A node that is too old may refuse a stream, or omit a field that the command reads.
+      const mayBeOld = error instanceof TypeError || isNotUnderstood(error);
+      throw mayBeOld && connection.client ? await connection.client.explain(error) : error;
+    }
   });
 }
 
@@ -101,9 +109,17 @@ function nameRuleOf({ namedRun, options = {} }: CommandRow): NameRule {
   return namedRun ?? ('--request-key <key>' in options ? 'only' : 'newest');
 }
 
-function sessionOf(command: DocumentedCommand, { io, startNode }: CommandContext): FullSession {
+/** Holds the client of a command, once the command has asked for one. */
+interface Connection {
+  client?: Client;
+}
+
+function sessionOf(
+  command: DocumentedCommand,
+  { io, startNode }: CommandContext,
+  connection: Connection,
+): FullSession {
   const flags = command.opts<FullSession['flags']>();
-  let client: Client | undefined;
   return {
     io,
     startNode,
@@ -111,7 +127,7 @@ function sessionOf(command: DocumentedCommand, { io, startNode }: CommandContext
     command,
     // Creating the client validates the addresses, which must not fail a command that needs no node.
     get client() {
-      return (client ??= clientFor(io, flags));
+      return (connection.client ??= clientFor(io, flags));
     },
     get write() {
       return writer(io, this.client, flags.requestKey);

@@ -7,11 +7,12 @@ import { randomUUID } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { RunSpec } from '../core/cell/spec/types.ts';
-import { isSkeinError } from '../errors.ts';
+import { isSkeinError, type SkeinError } from '../errors.ts';
 import { STALENESS_HEADER } from '../http/server/staleness.ts';
 import type { Endpoint } from './connection/endpoints.ts';
 import { Exchanges, isPooled, type ExchangeInit, type Message } from './connection/exchange.ts';
 import { bytesIn, checkSuccess, jsonIn, jsonOfNewRoute } from './connection/responses.ts';
+import { isNotUnderstood, oldNodeError } from './old-node.ts';
 import { Failover, type Plan } from './retry/failover.ts';
 import { factsOf } from './retry/failure.ts';
 import { resultOf, retrying, streamOf, type Patience } from './retry/retry-loop.ts';
@@ -84,7 +85,7 @@ interface Call extends Pick<Message, 'body' | 'headers' | 'signal' | 'isRepeatab
   readonly isOptional?: true;
   /**
    * Set if the caller can do without this route. A proxy's 403 or 404 is then reported at once as
-   * REQUEST_INVALID, like the response of a node that is too old for the route.
+   * REQUEST_INVALID.
    */
   readonly isNewRoute?: true;
 }
@@ -115,6 +116,8 @@ export class Client {
   readonly #failover: Failover;
   /** When `reconnecting` or a download first failed, unless a request has succeeded since. */
   #lostAt: number | undefined;
+  /** The check of the node's version, which is made only after a failure. */
+  #oldNode: Promise<SkeinError | undefined> | undefined;
 
   constructor(init: ClientInit) {
     this.#init = init;
@@ -178,23 +181,27 @@ export class Client {
 
   /** Sends a request with retries, and returns its JSON. Commands use `call`, which is typed. */
   async request(method: string, path: string, call: Call = {}): Promise<unknown> {
-    const startedAt = Date.now();
-    const json = await this.#json(
-      { ...call, method, path },
-      {
-        oneNode: call.oneNode,
-        signalUntilSent: call.signalUntilSent,
-        hasRequestKey: call.headers?.['idempotency-key'] !== undefined,
-        patience: {
-          ms: this.#init.retryForMs ?? PATIENCE_MS,
-          since: () => startedAt,
-          outlastsOutage: () => false,
-          waitsFor: call.isOptional ? [] : ['rate', 'busy'],
-        },
+    const json = await this.#json({ ...call, method, path }, this.#requestRules(call)).catch(
+      async (error: unknown) => {
+        throw isNotUnderstood(error) ? await this.explain(error) : error;
       },
     );
     this.#lostAt = undefined;
     return json;
+  }
+
+  /** Returns the error that names both versions if the node is too old, and otherwise `error`. */
+  async explain(error: unknown): Promise<unknown> {
+    if (!this.hasReachedNode) return error;
+    const message = { method: 'GET', path: '/api/v1/nodes' };
+    this.#oldNode ??= this.#json(message, { patience: { ms: 0 }, acceptsMinority: true })
+      .then((list) => oldNodeError(list as Answer<'GET /api/v1/nodes'>))
+      .catch(() => undefined);
+    const refusal = await this.#oldNode;
+    if (refusal === undefined) return error;
+    // The node may be upgraded while this client lives.
+    this.#oldNode = undefined;
+    return refusal;
   }
 
   async remove(path: string): Promise<void> {
@@ -240,7 +247,8 @@ export class Client {
   /** Finds a node that would take an upload, with a request that is safe to repeat. */
   async #chooseNode(signal: AbortSignal | undefined): Promise<void> {
     try {
-      await this.call('GET /api/v1/uploads/{upload}', { upload: randomUUID(), signal });
+      const message = { method: 'GET', path: `/api/v1/uploads/${randomUUID()}`, signal };
+      await this.#json(message, this.#requestRules({}));
     } catch (error) {
       // The expected answer is that there is no such upload.
       if (factsOf(error).isFromNode !== true) throw error;
@@ -363,13 +371,7 @@ export class Client {
     withResults = false,
   ): AsyncGenerator<SseEvent, void, void> {
     const path = `/api/v1/runs/${encodeURIComponent(run)}/events`;
-    try {
-      if (withResults) return yield* this.events(`${path}?results=true`, 0, signal);
-    } catch (error) {
-      // An older node refuses the parameter.
-      if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-    }
-    yield* this.events(path, 0, signal);
+    yield* this.events(withResults ? `${path}?results=true` : path, 0, signal);
   }
 
   get #reconnectMs(): number {
@@ -379,6 +381,21 @@ export class Client {
   /** If no node has ever responded, the address is probably wrong, so waiting is useless. */
   get #throughOutage(): Patience {
     return { ms: this.#reconnectMs, outlastsOutage: () => this.hasReachedNode };
+  }
+
+  #requestRules(call: Call): Rules {
+    const startedAt = Date.now();
+    return {
+      oneNode: call.oneNode,
+      signalUntilSent: call.signalUntilSent,
+      hasRequestKey: call.headers?.['idempotency-key'] !== undefined,
+      patience: {
+        ms: this.#init.retryForMs ?? PATIENCE_MS,
+        since: () => startedAt,
+        outlastsOutage: () => false,
+        waitsFor: call.isOptional ? [] : ['rate', 'busy'],
+      },
+    };
   }
 
   get #uploadRules(): Rules {

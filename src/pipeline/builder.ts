@@ -305,8 +305,6 @@ export interface WebhookDefinition {
    * @default 100
    */
   readonly 'max-runs'?: number;
-  /** @deprecated A webhook does not accept this key. Set it in the pipeline's `retention`. */
-  readonly 'cache-age'?: string;
 }
 
 export interface FilesTriggerDefinition {

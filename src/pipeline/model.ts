@@ -24,13 +24,7 @@ export interface Pipeline extends ValuesOf<typeof pipelineFields> {
    * reusable pipeline depends on parameters; `modules` then holds the expansion for the default
    * values.
    */
-  readonly settle?: (known: SettleParams) => Pipeline;
-}
-
-export interface SettleParams extends Omit<KnownParams, 'fromOutputs'> {
-  readonly fromOutputs?: KnownParams['fromOutputs'];
-  /** The name that `fromOutputs` had up to level 4. */
-  readonly left?: KnownParams['fromOutputs'];
+  readonly settle?: (known: KnownParams) => Pipeline;
 }
 
 /**

@@ -71,11 +71,11 @@ export type * from './api/triggers.ts';
  */
 export interface NodeApi {
   /** Manages and fires triggers. */
-  readonly triggers?: TriggerApi;
+  readonly triggers: TriggerApi;
   /** Manages secrets, and the triggers that they are limited to. */
-  readonly secrets?: SecretsApi;
+  readonly secrets: SecretsApi;
   /** Manages the receivers of notifications. */
-  readonly notifications?: NotificationsApi;
+  readonly notifications: NotificationsApi;
   /** Returns the state of the cluster, as seen by this node. */
   status(): ClusterStatus;
   /**
@@ -92,7 +92,7 @@ export interface NodeApi {
    */
   submit(spec: RunSpec | EncodedSpec, options?: SubmitOptions): Promise<SubmitAnswer>;
   /** Lists what a run would execute and what it would reuse, without starting it. */
-  dryRun?(
+  dryRun(
     spec: RunSpec | EncodedSpec,
     signal?: AbortSignal,
     options?: DryRunOptions,
@@ -141,7 +141,7 @@ export interface NodeApi {
    * Approves or rejects a module, or sends an event to a run. The first answer counts.
    * @throws SkeinError WAIT_NOT_FOUND, WAIT_NOT_OPEN or WAIT_ANSWERED
    */
-  answer?(run: string, request: AnswerRequest, options?: WriteOptions): Promise<AnswerResult>;
+  answer(run: string, request: AnswerRequest, options?: WriteOptions): Promise<AnswerResult>;
   /** Lists all retained runs, newest first. */
   runs(
     options?: ReadOptions & { readonly limit?: number; readonly phase?: RunPhase },
@@ -186,7 +186,7 @@ export interface NodeApi {
    */
   table(run: string, options?: ReadOptions): Promise<RunTable>;
   /** Returns the output values of each module or item of a run. */
-  results?(run: string, options?: ReadOptions): Promise<RunResults>;
+  results(run: string, options?: ReadOptions): Promise<RunResults>;
   /**
    * Calls `listener` for each event of a run, or of all runs if `run` is ''. Events after
    * `afterSequence` are replayed as far as the node still has them; pass undefined for new events
@@ -247,7 +247,7 @@ export interface NodeApi {
    * Counts the jobs of each task, and the unfinished runs of each pipeline.
    * @param options.consistency Defaults to 'strong'.
    */
-  queueCounts?(options?: ReadOptions): Promise<QueueCounts>;
+  queueCounts(options?: ReadOptions): Promise<QueueCounts>;
   /**
    * Returns a run's progress, based on the reports that the leader received in the last few
    * seconds.
@@ -272,7 +272,7 @@ export interface NodeApi {
    * Lists the runs that are running, and says why the others wait.
    * @param runs The IDs of the only runs to examine. By default, all are examined.
    */
-  activeRuns?(runs?: readonly string[], signal?: AbortSignal): Promise<ActiveRuns>;
+  activeRuns(runs?: readonly string[], signal?: AbortSignal): Promise<ActiveRuns>;
   /**
    * Returns the modules that a node is currently running.
    * @param node A node name, a peer ID or a unique prefix.
@@ -312,38 +312,38 @@ export interface NodeApi {
    * @param node A node name, a peer ID or a unique prefix.
    * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, VERSION_MISMATCH
    */
-  removeNode?(node: string, options?: WriteOptions): Promise<void>;
+  removeNode(node: string, options?: WriteOptions): Promise<void>;
   /**
    * Sends a Wake-on-LAN packet to a node that was started with `--wake-on-lan`.
    * @param node A node name, a peer ID or a unique prefix.
    * @returns The name of the node that sends the packet.
    * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, REQUEST_INVALID
    */
-  wakeNode?(node: string): Promise<string>;
+  wakeNode(node: string): Promise<string>;
   /** Makes the nodes with slots search for at most 64 tools. Those that do not answer are omitted. */
-  findTools?(tools: readonly WantedTool[]): Promise<readonly FoundTools[]>;
+  findTools(tools: readonly WantedTool[]): Promise<readonly FoundTools[]>;
   /**
    * Declares the unreachable nodes permanently lost and continues all runs without them.
    * `vouchedBy` names who confirms that they are off, so that exclusive modules continue too.
    */
   recoverCluster(options?: WriteOptions & { readonly vouchedBy?: string }): Promise<void>;
   /** Returns the warning that applies to a write accepted now, or undefined if there is no partition. */
-  partitionWarning?(): PartitionWarning | undefined;
+  partitionWarning(): PartitionWarning | undefined;
   /**
    * Lists the rows of a replicated table, sorted by key.
    * @param options.consistency Defaults to 'strong'.
    * @throws SkeinError REQUEST_INVALID, VERSION_MISMATCH
    */
-  listRows?(table: string, options?: ReadOptions): Promise<RowView[]>;
+  listRows(table: string, options?: ReadOptions): Promise<RowView[]>;
   /** Returns the rows of one key: none, one, or several if both sides of a partition created one. */
-  getRows?(table: string, key: string, options?: ReadOptions): Promise<RowView[]>;
+  getRows(table: string, key: string, options?: ReadOptions): Promise<RowView[]>;
   /** Creates or updates a row, and returns all rows with that key after the write. */
-  putRow?(table: string, key: string, value: Json, options?: RowOptions): Promise<RowView[]>;
+  putRow(table: string, key: string, value: Json, options?: RowOptions): Promise<RowView[]>;
   /**
    * Deletes the rows with this key, or only `options.row` if it is given. Returns the key's
    * remaining rows.
    */
-  deleteRows?(table: string, key: string, options?: RowOptions): Promise<RowView[]>;
+  deleteRows(table: string, key: string, options?: RowOptions): Promise<RowView[]>;
   /**
    * Removes this node from the cluster and stops it once its modules have finished.
    * @param options.now Requeues the running modules instead of waiting for them.

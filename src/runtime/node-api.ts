@@ -48,10 +48,7 @@ function resources(runtime: NodeRuntime) {
 // oxlint-disable-next-line typescript/no-generated-empty-object-type -- There may be none.
 type Unpublished = Omit<ReturnType<typeof resources>, keyof NodeApi>;
 
-export type RuntimeNodeApi = Required<NodeApi> & Unpublished;
-
-/** What an HTTP handler can call. */
-export type ServedApi = NodeApi & Partial<Unpublished>;
+export type RuntimeNodeApi = NodeApi & Unpublished;
 
 export function createNodeApi(runtime: NodeRuntime): RuntimeNodeApi {
   return resources(runtime);

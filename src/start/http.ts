@@ -11,7 +11,7 @@ import { NodeBlobs } from '../io/blobs/node-blobs.ts';
 import { KeyRotator } from '../io/key/rotation.ts';
 import type { Libp2pTransport } from '../io/libp2p/transport.ts';
 import { compileTextWith, type SubmissionStore } from '../io/submissions/compile-text.ts';
-import type { NodeApi } from '../runtime/api.ts';
+import type { RuntimeNodeApi } from '../runtime/node-api.ts';
 import { AuditOutbox } from '../runtime/audit/outbox.ts';
 import { ClusterAccess } from '../runtime/client/cluster-access.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
@@ -24,7 +24,7 @@ import { joinLines } from './join-lines.ts';
 /** The parts of a node that the HTTP API uses. */
 export interface NodeServices {
   readonly runtime: NodeRuntime;
-  readonly api: NodeApi;
+  readonly api: RuntimeNodeApi;
   readonly blobs: NodeBlobs;
   readonly place: SubmissionStore;
   readonly submissions: SubmissionThreads;

@@ -36,7 +36,7 @@ export function resultModules(run: SucceededRun): EndedModule[] {
   return final.items === null ? [final] : itemsOf(run, final);
 }
 
-/** Whether a module has succeeded and shows no values. An older cluster may have dropped them. */
+/** Whether a module has succeeded and shows no values. A stored run may have lost them. */
 export function showsNoValues({ phase, values }: EndedModule): boolean {
   return SUCCESSES.has(phase) && Object.keys(values).length === 0;
 }

@@ -13,6 +13,7 @@ export function layerOf(file: string): string {
   if (part !== undefined) return part === 'start.ts' ? 'src/start' : `src/${part}`;
   // The code for old data inside a cell's state belongs to the layer that reads that data.
   if (file.startsWith('src/upgrade/state/')) return 'src/core';
+  if (file.startsWith('src/upgrade/exec/')) return 'src/core';
   if (file.startsWith('src/upgrade/services/')) return 'src/records';
   if (file.startsWith('src/upgrade/requests/')) return 'src/runtime';
   if (file.startsWith('src/upgrade/replay/')) return 'src/runtime';

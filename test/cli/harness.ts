@@ -86,7 +86,7 @@ export class TestBed {
       blobs: sharedBlobs(),
       observer: { notify: (note) => void this.notes.push(note) },
       compile: () => fakeSpec(),
-      version: '0.1.0',
+      version: '0.8.0',
       host: '127.0.0.1',
       port: { port: 0, fixed: true },
       socket: { path: socketPathOf(dataDir, this.env) },

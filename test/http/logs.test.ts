@@ -291,7 +291,9 @@ test('the progress endpoint matches its schema, and returns 404 for an unknown r
   const { api, request } = await withRun();
   api.progressNow = {
     etaMs: 250_000,
-    modules: [{ module: 'split', fraction: 0.42, message: 'packing', etaMs: null }],
+    modules: [
+      { module: 'split', fraction: 0.42, message: 'packing', etaMs: null, filesAt: 0, beganAt: 0 },
+    ],
   };
   const answer = await request({ url: '/api/v1/runs/7f01/progress' });
   assert.deepEqual(

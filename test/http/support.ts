@@ -20,7 +20,7 @@ export function testServer(init: Partial<HttpInit> = {}): TestServer {
     api,
     blobs: sharedBlobs(),
     observer: { notify: (note) => void notes.push(note) },
-    version: '0.1.0',
+    version: '0.8.0',
     compile: () => fakeSpec(),
     ...init,
   });

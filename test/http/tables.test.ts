@@ -32,24 +32,20 @@ test('table rows are written and read over HTTP, and invalid requests get descri
   assert.match(await send('DELETE', `/drains/${'x'.repeat(300)}`), /^400 .*1 to 200/);
 });
 
-for (const [level, written, policy] of [
-  [6, /^200 {"policy":"packed"}/, 'packed'],
-  [5, /^503 .*placement policies need protocol level 6/, 'least-loaded'],
-] as const)
-  test(`requesting packed placement at level ${level} results in the ${policy} policy`, async () => {
-    const cluster = steadyCluster({ seed: 'placement', nodes: 1, level });
-    const { request } = testServer({ api: createNodeApi(cluster.nodes[0]!.runtime!) });
-    const send = async (method: 'GET' | 'PUT', payload?: object): Promise<string> => {
-      const pending = request({
-        method,
-        url: '/api/v1/queue/placement',
-        ...(payload && { payload }),
-      });
-      while ((await Promise.race([pending, setImmediate()])) === undefined) cluster.run(20);
-      const { statusCode, body } = await pending;
-      return `${statusCode} ${body.trim()}`;
-    };
-    assert.match(await send('PUT', { policy: 'random' }), /^400 /);
-    assert.match(await send('PUT', { policy: 'packed' }), written);
-    assert.equal(await send('GET'), `200 {"policy":"${policy}"}`);
-  });
+test('the placement policy can be set and read', async () => {
+  const cluster = steadyCluster({ seed: 'placement', nodes: 1 });
+  const { request } = testServer({ api: createNodeApi(cluster.nodes[0]!.runtime!) });
+  const send = async (method: 'GET' | 'PUT', payload?: object): Promise<string> => {
+    const pending = request({
+      method,
+      url: '/api/v1/queue/placement',
+      ...(payload && { payload }),
+    });
+    while ((await Promise.race([pending, setImmediate()])) === undefined) cluster.run(20);
+    const { statusCode, body } = await pending;
+    return `${statusCode} ${body.trim()}`;
+  };
+  assert.match(await send('PUT', { policy: 'random' }), /^400 /);
+  assert.match(await send('PUT', { policy: 'packed' }), /^200 {"policy":"packed"}/);
+  assert.equal(await send('GET'), '200 {"policy":"packed"}');
+});

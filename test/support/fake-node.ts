@@ -16,7 +16,6 @@ import type {
   ModuleExecutions,
   ModuleExplanation,
   ModuleView,
-  NodeApi,
   NodeHistory,
   NodeLoss,
   NodeState,
@@ -24,6 +23,7 @@ import type {
   NodeWork,
   Paused,
   QueueExplanation,
+  QueueCounts,
   QueueView,
   ReadOptions,
   RunEvent,
@@ -38,6 +38,8 @@ import type {
   Status,
   SubmitAnswer,
 } from '../../src/runtime/api.ts';
+import type { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
+import { UnfakedApi } from './unfaked-api.ts';
 import type { AnswerRequest, AnswerResult } from '../../src/runtime/waits/api.ts';
 import { listOfViews } from '../../src/runtime/client/views/run-list.ts';
 
@@ -76,7 +78,7 @@ interface Watcher {
   readonly listener: (event: RunEvent) => void;
 }
 
-export class FakeNode implements NodeApi {
+export class FakeNode extends UnfakedApi implements RuntimeNodeApi {
   /** Wall clock in ms; moves only when a test moves it. */
   now = FAKE_START;
   readonly events: RunEvent[] = [];
@@ -109,6 +111,7 @@ export class FakeNode implements NodeApi {
   readonly #finals = new Map<string, Set<() => void>>();
 
   constructor(names: readonly string[] = ['node1', 'node2', 'node3']) {
+    super();
     this.members = names.map((name, i) => fakeMember(name, i));
     this.cluster = fakeStatus(this.members);
   }
@@ -194,8 +197,27 @@ export class FakeNode implements NodeApi {
     return this.#find(run).view;
   }
 
-  async run(run: string): Promise<RunView> {
+  async run(run: string, _options?: ReadOptions): Promise<RunView> {
     return this.#find(run).view;
+  }
+
+  async queueCounts(): Promise<QueueCounts> {
+    const groupsOf = async (status: 'pending' | 'running') =>
+      (await this.runList({ limit: 1000, byName: true, status })).groups;
+    const [pending, running] = [await groupsOf('pending'), await groupsOf('running')];
+    const pipelines = [
+      ...pending.map(({ name, count }) => ({ name, pending: count, executing: 0 })),
+      ...running.map(({ name, count }) => ({ name, pending: 0, executing: count })),
+    ];
+    return { tasks: [], pipelines };
+  }
+
+  async withRun<T>(
+    run: string,
+    options: ReadOptions,
+    use: (view: RunView) => T | PromiseLike<T>,
+  ): Promise<T> {
+    return use(await this.run(run, options));
   }
 
   async moduleOf(run: string, module: string): Promise<ModuleView> {
@@ -227,9 +249,15 @@ export class FakeNode implements NodeApi {
           startedAt === 0 ? -1 : startedAt - view.submittedAt,
         ),
         durationMs: modules.map(({ durationMs }) => durationMs),
+        readyAfterMs: modules.map(() => -1),
+        filesMs: modules.map(() => 0),
+        beganMs: modules.map(() => 0),
         needs: modules.map(({ needs }) => needs.map((need) => positions.get(need) ?? -1)),
         itemOf: modules.map(({ item }) => (item === null ? -1 : (positions.get(item.of) ?? -1))),
       },
+      demands: [],
+      artifacts: { count: 0, size: 0 },
+      hasResults: modules.some(({ item }) => item !== null),
       failures: modules.flatMap(({ phase, exitCode, error, tail, note }, module) =>
         phase === 'failed' ? [{ module, exitCode, error, tail, note }] : [],
       ),
@@ -471,7 +499,8 @@ export class FakeNode implements NodeApi {
       const modules = moduleList.filter(({ phase }) => phase === 'ready').map((one) => one.name);
       const count = modules.length;
       const { summary } = this.explanation;
-      return { summary, count, runsCount: 1, runs: [{ runId, shortId, name, count, modules }] };
+      const runs = [{ runId, shortId, name, count, modules }];
+      return { summary, stuck: false, reasons: [], count, runsCount: 1, runs };
     });
     return { runs: runs.length, explainedRuns: runs.length, groups };
   }
@@ -757,7 +786,7 @@ function fakeMember(name: string, i: number): NodeView {
     load: 0.25 * i,
     receiveBytesPerSecond: i * 1024 * 1024,
     lastSeenMs: i * 1000,
-    version: '0.1.0',
+    version: '0.8.0',
   };
 }
 
@@ -771,11 +800,19 @@ function fakeStatus(members: readonly NodeView[]): ClusterStatus {
   const [first] = members;
   return {
     clusterName: 'skein',
+    health: {
+      code: 'healthy',
+      severity: 'ok',
+      summary: 'Healthy',
+      details: [],
+      online: members.length,
+      offline: [],
+    },
     node: {
       nodeId: first?.nodeId ?? nodeId(''),
       name: first?.name ?? '',
       phase: 'member',
-      version: '0.1.0',
+      version: '0.8.0',
     },
     cellId: CELL as ClusterStatus['cellId'],
     term: 3,
@@ -804,7 +841,7 @@ function fakeQueue(): QueueView {
     pausedRuns: [],
     waitingRunsCount: 0,
     waitingRuns: [],
-    modules: { waiting: 0, ready: 0, claimed: 0 },
+    modules: { waiting: 0, ready: 0, claimed: 0, delayed: 0, completed: 0, failed: 0 },
     priorities: [],
     oldest: null,
     slots: { total: 12, used: 1, free: 11 },

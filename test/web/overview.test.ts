@@ -86,22 +86,20 @@ const mutex = {
   awaits: 'the mutex nas',
 } as const;
 
-function groupOf(...reasons: NonNullable<Group['reasons']>): Group {
+function groupOf(...reasons: Group['reasons']): Group {
   const summary = reasons.map(({ text }) => text).join('; ');
   const run = { runId: 'r', shortId: 'r', name: 'ci', count: 1, modules: ['m'] };
-  return { summary, reasons, count: 1, runsCount: 1, runs: [run] };
+  return { summary, stuck: false, reasons, count: 1, runsCount: 1, runs: [run] };
 }
 
 test('each group of queued modules has a heading that says why they are waiting', () => {
-  const { reasons: _, ...ofOlderLeader } = groupOf(gpu);
   const unfit = { ...groupOf({ code: 'unfit', text: 'requires label tape' }), stuck: true };
   const paused = groupOf({ code: 'queue-paused', text: 'the queue has been paused' }, mutex);
-  assert.deepEqual([groupOf(gpu), groupOf(mutex), paused, unfit, ofOlderLeader].map(groupText), [
+  assert.deepEqual([groupOf(gpu), groupOf(mutex), paused, unfit].map(groupText), [
     ['Queued for a GPU', 'All 2 nodes have too few free GPUs'],
     ['Queued for the mutex nas', ''],
     ['The queue is paused', 'Also queued for the mutex nas'],
     ['Cannot run on any node', 'Requires label tape'],
-    ['All 2 nodes have too few free GPUs', ''],
   ]);
 });
 

@@ -20,7 +20,6 @@ export async function getAvailable<N extends RunRead>(
   try {
     return await get(given);
   } catch (error) {
-    // Older nodes reject the parameter, but they never return this error.
     if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
     return await get({ ...given, query: { ...given.query, partial: 'true' } });
   }

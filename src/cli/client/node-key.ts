@@ -7,7 +7,7 @@ import { findEndpoints, type EndpointFlags } from '../../client/connection/endpo
 
 /**
  * Returns the key, cluster name and addresses of the first local node that responds. The result is
- * undefined if no node is running, or if the node's version is too old to report its key.
+ * undefined if no node is running.
  */
 export async function runningNodeKey(
   io: Pick<CliIo, 'env' | 'cwd'>,
@@ -21,8 +21,7 @@ export async function runningNodeKey(
   try {
     return await new Client({ endpoints: () => sockets }).call('GET /api/v1/key');
   } catch (error) {
-    if (isSkeinError(error, 'API_UNREACHABLE') || isSkeinError(error, 'REQUEST_INVALID'))
-      return undefined;
+    if (isSkeinError(error, 'API_UNREACHABLE')) return undefined;
     throw error;
   }
 }

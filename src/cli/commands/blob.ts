@@ -3,7 +3,7 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
-import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
+import { isSkeinError, usageError } from '../../errors.ts';
 import { SourceFile } from '../../io/blobs/source-file.ts';
 import type { DiskUsageJson } from '../../http/routes/disk-usage.ts';
 import type { BlobListJson, BlobStoredJson, BlobSweepJson } from '../../http/views/blobs.ts';
@@ -246,12 +246,7 @@ async function onAllNodes(
     collect,
     wait: () => collectWhenFree(io, collect),
   };
-  const usage = await requests[action]().catch((error: unknown) => {
-    if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-    throw new SkeinError('VERSION_MISMATCH', 'The node is too old for --all-nodes', {
-      hint: 'Upgrade it, or run the command without --all-nodes on each node.',
-    });
-  });
+  const usage = await requests[action]();
   const holdings = holdingParagraphs(usage, io.now(), flags.output === 'wide');
   const names = usage.nodes.map(({ name }) => name).join('\n');
   const paragraphs = [nodesTable(usage, sweep), ...holdings, ...collectLaterAdvice(usage)];
@@ -261,7 +256,7 @@ async function onAllNodes(
 }
 
 async function explainWhatStays({ io, client, flags }: ReadSession): Promise<void> {
-  // The collection has succeeded, even if the node is too old to explain it.
+  // The collection has succeeded, even if this request fails.
   const usage = await client
     .call('GET /api/v1/cluster/disk-usage', { query: { local: 'true' } })
     .catch(() => undefined);

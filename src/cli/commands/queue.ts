@@ -249,7 +249,7 @@ function describe(
   paint: Paint,
 ): string {
   const { modules, slots, oldest } = queue;
-  const { delayed = 0, completed, failed = 0 } = modules;
+  const { delayed, completed, failed } = modules;
   const rows: Row[] = [
     [
       'Queue',
@@ -265,9 +265,9 @@ function describe(
       'Modules',
       `${modules.claimed} running, ${modules.ready} ready${delayed === 0 ? '' : ` (${delayed} delayed)`}, ${modules.waiting} waiting for dependencies`,
     ],
+    ['Ended', `${completed} succeeded, ${failed} failed`],
+    ['Slots', `${slots.free} of ${slots.total} free`],
   ];
-  if (completed !== undefined) rows.push(['Ended', `${completed} succeeded, ${failed} failed`]);
-  rows.push(['Slots', `${slots.free} of ${slots.total} free`]);
   if (oldest !== null)
     rows.push([
       'Oldest',

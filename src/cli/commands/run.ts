@@ -44,7 +44,6 @@ import { localOption, prepareLocalRun, withClient } from '../local/local-node.ts
 import { repeatAdvice, withAdvice } from '../client/writes/write.ts';
 import type { Resumption } from './resume/resume.ts';
 import { HashedFiles } from '../../io/blobs/hashed-files.ts';
-import { sendWithFallback } from '../../pipeline/compile/partial-runs/fallback.ts';
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
 import { askWaits } from '../client/waits/active-runs.ts';
@@ -218,12 +217,11 @@ async function submit(
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     await upload.begin(spec, requestKey);
     try {
-      const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, requestKey);
       const warn = warnerOf(io);
       const downloads = flags.out !== undefined && flags.local !== true;
       const submitted = downloads ? await withReaderNode(client, spec, flags) : spec;
       const { warnings = [], ...accepted } = await upload.submit(() =>
-        sendWithFallback(submitted, send, warn),
+        postRun(client, submitted, requestKey),
       );
       for (const warning of warnings) warn(warning);
       return { accepted, spec: submitted, upload };
@@ -249,7 +247,7 @@ async function dryRun(client: Client, io: CliIo, file: string, flags: RunFlags):
   const prepare = await preparer(client, io, file, flags);
   const spec = await prepare(new RunUpload(io, client, false));
   for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
-  const predicted = await sendWithFallback(spec, (known) => dryRunOf(client, known), warnerOf(io));
+  const predicted = await dryRunOf(client, spec);
   printDryRun(io, flags.output, predicted);
   return exitCodes.ok;
 }

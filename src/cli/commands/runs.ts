@@ -298,9 +298,6 @@ async function findRemovable(
     // An earlier request with the same key may have removed the run, which the node can tell.
     if (hasKey && isSkeinError(error, 'RUN_NOT_FOUND'))
       return { runId: name, shortId: name, name: '' };
-    // A full node of 0.3.0 cannot fetch the run's values, and removing runs is how space is freed.
-    if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
-    const { runId, shortId } = await client.call('GET /api/v1/runs/{run}/explain', { run: name });
-    return { runId, shortId, name: '' };
+    throw error;
   }
 }

@@ -58,12 +58,12 @@ export const statusCommand = defineCommand({
 });
 
 const UNCHECKED =
-  'Could not check for blocked runs: the node did not answer in time, or needs an upgrade. To check only its health: skein status --check';
+  'Could not check for blocked runs: the node did not answer in time. To check only its health: skein status --check';
 
 /** The status must not wait long for lists that need the leader. */
 const LISTS_WAIT_MS = 1000;
 
-/** A list is empty if the node is too old to have it, or does not respond in time. */
+/** A list is empty if the node does not respond in time. */
 async function askLists(client: Client): Promise<Pick<StatusReport, 'workers' | 'triggers'>> {
   const signal = AbortSignal.timeout(LISTS_WAIT_MS);
   const [{ workers }, { triggers }] = await Promise.all([
@@ -75,10 +75,6 @@ async function askLists(client: Client): Promise<Pick<StatusReport, 'workers' | 
   return { workers, triggers };
 }
 
-function isHealthy(found: StatusJson): boolean {
-  const { health, quorum, voters, standbys, apart, troubles = [] } = found;
-  if (health !== undefined) return health.severity === 'ok';
-  // An older node does not report its health, so judge it by what it does report.
-  const allAlive = [...voters, ...standbys].every(({ alive }) => alive);
-  return quorum && allAlive && apart === undefined && troubles.length === 0;
+function isHealthy({ health }: StatusJson): boolean {
+  return health.severity === 'ok';
 }

@@ -3,7 +3,7 @@ import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
 import { fail, warn, type Check } from './check.ts';
 
-/** Returns a check for each problem. An older node reports none, so nothing counts as passed. */
+/** Returns a check for each problem. */
 export function automationChecks({ troubles = [], triggerProblems = [] }: StatusJson): Check[] {
   return [
     ...troubles

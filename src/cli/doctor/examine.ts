@@ -49,7 +49,7 @@ interface LocalNode {
   readonly addresses: readonly string[];
   /** The other nodes of its cluster. */
   readonly others: readonly Peer[];
-  /** The cluster key, or '' if the node's version is too old to report it. Secret. */
+  /** The cluster key, or '' if the node did not report it. Secret. */
   readonly key: string;
   readonly probeFailures: Readonly<Record<string, string>> | undefined;
 }

@@ -10,7 +10,7 @@ type Node = Pick<NodeJson, 'name' | 'self' | 'capabilities'>;
 
 /**
  * @param nodes All nodes that the running node knows, including itself and those that are offline.
- * @param cgroupsProblem Why the running node has no cgroups. Older versions do not report it.
+ * @param cgroupsProblem Why the running node has no cgroups.
  */
 export function isolationChecks(nodes: readonly Node[], cgroupsProblem?: string): Check[] {
   const own = nodes.find(({ self }) => self)?.capabilities;

@@ -169,8 +169,7 @@ function bandwidthCheck({ bytesPerSecond, roundTripMs }: LinkMeasures): Check {
 }
 
 export function clockCheck(skewMs: number | undefined): Check {
-  if (skewMs === undefined)
-    return skip('clock', 'the node did not report its time; older versions cannot');
+  if (skewMs === undefined) return skip('clock', 'the node did not report its time');
   const offset = Math.abs(Math.round(skewMs));
   if (offset <= SKEW_MS_MAX) return pass('clock', `the clocks differ by ${offset} ms`);
   return warn(

@@ -32,7 +32,7 @@ async function mayBeRegistered(client: Client, pipeline: string): Promise<boolea
     }
     return false;
   } catch (error) {
-    // A note must not prevent the run, and an older node has no triggers.
+    // A note must not prevent the run.
     if (isSkeinError(error)) return true;
     throw error;
   }

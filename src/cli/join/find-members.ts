@@ -79,7 +79,7 @@ export async function findMembers(
 
 /**
  * Only the inviter's best address shows whether the invitation comes from this host. Any other may
- * lead here by accident, as that of Docker's bridge does. Older versions may list a bridge first.
+ * lead here by accident, as that of Docker's bridge does. An invitation may list a bridge first.
  */
 function probeInvited(
   texts: readonly string[],

@@ -9,7 +9,6 @@ import { runningNodeKey } from '../client/node-key.ts';
 import { isRunning } from '../commands/service/local-node.ts';
 import { line, type CliIo } from '../io.ts';
 import { hasJoined, OWN_INVITATION_ADVICE } from './membership.ts';
-import { restartAdvice } from './start-advice.ts';
 import { socketClient, unlessUnreachable, waitUntilStarted } from './starting-nodes.ts';
 
 /** How long a node may take to start and to merge its runs, once it has drained. */
@@ -68,10 +67,7 @@ export async function joinRunningNode(
   return true;
 }
 
-function explainRefusal({ message, data: { status, hint } }: SkeinError): string {
-  // A node that has `node:stop` but not `node:join` responds with 405.
-  if (status === 404 || status === 405)
-    return `It runs an older version, which joins only when it is restarted.\nStop it ${restartAdvice()}`;
+function explainRefusal({ message, data: { hint } }: SkeinError): string {
   return typeof hint === 'string' ? `${message}.\n${hint}` : `${message}.`;
 }
 

@@ -66,7 +66,6 @@ export function painter(on: boolean): (colour: Colour, text: string) => string {
  * both forms.
  */
 export function titleOf({ name, item }: Pick<ModuleJson, 'name' | 'item'>): string {
-  // Older nodes do not send the item's name.
   const called = item?.name ?? '';
   return called === '' ? name : `${item!.of} (${called})`;
 }

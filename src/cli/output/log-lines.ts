@@ -43,7 +43,7 @@ const RETURN = 0x0d;
  */
 const UNENDED_MS_MIN = 1000;
 const UNENDED_MS_MAX = 30_000;
-const UNTIMED_REASON = 'an earlier version of Skein was involved, or they were not kept';
+const UNTIMED_REASON = 'they were not kept';
 const RESET = '\u001b[0m';
 export const logColours: readonly Colour[] = ['cyan', 'green', 'yellow', 'magenta', 'blue', 'red'];
 

@@ -59,7 +59,6 @@ function workRows({ status, active }: StatusReport, paint: Paint): Row[] {
 }
 
 function healthRows({ status: { health }, active }: StatusReport, paint: Paint): Row[] {
-  if (health === undefined) return [];
   const obstacle = health.severity === 'ok' && active ? obstacleText(active, health.online) : '';
   const summary =
     obstacle === ''
@@ -86,8 +85,6 @@ function attentionRows(report: StatusReport, now: number, paint: Paint): Row[] {
   const warn = (head: string, text: string, advice = ''): void => {
     rows.push([head, paint('yellow', oneLine(text)), oneLine(advice)]);
   };
-  if (status.apart !== undefined && status.health === undefined)
-    warn('Partition', partitionText(status.apart));
   for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
   if (status.queuePaused !== null)
     warn('Queue', `paused ${pausedText(status.queuePaused, now)}`, 'Resume it: skein queue resume');
@@ -170,7 +167,7 @@ function consensusRows(status: StatusJson, paint: Paint): Row[] {
         : `${nodeLabel(oneLine(status.leader), status.leaderId)}${status.term > 0 ? `, term ${status.term}` : ''}`,
     ],
     ['Voters', membersText(status.voters, paint)],
-    ['Standbys', membersText(status.standbys, paint, status.health?.away)],
+    ['Standbys', membersText(status.standbys, paint, status.health.away)],
     ['Log', logText(status)],
   ];
 }
@@ -188,7 +185,7 @@ function workersText(workers: StatusReport['workers']): string {
 
 function nodesText({ nodes, slots, health }: StatusJson): string {
   const usage = `with ${slots.used}/${slots.total} slots in use`;
-  return health === undefined || health.offline.length === 0
+  return health.offline.length === 0
     ? `${nodes} ${usage}`
     : `${health.online} of ${health.online + health.offline.length} online, ${usage}`;
 }
@@ -225,13 +222,6 @@ function files(replication: NonNullable<StatusJson['replication']>, paint: Paint
     replication.checking && 'still counting',
   ].filter((part) => part !== false);
   return parts.length === 0 ? 'none with only one copy' : paint('yellow', parts.join(', '));
-}
-
-function partitionText({ nodes, yields }: NonNullable<StatusJson['apart']>): string {
-  const names = nodes.map(({ name }) => oneLine(name)).join(', ');
-  return yields
-    ? `cannot reach ${names}; existing runs stay with that side of the partition; if that side is permanently lost, run: skein cluster recover`
-    : `cannot reach ${names}, which may still be running exclusive modules; if a node is off, confirm it: skein node vouch ${oneLine(nodes[0]?.name ?? '')}`;
 }
 
 function mergeText(merge: NonNullable<StatusJson['merges']>[number], paint: Paint): string {

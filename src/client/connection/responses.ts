@@ -27,7 +27,7 @@ export async function jsonIn(target: Target, response: IncomingMessage): Promise
 
 /**
  * Is like `jsonIn`, for a route that a proxy may not know yet.
- * @throws SkeinError REQUEST_INVALID if a proxy refuses the route, as an older node does
+ * @throws SkeinError REQUEST_INVALID if a proxy refuses the route
  */
 export async function jsonOfNewRoute(target: Target, response: IncomingMessage): Promise<unknown> {
   const { statusCode: status = 0 } = response;

@@ -1,5 +1,6 @@
 /** Says what a failed attempt means for a request. */
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
+import { isNodeTooOld } from '../old-node.ts';
 
 /**
  * - `unsent`: no node received the request.
@@ -41,7 +42,7 @@ export function factsOf(error: unknown): FailureFacts {
 }
 
 export function classifyFailure(error: unknown): FailureKind {
-  if (!isSkeinError(error)) return 'final';
+  if (!isSkeinError(error) || isNodeTooOld(error)) return 'final';
   const { answered, mayBeDelivered, unrecorded, retryable, rate, reason } = factsOf(error);
   if (error.code === 'API_UNREACHABLE')
     return answered === true || mayBeDelivered === true ? 'unknown' : 'unsent';
@@ -55,7 +56,7 @@ export function classifyFailure(error: unknown): FailureKind {
 
 /** Whether a retry may succeed, on another node or on the same one a moment later. */
 export function isTransient(error: unknown): boolean {
-  if (!isSkeinError(error)) return false;
+  if (!isSkeinError(error) || isNodeTooOld(error)) return false;
   const { code } = error;
   return code === 'API_UNREACHABLE' || code === 'VERSION_MISMATCH' || OUTAGE_CODES.includes(code);
 }

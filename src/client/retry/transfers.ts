@@ -102,7 +102,7 @@ export function downloadAttempt(
       // The connection broke after the last byte.
       if (received > 0 && response.statusCode === 416) return;
       await checkSuccess(turn, response);
-      // Older nodes ignore the Range header and send the whole file, so skip the bytes already
+      // A proxy may ignore the Range header and send the whole file, so skip the bytes already
       // received.
       let known = response.statusCode === 206 ? 0 : received;
       yield Buffer.alloc(0);

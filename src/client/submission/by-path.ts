@@ -70,7 +70,7 @@ export async function putByPath(
     if (requested.length === 0) continue;
     const send = (id: string): Promise<ImportProgress['blobs']> => importOn(client, id, onBytes);
     const blobs = await withRequest(storePath, requested, send).catch(() => undefined);
-    // The node is older, or has gone with the earlier files. An upload reports any lasting problem.
+    // The node has refused, or has gone with the earlier files. An upload reports any lasting problem.
     if (blobs === undefined) return new Map();
     for (const [at, blob] of blobs.entries())
       if (blob !== null) copied.set(requested[at]!.file, blob);

@@ -30,7 +30,7 @@ export async function waitForBlob(
   try {
     await fetchBlob(say, client, cid, signal);
   } catch (error) {
-    // A full node streams the blob from another one. An older version repeats this error.
+    // A full node streams the blob from another one.
     if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
   }
 }
@@ -78,16 +78,10 @@ export function remoteBlobStore(
       }
     },
     missing: async (cids) => {
-      try {
-        const input = { body: { cids }, isRepeatable: true, signal: signal() };
-        for (;;) {
-          const answer = await client.call('POST /api/v1/blobs:missing', input);
-          if (answer.isVerifying !== true) return answer.cids as Cid[];
-        }
-      } catch (error) {
-        // An older node does not have this route, so treat every blob as missing.
-        if (isSkeinError(error, 'REQUEST_INVALID')) return cids;
-        throw error;
+      const input = { body: { cids }, isRepeatable: true, signal: signal() };
+      for (;;) {
+        const answer = await client.call('POST /api/v1/blobs:missing', input);
+        if (answer.isVerifying !== true) return answer.cids as Cid[];
       }
     },
     upload: (bytes) => {

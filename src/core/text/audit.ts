@@ -1,7 +1,7 @@
 /** Describes the entries of the audit log in sentences, for the command line and the web UI. */
 import { runTitle } from './run-title.ts';
 
-/** The fields of an entry that its sentence uses. An older node sends only the first three. */
+/** The fields of an entry that its sentence uses. A stored entry may have only the first three. */
 export interface AuditFacts {
   readonly action: string;
   readonly target: string;

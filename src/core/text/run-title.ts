@@ -6,7 +6,7 @@ const COMMAND_WIDTH = 48;
 
 interface TitledRun {
   readonly name: string;
-  /** The command of a `skein exec` run. Older nodes do not report it. */
+  /** The command of a `skein exec` run. */
   readonly command?: string | undefined;
 }
 

@@ -43,7 +43,7 @@ export async function copyToMount(
   const { fixedPath } = head;
   if (fixedPath === undefined || !('kind' in fixedPath) || unpacker === undefined) return '';
   if (!cache.hit && cache.keep !== undefined) return 'it will be saved again';
-  if (origin === undefined) return 'an older version saved it';
+  if (origin === undefined) return 'its archive does not record its origin';
   // The literal paths often save making a copy that could not be used.
   const early = whyReadOutside(head) ?? whyNotApart(request, cache.paths.filter(isLiteral));
   if (early !== undefined) return early;

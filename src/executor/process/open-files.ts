@@ -27,8 +27,8 @@ export function openFilesAtStart(): number {
     const limit = limitsOf(pid).openFiles;
     if (limit === undefined || limit.hard !== own.hard) return 0;
     if (limit.soft < own.soft) return limit.soft;
-    // Continue with the next ancestor only if this one is a Node.js process too, such as npm or the
-    // wrapper of an old Skein version. Such a process has also raised its limit.
+    // Continue with the next ancestor only if this one is a Node.js process too, such as npm.
+    // Such a process has also raised its limit.
     if (!/^(?:node|npm|npx|MainThread)/.test(name)) return 0;
     pid = Number(/^PPid:\s*(\d+)$/m.exec(textOf(`/proc/${pid}/status`))?.[1] ?? 0);
   }

@@ -43,7 +43,7 @@ export async function appendOrigin(archive: string, origin: CacheOrigin): Promis
   await appendFile(archive, Buffer.concat([head, body, tail]));
 }
 
-/** Returns undefined if the archive has no valid record, as those of earlier versions. */
+/** Returns undefined if the archive has no valid record. */
 export function readOrigin(archive: string): CacheOrigin | undefined {
   try {
     const body = withFile(archive, (fd) => {

@@ -131,7 +131,8 @@ export function makeExecutionDirectory(
     work,
     inputs,
     output,
-    // Skein never reads SKEIN_OUTPUT_DIR. It exists for commands written for the first release.
+    // Skein never reads SKEIN_OUTPUT_DIR. Without it, a stored `rm -rf "$SKEIN_OUTPUT_DIR"/*` would
+    // delete from the root directory.
     env: {
       SKEIN_WORK_DIR: work,
       SKEIN_INPUT_DIR: inputs,

@@ -72,11 +72,7 @@ export class TokenChecker {
   }
 
   #read(consistency: 'local' | 'strong', sha256: string): Promise<Token[]> {
-    return this.#source.tokens(consistency, sha256).catch((error: unknown) => {
-      // A cluster that does not support tokens has none.
-      if (isSkeinError(error, 'VERSION_MISMATCH')) return [];
-      throw error;
-    });
+    return this.#source.tokens(consistency, sha256);
   }
 
   /** Closes `response` if the token is revoked or expires before the response ends. */

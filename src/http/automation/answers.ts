@@ -12,7 +12,6 @@ import type { Call } from '../server/route.ts';
 import { warningShape } from '../views/common.ts';
 import { operation } from '../server/operation.ts';
 import type { View } from '../../api/view.ts';
-import { notImplemented } from '../server/problem.ts';
 
 const value = z.string().max(ANSWER_VALUE_LENGTH_MAX);
 const commentBodySchema = z.strictObject({ comment: value.optional() }).optional();
@@ -84,7 +83,6 @@ function send(
   name: string,
   values: Readonly<Record<string, string>>,
 ): Promise<View<typeof answerSchema>> {
-  if (api.answer === undefined) throw notImplemented('This node does not take answers');
   const { actor, tokenId: id, limits } = callerOf(request);
   const token = id !== undefined && { token: { id, hasScope: limits?.scope !== undefined } };
   return api

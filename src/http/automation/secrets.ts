@@ -148,7 +148,7 @@ export const secretOperations = [
         (await required(secrets, NO_SECRETS).list()).every(
           (one) => one.name !== name || one.id === query.id,
         );
-      const usedBy = isLast && api.triggers ? await triggersUsing(api.triggers, name) : [];
+      const usedBy = isLast ? await triggersUsing(api.triggers, name) : [];
       const { requestKey = randomUUID() } = write;
       await required(secrets, NO_SECRETS).remove(name, query.id ?? '', requestKey, write);
       return { ...changed(api, name), ...(usedBy.length > 0 && { usedBy }) };
@@ -169,7 +169,7 @@ async function presentLimit(
 ): Promise<Pick<SecretChangedJson, 'triggers' | 'untrusted'>> {
   const limit = await store.limitOf(name);
   if (limit === undefined) return {};
-  const all = (await api.triggers?.list()) ?? [];
+  const all = await api.triggers.list();
   const untrusted = limit.filter((one) =>
     all.some((trigger) => trigger.name === one && trigger.byAdmin !== true),
   );

@@ -99,7 +99,7 @@ export const orchestrationOperations = [
     answer: z.strictObject({ success, healthy: z.boolean(), stats }),
     handle: async ({ api }) => {
       const queue = await api.queue(STRONG);
-      const { ready, claimed: active, delayed = 0, completed = 0, failed = 0 } = queue.modules;
+      const { ready, claimed: active, delayed, completed, failed } = queue.modules;
       const queued = queue.modules.waiting + ready - delayed;
       const [waiting, paused] = queue.paused === null ? [queued, 0] : [0, queued];
       const total = waiting + active + completed + failed;

@@ -31,8 +31,8 @@ export const blobImportOperations = [
     hasOwnRoute: true,
     handle: async ({ blobs, isLocalSocket }, { body, request, reply }) => {
       if (!isLocalSocket(request)) throw importRefused();
-      const pathImport = await blobs.pathImport!(body.id, abortOf(reply));
-      const lines = runWithProgress(pathImport, ({ cid }) => blobs.offer?.([cid]));
+      const pathImport = await blobs.pathImport(body.id, abortOf(reply));
+      const lines = runWithProgress(pathImport, ({ cid }) => blobs.offer([cid]));
       return reply.type('text/plain').send(lines);
     },
   }),

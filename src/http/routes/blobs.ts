@@ -77,12 +77,12 @@ export const blobOperations = [
     handle: async ({ blobs }, { query: { upload, offset }, headers, body, request, reply }) => {
       const length = request.headers['content-length'];
       const size = headers['Upload-Length'] ?? (length === undefined ? 0 : offset + Number(length));
-      if (upload === undefined) await blobs.uploads.makeRoom?.(size, 0);
+      if (upload === undefined) await blobs.uploads.makeRoom(size, 0);
       const imported =
         upload === undefined
           ? await blobs.put(body)
           : await blobs.uploads.put(upload, offset, body, size);
-      blobs.offer?.([imported.cid]);
+      blobs.offer([imported.cid]);
       reply.header('location', `/api/v1/blobs/${imported.cid}`);
       return imported;
     },
@@ -130,8 +130,8 @@ export const blobOperations = [
     answer: view.blobMissingSchema,
     hasOwnRoute: true,
     handle: async ({ blobs }, { body: { cids } }) => {
-      blobs.offer?.(cids);
-      const isVerifying = (await blobs.verifyDue?.(cids, FETCH_WAIT_MS)) === false;
+      blobs.offer(cids);
+      const isVerifying = !(await blobs.verifyDue(cids, FETCH_WAIT_MS));
       return { cids: blobs.missing(cids), ...(isVerifying && { isVerifying }) };
     },
   }),
@@ -257,7 +257,7 @@ export async function sendContent(
   const tag = `"${cid}"`;
   reply.header('etag', tag).header('cache-control', 'private, no-cache');
   if (matchesIfNoneMatch(headers, tag)) return reply.code(304).send();
-  const { size, read } = await blobs.readable!(cid, abortOf(reply));
+  const { size, read } = await blobs.readable(cid, abortOf(reply));
   const part = method === 'HEAD' ? 'whole' : parseRangeHeader(headers, tag, size);
   if (part === 'none')
     throw new SkeinError(

@@ -8,7 +8,6 @@ import { vouchBodySchema } from '../server/schemas.ts';
 import * as view from '../views/cluster.ts';
 import { warningShape } from '../views/common.ts';
 import { operation, alias } from '../server/operation.ts';
-import { notImplemented } from '../server/problem.ts';
 import { nodesMatching } from '../../core/lib/node-lookup.ts';
 
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
@@ -106,8 +105,6 @@ export const clusterOperations = [
     isWrite: true,
     answer: view.statusSchema,
     handle: async ({ api, httpUrl }, { params: { node }, write }) => {
-      if (api.removeNode === undefined)
-        throw notImplemented('this node does not support removing nodes');
       await api.removeNode(node, write);
       return view.presentStatus(api.status(), httpUrl());
     },
@@ -120,8 +117,6 @@ export const clusterOperations = [
       'The node must have been started with `--wake-on-lan`. The response does not wait for it to start. Fails with 409 `NODE_ONLINE` if the node is online.',
     answer: view.wakeSchema,
     handle: async ({ api }, { params: { node } }) => {
-      if (api.wakeNode === undefined)
-        throw notImplemented('this node does not support waking nodes');
       return { sentBy: await api.wakeNode(node) };
     },
   }),
@@ -158,7 +153,7 @@ export const clusterOperations = [
       })
       .meta({ id: 'FoundTools' }),
     hasOwnRoute: true,
-    handle: async ({ api }, { body }) => ({ nodes: (await api.findTools?.(body.tools)) ?? [] }),
+    handle: async ({ api }, { body }) => ({ nodes: await api.findTools(body.tools) }),
   }),
   operation('POST /api/v1/cluster:recover', {
     summary: 'Recover from a permanent loss of quorum',

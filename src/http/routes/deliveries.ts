@@ -15,7 +15,7 @@ const capacitySchema = z
         slots: count.meta({ description: 'The number of slots in the cluster' }),
       })
       .nullable()
-      .meta({ description: 'Null if runs cannot stream, because a node has an older version' }),
+      .meta({ description: 'Null if runs cannot stream' }),
   })
   .meta({ id: 'BlobCapacity' });
 
@@ -52,7 +52,7 @@ export const deliveryOperations = [
     answer: capacitySchema,
     hasOwnRoute: true,
     handle: async ({ api }, { body }) => ({
-      capacity: (await api.streamingCapacity?.(body.bytes)) ?? null,
+      capacity: (await api.streamingCapacity(body.bytes)) ?? null,
     }),
   }),
   operation('GET /api/v1/runs/{run}/delivery', {
@@ -60,7 +60,7 @@ export const deliveryOperations = [
     role: 'viewer',
     answer: deliverySchema,
     handle: async ({ api }, { params: { run } }) => {
-      const { awaiting, ...rest } = await api.delivery!(run);
+      const { awaiting, ...rest } = await api.delivery(run);
       return { ...rest, awaiting: [...awaiting] };
     },
   }),
@@ -73,7 +73,7 @@ export const deliveryOperations = [
     body: confirmationSchema,
     answer: z.strictObject({ confirmed: z.literal(true) }).meta({ id: 'DeliveryConfirmed' }),
     handle: async ({ api }, { params: { run }, body }) => {
-      await api.confirmDelivery!(run, body.requestKey.replaceAll('"', ''), body.items);
+      await api.confirmDelivery(run, body.requestKey.replaceAll('"', ''), body.items);
       return { confirmed: true as const };
     },
   }),

@@ -43,7 +43,7 @@ export const diskUsageOperations = [
     }),
     answer: diskUsageSchema,
     handle: async ({ api }, { query: { local } }) => ({
-      nodes: await api.diskUsage!({ allNodes: local !== 'true', sweep: false }),
+      nodes: await api.diskUsage({ allNodes: local !== 'true', sweep: false }),
     }),
   }),
   operation('POST /api/v1/cluster:gc', {
@@ -52,6 +52,6 @@ export const diskUsageOperations = [
     isAuditedFirst: true,
     description: 'The response lists what stays on each node, and why.',
     answer: diskUsageSchema,
-    handle: async ({ api }) => ({ nodes: await api.diskUsage!({ allNodes: true, sweep: true }) }),
+    handle: async ({ api }) => ({ nodes: await api.diskUsage({ allNodes: true, sweep: true }) }),
   }),
 ];

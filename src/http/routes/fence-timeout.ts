@@ -1,6 +1,5 @@
 /** Routes to show and set the cluster's fence timeout. */
 import * as z from 'zod';
-import type { ServedApi } from '../../runtime/node-api.ts';
 import { operation } from '../server/operation.ts';
 import { count, warningShape } from '../views/common.ts';
 
@@ -30,25 +29,21 @@ const answer = z
 
 export type FenceTimeoutJson = z.infer<typeof answer>;
 
-const isServed = ({ api }: { readonly api: ServedApi }): boolean => api.fenceTimeout !== undefined;
-
 export const fenceTimeoutOperations = [
   operation('GET /api/v1/cluster/fence-timeout', {
     summary: 'Show the fence timeout',
     role: 'viewer',
-    isServed,
     answer,
-    handle: ({ api }) => api.fenceTimeout!(),
+    handle: ({ api }) => api.fenceTimeout(),
   }),
   operation('PUT /api/v1/cluster/fence-timeout', {
     summary: 'Set the fence timeout of the whole cluster',
     role: 'admin',
     description:
-      'The exclusive modules of a failed node then start elsewhere after 1.25 times this time. Fails with 503 `VERSION_MISMATCH` until all members support it.',
-    isServed,
+      'The exclusive modules of a failed node then start elsewhere after 1.25 times this time.',
     isWrite: true,
     body: bodySchema,
     answer,
-    handle: ({ api }, { body, write }) => api.setFenceTimeout!(body.timeoutMs, write),
+    handle: ({ api }, { body, write }) => api.setFenceTimeout(body.timeoutMs, write),
   }),
 ];

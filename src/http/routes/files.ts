@@ -18,7 +18,7 @@ import { lazyRunJson } from '../views/runs.ts';
 import { runFilesQuerySchema } from '../server/schemas.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
 import { operation } from '../server/operation.ts';
-import { pickModules, withRun } from '../views/lazy-reads.ts';
+import { pickModules } from '../views/lazy-reads.ts';
 
 export const fileOperations = [
   operation('GET /api/v1/runs/{run}/artifacts', {
@@ -27,8 +27,7 @@ export const fileOperations = [
     query: artifactsQuerySchema,
     answer: runArtifactsSchema,
     handle: async ({ api }, { params, query: { module } }) => {
-      const { runId, moduleList } = await withRun(
-        api,
+      const { runId, moduleList } = await api.withRun(
         params.run,
         { partial: true },
         async (view) => ({

@@ -1,11 +1,9 @@
 /** Routes to show and set the cluster's placement policy. */
 import * as z from 'zod';
-import { isSkeinError } from '../../errors.ts';
 import { PLACEMENT_DEFAULT, PLACEMENT_KEY, placementPolicies } from '../../records/placement.ts';
 import type { RowView } from '../../runtime/api.ts';
 import { operation } from '../server/operation.ts';
 import { warningShape } from '../views/common.ts';
-import { hasTables } from './tables.ts';
 
 const choiceSchema = z
   .strictObject({ policy: z.enum(placementPolicies) })
@@ -18,28 +16,20 @@ export const placementOperations = [
   operation('GET /api/v1/queue/placement', {
     summary: 'Show the placement policy',
     role: 'viewer',
-    isServed: hasTables,
     answer,
     async handle({ api }) {
-      try {
-        return choiceIn(await api.getRows!('placement', PLACEMENT_KEY, { consistency: 'strong' }));
-      } catch (error) {
-        if (lacksTable(error)) return choiceIn([]);
-        throw error;
-      }
+      return choiceIn(await api.getRows('placement', PLACEMENT_KEY, { consistency: 'strong' }));
     },
   }),
   operation('PUT /api/v1/queue/placement', {
     summary: 'Set the placement policy of the whole cluster',
     role: 'admin',
-    description:
-      'Running modules stay where they are. Fails with 503 `VERSION_MISMATCH` until all members support placement policies.',
-    isServed: hasTables,
+    description: 'Running modules stay where they are.',
     isWrite: true,
     body: choiceSchema,
     answer,
     async handle({ api }, { body, write }) {
-      return choiceIn(await api.putRow!('placement', PLACEMENT_KEY, body, write));
+      return choiceIn(await api.putRow('placement', PLACEMENT_KEY, body, write));
     },
   }),
 ];
@@ -47,9 +37,4 @@ export const placementOperations = [
 /** If a merge left several rows, the newest one applies. */
 function choiceIn(rows: readonly RowView[]): z.infer<typeof choiceSchema> {
   return choiceSchema.parse(rows.at(-1)?.value ?? { policy: PLACEMENT_DEFAULT });
-}
-
-/** Whether the cluster's level is too low, or an older leader has rejected the table's name. */
-function lacksTable(error: unknown): boolean {
-  return isSkeinError(error, 'VERSION_MISMATCH') || isSkeinError(error, 'REQUEST_INVALID');
 }

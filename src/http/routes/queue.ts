@@ -13,11 +13,7 @@ import { reasonBodySchema, runQuerySchema } from '../server/schemas.ts';
 import { operation } from '../server/operation.ts';
 import { declaredFields } from '../../api/view.ts';
 import { RUNS_ASKED_MAX } from '../../core/text/waits.ts';
-import { notImplemented } from '../server/problem.ts';
 import { presentSummary } from '../views/runs.ts';
-
-/** Leaders of earlier versions do not send these fields. */
-const older = { waitingRunsCount: 0, waitingRuns: [] };
 
 const activeRunsQuerySchema = z.strictObject({
   runs: z
@@ -41,7 +37,7 @@ export const queueOperations = [
     query: runQuerySchema,
     answer: queueSchema,
     handle: async ({ api }, { query: { consistency = 'strong' } }) =>
-      declaredFields(queueSchema, { ...older, ...(await api.queue({ consistency })) }),
+      declaredFields(queueSchema, await api.queue({ consistency })),
   }),
   operation('GET /api/v1/queue/explain', {
     summary: 'Explain why ready modules are not running',
@@ -58,7 +54,6 @@ export const queueOperations = [
     query: activeRunsQuerySchema,
     answer: activeRunsSchema,
     async handle({ api }, { query }) {
-      if (api.activeRuns === undefined) throw notImplemented('this node does not explain its runs');
       const active = await api.activeRuns(query.runs?.split(','));
       return {
         ...active,
@@ -78,10 +73,7 @@ export const queueOperations = [
     body: reasonBodySchema,
     answer: queuePausedSchema,
     handle: async ({ api }, { body, write }) =>
-      declaredFields(queuePausedSchema, {
-        ...older,
-        ...(await api.pauseQueue(body?.reason, write)),
-      }),
+      declaredFields(queuePausedSchema, await api.pauseQueue(body?.reason, write)),
   }),
   operation('POST /api/v1/queue:resume', {
     summary: 'Resume scheduling',
@@ -89,7 +81,7 @@ export const queueOperations = [
     isWrite: true,
     answer: queuePausedSchema,
     handle: async ({ api }, { write }) =>
-      declaredFields(queuePausedSchema, { ...older, ...(await api.resumeQueue(write)) }),
+      declaredFields(queuePausedSchema, await api.resumeQueue(write)),
   }),
   operation('GET /api/v1/queue/tasks', {
     summary: 'Count the jobs of each task',
@@ -99,7 +91,6 @@ export const queueOperations = [
     query: runQuerySchema,
     answer: taskListSchema,
     async handle({ api }, { query: { consistency = 'strong' } }) {
-      if (api.queueCounts === undefined) throw notImplemented('this node does not count jobs');
       const { tasks, warnings = [] } = await api.queueCounts({ consistency });
       return { tasks, warnings };
     },
@@ -111,14 +102,14 @@ export const queueOperations = [
     isWrite: true,
     body: reasonBodySchema,
     answer: taskPausedSchema,
-    handle: ({ api }, { params, body, write }) => api.pauseTask!(params.task, body?.reason, write),
+    handle: ({ api }, { params, body, write }) => api.pauseTask(params.task, body?.reason, write),
   }),
   operation('POST /api/v1/queue/tasks/{task}:resume', {
     summary: 'Resume the jobs of one task',
     role: 'admin',
     isWrite: true,
     answer: taskPausedSchema,
-    handle: ({ api }, { params, write }) => api.resumeTask!(params.task, write),
+    handle: ({ api }, { params, write }) => api.resumeTask(params.task, write),
   }),
   operation('POST /api/v1/queue/tasks/{task}:cancel', {
     summary: 'Cancel all waiting jobs of one task',
@@ -128,6 +119,6 @@ export const queueOperations = [
     isWrite: true,
     body: reasonBodySchema,
     answer: jobsCancelledSchema,
-    handle: ({ api }, { params, body, write }) => api.cancelJobs!(params.task, body?.reason, write),
+    handle: ({ api }, { params, body, write }) => api.cancelJobs(params.task, body?.reason, write),
   }),
 ];

@@ -8,7 +8,6 @@ import {
   RUN_AGE_MIN_MS,
 } from '../../records/limits.ts';
 import { stateLimits } from '../../records/retention.ts';
-import type { ServedApi } from '../../runtime/node-api.ts';
 import { operation } from '../server/operation.ts';
 import { reasonBodySchema } from '../server/schemas.ts';
 import { count, time, warningShape } from '../views/common.ts';
@@ -69,52 +68,45 @@ const keptSchema = z
   })
   .meta({ id: 'RunKept' });
 
-const isServed = ({ api }: { readonly api: ServedApi }): boolean => api.retention !== undefined;
-
 export const retentionOperations = [
   operation('GET /api/v1/retention', {
     summary: 'Show the retention of finished runs',
     role: 'viewer',
-    isServed,
     answer: retentionSchema,
-    handle: ({ api }) => api.retention!(),
+    handle: ({ api }) => api.retention(),
   }),
   operation('PUT /api/v1/retention', {
     summary: 'Set the retention of finished runs for the whole cluster',
     role: 'admin',
     description:
       'Absent fields return to their defaults. Runs that the new settings do not retain are removed at once.',
-    isServed,
     isWrite: true,
     body: bodySchema,
     answer: retentionSchema,
-    handle: ({ api }, { body, write }) => api.setRetention!(body, write),
+    handle: ({ api }, { body, write }) => api.setRetention(body, write),
   }),
   operation('GET /api/v1/retention/kept', {
     summary: 'List the kept runs, newest first',
     role: 'viewer',
-    isServed,
     answer: z.strictObject({ runs: z.array(runSummarySchema) }).meta({ id: 'KeptRuns' }),
-    handle: async ({ api }) => ({ runs: (await api.keptRuns!()).map(presentSummary) }),
+    handle: async ({ api }) => ({ runs: (await api.keptRuns()).map(presentSummary) }),
   }),
   operation('POST /api/v1/runs/{run}:keep', {
     summary: 'Keep a finished run with its artifacts and logs until it is released',
     role: 'runner',
-    isServed,
     isWrite: true,
     body: reasonBodySchema,
     answer: keptSchema,
     handle: async ({ api }, { params: { run }, body, write }) =>
-      declaredFields(keptSchema, await api.keepRun!(run, body?.reason, write)),
+      declaredFields(keptSchema, await api.keepRun(run, body?.reason, write)),
   }),
   operation('POST /api/v1/runs/{run}:release', {
     summary: 'Release a kept run',
     role: 'runner',
     description: 'A run that is past its retention is removed at once.',
-    isServed,
     isWrite: true,
     answer: releasedSchema,
     handle: async ({ api }, { params: { run }, write }) =>
-      declaredFields(releasedSchema, await api.releaseRun!(run, write)),
+      declaredFields(releasedSchema, await api.releaseRun(run, write)),
   }),
 ];

@@ -29,10 +29,8 @@ import { rerunSubmission } from '../../io/submissions/run-origin.ts';
 import { plainParamsOf } from '../server/json-body.ts';
 import { operation } from '../server/operation.ts';
 import { type View, declaredFields } from '../../api/view.ts';
-import { notImplemented } from '../server/problem.ts';
 import { hasSameModules, outdatedRun } from '../../io/submissions/share-reruns.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
-import { withRun } from '../views/lazy-reads.ts';
 import { withLimitsOf } from '../../pipeline/jobs/with-job-options.ts';
 import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
@@ -78,7 +76,7 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runView.runViewSchema,
     handle: async ({ api }, { params: { run }, query, reply }) =>
-      withRun(api, run, readOptions(query), (view) => sendLarge(reply, runView.lazyRunJson(view))),
+      api.withRun(run, readOptions(query), (view) => sendLarge(reply, runView.lazyRunJson(view))),
   }),
   operation('POST /api/v1/runs/{run}:cancel', {
     summary: 'Cancel a run',
@@ -191,10 +189,7 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runResultsSchema,
     handle: async ({ api }, { params: { run }, query, reply }) => {
-      if (api.withResults !== undefined)
-        return api.withResults(run, readOptions(query), (results) => sendLarge(reply, results));
-      if (api.results === undefined) throw notImplemented('This node does not provide results');
-      return sendLarge(reply, await api.results(run, readOptions(query)));
+      await api.withResults(run, readOptions(query), (results) => sendLarge(reply, results));
     },
   }),
   operation('GET /api/v1/runs/{run}/modules/{module}', {
@@ -222,7 +217,7 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runView.moduleListSchema,
     handle: async ({ api }, { params: { run }, query, reply }) =>
-      withRun(api, run, readOptions(query), (view) =>
+      api.withRun(run, readOptions(query), (view) =>
         sendLarge(reply, runView.lazyModuleListJson(view)),
       ),
   }),
@@ -236,16 +231,7 @@ export const runOperations = [
     summary: 'Show the progress and estimated remaining time of a run',
     role: 'viewer',
     answer: eventView.runProgressSchema,
-    handle: async ({ api }, { params: { run } }) => {
-      const { modules, ...progress } = await api.progress(run);
-      // Older nodes send no times.
-      const timed = modules.map((one) => ({
-        ...one,
-        filesAt: one.filesAt ?? 0,
-        beganAt: one.beganAt ?? 0,
-      }));
-      return { ...progress, modules: timed };
-    },
+    handle: ({ api }, { params: { run } }) => api.progress(run),
   }),
   operation('GET /api/v1/runs/{run}/modules/{module}/explain', {
     summary: 'Explain why a module is not running, node by node',
@@ -260,7 +246,6 @@ export const runOperations = [
     role: 'viewer',
     description:
       'Sends `run` (queued, paused, resumed, next in its `concurrency` group, finished), `module` and `copy` (a hedged execution started, or one of the two ended). The stream ends with `final`. With `Prefer: events=final`, the node may omit all events before the end of the run.',
-    // Unlike an unknown query parameter, an unknown header is not an error on older nodes.
     headers: { ...events.headers, Prefer: preferencesSchema },
     query: runEventsQuerySchema,
     handle: async ({ api, runStreams }, { params: { run }, query, headers, reply }) => {

@@ -22,10 +22,8 @@ import { withMatrixNames } from '../views/matrix-names.ts';
 import { execCommandField } from '../views/written-command.ts';
 import { operation } from '../server/operation.ts';
 import { reproductionSchema } from '../views/reproduction.ts';
-import { SkeinError } from '../../errors.ts';
 
-/** It is not strict, because earlier versions ignored the query of this route. */
-const definitionQuerySchema = z.object({
+const definitionQuerySchema = z.strictObject({
   display: z.enum(['true', 'false']).optional().meta({
     description: 'Show `matrix.KEY` and the command of `skein exec` as the user wrote them',
   }),
@@ -100,8 +98,6 @@ export const specOperations = [
     answer: reproductionSchema,
     handle: async ({ api }, { params: { run, module }, reply }) => {
       const { runId } = await api.summary(run);
-      if (api.reproduction === undefined)
-        throw new SkeinError('REQUEST_INVALID', 'this node cannot reproduce modules');
       return sendLarge(reply, await api.reproduction(runId, module, abortOf(reply)));
     },
   }),

@@ -4,8 +4,6 @@
  */
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { NodeApi } from '../../runtime/api.ts';
-import { submitWithFallback } from '../../io/submissions/fallback.ts';
-import { olderResumeWarnings } from '../submissions/older-resume.ts';
 import { readSubmission } from '../submissions/read.ts';
 import { refuseOldListing } from '../../io/submissions/share-listings.ts';
 import { inSlices } from '../../io/in-slices.ts';
@@ -21,7 +19,6 @@ import { checkBodySchema, compileTriggerBodySchema, submitBodySchema } from '../
 import { acceptedSchema } from '../views/runs.ts';
 import { dryRunQuerySchema, dryRunSchema } from '../views/dry-run.ts';
 import { operation } from '../server/operation.ts';
-import { notImplemented } from '../server/problem.ts';
 
 export const submitOperations = [
   operation('POST /api/v1/runs', {
@@ -48,13 +45,7 @@ export const submitOperations = [
             shares: services.blobs.shares,
             requestKey: write.requestKey,
           });
-        const answer = await submitWithFallback(
-          run,
-          (spec) => services.api.submit(spec, options),
-          (warning) => void warnings.push(warning),
-        );
-        warnings.push(...(await olderResumeWarnings(services.api, run, answer)));
-        return answer;
+        return services.api.submit(run, options);
       });
       return { ...accepted(reply, submitted), ...(warnings.length > 0 && { warnings }) };
     },
@@ -71,8 +62,6 @@ export const submitOperations = [
     hasOwnRoute: true,
     handle: (services, { request, query }) =>
       services.submissions.read(request, async (bytes) => {
-        if (services.api.dryRun === undefined)
-          throw notImplemented('This node does not provide dry runs');
         const spec = await readSubmission(bytes, services);
         const options = { resolve: query.resolve !== 'false' };
         const { name, modules } = await services.api.dryRun(spec, undefined, options);

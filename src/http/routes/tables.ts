@@ -11,7 +11,6 @@ import { valueSchema } from '../../runtime/client/table-requests.ts';
 import { runQuerySchema } from '../server/schemas.ts';
 import { count, json, time, warningShape } from '../views/common.ts';
 import { operation } from '../server/operation.ts';
-import type { Services } from '../server/services.ts';
 import type { View } from '../../api/view.ts';
 
 const tableListSchema = z
@@ -57,9 +56,8 @@ const rowBodySchema = z
   .strictObject({ value: json })
   .meta({ examples: [{ value: { reason: 'maintenance' } }] });
 
-const reading = { isServed: hasTables, query: runQuerySchema, answer: rowListSchema };
+const reading = { query: runQuerySchema, answer: rowListSchema };
 const writing = {
-  isServed: hasTables,
   query: rowQuerySchema,
   isWrite: true,
   answer: rowListSchema,
@@ -70,7 +68,7 @@ export const tableOperations = [
     summary: 'List the replicated tables and their schemas',
     role: 'viewer',
     description:
-      'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. `nodes` has a row for each node that has joined; its rows can be deleted but not written. `placement` has the placement policy under the key `policy`. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
+      'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. `nodes` has a row for each node that has joined; its rows can be deleted but not written. `placement` has the placement policy under the key `policy`.',
     answer: tableListSchema,
     handle: () => ({
       count: publicTableNames.length,
@@ -86,7 +84,7 @@ export const tableOperations = [
     role: 'viewer',
     description: 'Rows are sorted by key. Reads from the leader unless `consistency=local` is set.',
     handle: async ({ api }, { params: { table }, query: { consistency = 'strong' } }) =>
-      presentRows(await api.listRows!(table, { consistency })),
+      presentRows(await api.listRows(table, { consistency })),
   }),
   operation('GET /api/v1/tables/{table}/{key}', {
     ...reading,
@@ -95,7 +93,7 @@ export const tableOperations = [
     description:
       'A key has several rows if each side of a partition created one. Fails with 404 if it has none.',
     handle: async ({ api }, { params: { table, key }, query: { consistency = 'strong' } }) => {
-      const rows = await api.getRows!(table, key, { consistency });
+      const rows = await api.getRows(table, key, { consistency });
       if (rows.length > 0) return presentRows(rows);
       throw new SkeinError('REQUEST_INVALID', `${table} has no key ${JSON.stringify(key)}`, {
         status: 404,
@@ -111,7 +109,7 @@ export const tableOperations = [
       'In a table of kind `flag`, an existing key keeps its first value. An unknown table, or an unknown node in `drains`, is 404. An invalid key or value is 400.',
     body: rowBodySchema,
     handle: async ({ api }, { params: { table, key }, query, body, write }) =>
-      presentRows(await api.putRow!(table, key, body.value, { ...query, ...write })),
+      presentRows(await api.putRow(table, key, body.value, { ...query, ...write })),
   }),
   operation('DELETE /api/v1/tables/{table}/{key}', {
     ...writing,
@@ -119,13 +117,9 @@ export const tableOperations = [
     role: 'admin',
     description: 'Also succeeds if the key has no rows.',
     handle: async ({ api }, { params: { table, key }, query, write }) =>
-      presentRows(await api.deleteRows!(table, key, { ...query, ...write })),
+      presentRows(await api.deleteRows(table, key, { ...query, ...write })),
   }),
 ];
-
-export function hasTables({ api }: Services): boolean {
-  return 'listRows' in api && 'getRows' in api && 'putRow' in api && 'deleteRows' in api;
-}
 
 function presentRows(rows: readonly RowView[]): View<typeof rowListSchema> {
   return { count: rows.length, rows };

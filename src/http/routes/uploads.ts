@@ -84,7 +84,7 @@ export const uploadOperations = [
       const problem = (body.problem ?? '').toWellFormed();
       const requestKey = body.requestKey.replaceAll('"', '');
       const report = { ...body, requestKey, lists, problem };
-      return { arrived: (await api.reportUpload?.(report)) ?? null };
+      return { arrived: (await api.reportUpload(report)) ?? null };
     },
   }),
 ];

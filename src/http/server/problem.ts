@@ -180,8 +180,3 @@ export function required<T>(service: T | undefined, message: string): T {
   if (service === undefined) throw new SkeinError('REQUEST_INVALID', message, { status: 404 });
   return service;
 }
-
-/** Returns the error for an optional method that the node lacks. */
-export function notImplemented(message: string): SkeinError {
-  return new SkeinError('REQUEST_INVALID', message, { status: 501 });
-}

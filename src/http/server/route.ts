@@ -125,17 +125,11 @@ export interface Call<Name extends string = string, Q = unknown, B = unknown, H 
 export interface Servable<S> extends Operation {
   /** The method and the path in OpenAPI syntax. A final `{path}` is the rest of the path. */
   readonly name: string;
-  /**
-   * Returns whether a server has this operation.
-   * @default every server has it
-   */
-  readonly isServed?: (services: S) => boolean;
   readonly respond: (services: S, call: Call) => unknown;
 }
 
 export function serve<S>(app: FastifyInstance, all: readonly Servable<S>[], services: S): void {
-  const served = all.filter(({ isServed }) => isServed?.(services) ?? true);
-  for (const [setUp, inScope] of Map.groupBy(served, ({ scope }) => scope)) {
+  for (const [setUp, inScope] of Map.groupBy(all, ({ scope }) => scope)) {
     const addRoutes = (scope: FastifyInstance): void => {
       setUp?.(scope);
       for (const [route, operations] of Map.groupBy(inScope, routeOf))

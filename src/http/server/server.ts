@@ -96,7 +96,7 @@ function startServices(app: FastifyInstance, init: HttpInit, served: Served): Se
   });
   app.addHook('onClose', async () => (await metrics)?.close());
   // This precedes authentication, because a node that is cut off may not know a new token.
-  honourQuorumHeader(app, () => api.lacksMajority?.() === true, streams);
+  honourQuorumHeader(app, () => api.lacksMajority(), streams);
   return {
     ...init,
     ...protect(app, init),

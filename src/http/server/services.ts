@@ -7,7 +7,7 @@ import type { SecretReader } from '../../runtime/secrets/trigger-secrets.ts';
 import type { Follow } from '../../features/repositories/io/follow.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import type { WebhookReceiver } from '../../features/triggers/io/webhooks/receiver.ts';
-import type { ServedApi } from '../../runtime/node-api.ts';
+import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import type { Authenticator } from '../auth/authenticator.ts';
 import type { Sessions } from '../auth/sessions.ts';
@@ -46,7 +46,7 @@ interface KeyService {
 }
 
 export interface HttpInit {
-  readonly api: ServedApi;
+  readonly api: RuntimeNodeApi;
   readonly blobs: NodeBlobs;
   readonly observer: Observer;
   /** Compiles the text of a pipeline file into a run. */

@@ -6,8 +6,8 @@ import { StringDecoder } from 'node:string_decoder';
 import type { LogEvent, LogOptions, ModuleView, RunEvent } from '../../runtime/api.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
 import { RUN_LOG_READERS_MAX } from '../limits.ts';
-import type { ServedApi } from '../../runtime/node-api.ts';
-import { pickModules, withRun } from '../views/lazy-reads.ts';
+import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
+import { pickModules } from '../views/lazy-reads.ts';
 
 /** A log event together with its module. */
 export interface RunLogEvent {
@@ -35,11 +35,11 @@ export interface RunLogOptions extends Pick<LogOptions, 'timestamps' | 'steps'> 
 
 /** @throws SkeinError RUN_NOT_FOUND */
 export async function* runLog(
-  api: ServedApi,
+  api: RuntimeNodeApi,
   run: string,
   { follow, withServices = false, ...options }: RunLogOptions,
 ): AsyncGenerator<RunLogEvent, void, void> {
-  const { runId, phase, started } = await withRun(api, run, { partial: true }, async (view) => ({
+  const { runId, phase, started } = await api.withRun(run, { partial: true }, async (view) => ({
     runId: view.runId,
     phase: view.phase,
     started: await pickModules(view, startOfLog),

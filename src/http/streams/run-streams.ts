@@ -5,8 +5,7 @@
  */
 import type { FastifyReply } from 'fastify';
 import { isSkeinError } from '../../errors.ts';
-import type { ServedApi } from '../../runtime/node-api.ts';
-import { withRun } from '../views/lazy-reads.ts';
+import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
 import { addEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
@@ -28,7 +27,7 @@ const QUIET_MS = 5000;
 const FINAL_KEPT_MS = 5000;
 
 export class RunStreams {
-  readonly #api: ServedApi;
+  readonly #api: RuntimeNodeApi;
   readonly #streams: Set<EventStream>;
   readonly #texts = new EventTexts();
   readonly #finals = new Map<string, Promise<readonly Buffer[]>>();
@@ -36,7 +35,7 @@ export class RunStreams {
   readonly #standing: StatusBroadcaster;
 
   /** @param streams All open event streams of this node. */
-  constructor(api: ServedApi, streams: Set<EventStream>, standing: StatusBroadcaster) {
+  constructor(api: RuntimeNodeApi, streams: Set<EventStream>, standing: StatusBroadcaster) {
     this.#api = api;
     this.#streams = streams;
     this.#standing = standing;
@@ -156,7 +155,7 @@ export class RunStreams {
   async #finalText(runId: string): Promise<readonly Buffer[]> {
     const chunks: Buffer[] = [];
     // A stream cannot report an error, and its client would reconnect forever.
-    await withRun(this.#api, runId, { partial: true }, async (view) => {
+    await this.#api.withRun(runId, { partial: true }, async (view) => {
       for await (const chunk of jsonChunks(lazyRunJson(view))) chunks.push(chunk);
     });
     return chunks;

@@ -243,7 +243,6 @@ export const statusSchema = z
           z.strictObject({ nodeId: z.string(), name: z.string(), stopped: z.boolean() }),
         ),
       })
-      .exactOptional()
       .meta({ description: 'Health, judged by the nodes that have joined and were not removed' }),
     node: z.strictObject({
       nodeId: z.string(),

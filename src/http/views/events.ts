@@ -79,10 +79,10 @@ export const runProgressSchema = z
           description: "Set while the node resolves or installs the module's packages",
         }),
         etaMs: z.number().nullable(),
-        filesAt: time.exactOptional().meta({
+        filesAt: time.meta({
           description: 'When the input files were available on the node',
         }),
-        beganAt: time.exactOptional(),
+        beganAt: time,
       }),
     ),
   })

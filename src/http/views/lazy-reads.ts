@@ -1,22 +1,11 @@
 /** Reads the views that have one entry for each module, without building all entries at once. */
 import type { Slice } from '../../core/lib/slice.ts';
 import { inSlices } from '../../io/in-slices.ts';
-import type { ModuleView, ReadOptions } from '../../runtime/api.ts';
+import type { ModuleView } from '../../runtime/api.ts';
 import type { LazyRunView } from '../../runtime/client/views/views.ts';
-import type { ServedApi } from '../../runtime/node-api.ts';
 
 /** Building the view of one module costs this many `Slice` steps. */
 const MODULE_STEPS = 100;
-
-/** Calls `use` with the view of a run, which is valid until the result of `use` has settled. */
-export async function withRun<T>(
-  api: ServedApi,
-  run: string,
-  options: ReadOptions,
-  use: (view: LazyRunView) => T | PromiseLike<T>,
-): Promise<T> {
-  return api.withRun ? api.withRun(run, options, use) : use(await api.run(run, options));
-}
 
 /** Returns what `pick` makes of the modules of a run, except where that is undefined. */
 export function pickModules<T>(

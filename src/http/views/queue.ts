@@ -121,12 +121,8 @@ export const queueExplanationSchema = z
         summary: z.string(),
         stuck: z
           .boolean()
-          .exactOptional()
           .meta({ description: 'Whether no node meets the requirements of these modules' }),
-        reasons: z
-          .array(reasonSchema)
-          .exactOptional()
-          .meta({ description: 'The parts of `summary`' }),
+        reasons: z.array(reasonSchema).meta({ description: 'The parts of `summary`' }),
         count,
         runsCount: count,
         runs: z.array(
@@ -216,15 +212,13 @@ const queueShape = {
     waiting: count,
     ready: count,
     claimed: count,
-    delayed: count
-      .exactOptional()
-      .meta({ description: 'How many of the ready modules are waiting for their next attempt' }),
-    completed: count
-      .exactOptional()
-      .meta({ description: 'Modules of retained runs that succeeded' }),
-    failed: count
-      .exactOptional()
-      .meta({ description: 'Modules of retained runs that failed and will not be retried' }),
+    delayed: count.meta({
+      description: 'How many of the ready modules are waiting for their next attempt',
+    }),
+    completed: count.meta({ description: 'Modules of retained runs that succeeded' }),
+    failed: count.meta({
+      description: 'Modules of retained runs that failed and will not be retried',
+    }),
   }),
   priorities: z.array(
     z.strictObject({ priority: count, waiting: count, ready: count, claimed: count }),

@@ -384,9 +384,9 @@ export const runTableSchema = z
         attempt: column(count),
         startedAfterMs: column(z.number()),
         durationMs: column(z.number()),
-        readyAfterMs: column(z.number()).exactOptional(),
-        filesMs: column(z.number()).exactOptional(),
-        beganMs: column(z.number()).exactOptional(),
+        readyAfterMs: column(z.number()),
+        filesMs: column(z.number()),
+        beganMs: column(z.number()),
         needs: column(z.array(count)),
         itemOf: column(position),
         demand: column(position).exactOptional(),
@@ -402,7 +402,6 @@ export const runTableSchema = z
             .meta({ description: 'Nodes that meet the requirements; null means all' }),
         }),
       )
-      .exactOptional()
       .meta({
         description:
           'Requirements of the modules that have special needs, such as several slots or particular nodes',
@@ -426,16 +425,12 @@ export const runTableSchema = z
     }),
     artifacts: z
       .strictObject({ count, size: count })
-      .exactOptional()
       .meta({ description: 'The number of files in all artifacts, and their size in bytes' }),
     summaries: z
       .array(z.strictObject({ module: count, cid: z.string(), size: count }))
       .exactOptional()
       .meta({ description: "The blobs with the Markdown of the modules' summaries" }),
-    hasResults: z
-      .boolean()
-      .exactOptional()
-      .meta({ description: 'Whether any item has output values' }),
+    hasResults: z.boolean().meta({ description: 'Whether any item has output values' }),
     waits: z
       .array(
         z.strictObject({

@@ -8,7 +8,7 @@ import type { WarningJson } from './common.ts';
  */
 export function unreachableWarning(api: NodeApi, describe: (names: string) => string): WarningJson {
   const silent = api.nodes().filter(({ state }) => state === 'suspect' || state === 'dead');
-  const all = [...(api.partitionWarning?.()?.nodes ?? []), ...silent];
+  const all = [...(api.partitionWarning()?.nodes ?? []), ...silent];
   const nodes = [...new Map(all.map(({ nodeId, name }) => [nodeId, { nodeId, name }])).values()];
   if (nodes.length === 0) return {};
   return { warning: { nodes, message: describe(nodes.map(({ name }) => name).join(', ')) } };

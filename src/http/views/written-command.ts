@@ -48,7 +48,7 @@ const placeholders: ReadonlyMap<string, string> = new Map(
 
 /** Returns the user's command as `written`, if the module belongs to a run of `skein exec`. */
 export function execCommandField(spec: RunSpec, { invocation }: ModuleSpec): { written?: string } {
-  // A `skein exec` run of level 5 has no invocation.
+  // A stored run of `skein exec` may have no invocation.
   const written = invocation === undefined ? execCommandOf(spec) : typedCommand(invocation);
   return written === undefined ? {} : { written };
 }

@@ -71,47 +71,14 @@ export class NodeBlobs implements BlobPlace {
   readonly uploads: UploadSessions;
   /** Set after construction, because listings are themselves stored here. */
   shares?: ShareAccess;
-  /** Reads a whole blob. It is optional so that objects written for earlier releases fit this type. */
-  readonly bytes?: (cid: string) => Promise<Uint8Array> = (cid) => this.#whole(cid);
-  /**
-   * Prepares a blob for reading, which also works if the disk is full. It is optional like `bytes`.
-   * @throws SkeinError as `fetch` does
-   */
-  readonly readable?: (cid: string, signal?: AbortSignal) => Promise<ReadableBlob> = (
-    cid,
-    signal,
-  ) => this.#readable(cid, signal);
-  /**
-   * Takes up a request to copy local files (by-path/DESIGN.md). It is optional like `bytes`.
-   * @throws SkeinError UNAUTHORISED, REQUEST_INVALID
-   */
-  readonly pathImport?: (id: string, signal: AbortSignal) => Promise<PathImport>;
-  /**
-   * Protects blobs that a client is about to submit from the deletion of a run with the same
-   * content. It is optional like `bytes`.
-   * @throws SkeinError BLOB_INVALID
-   */
-  readonly offer?: (cids: readonly string[]) => void = (cids) =>
-    this.#blobs.offer(cids.map((text) => checkedCid(text).cid));
-  /**
-   * Verifies the stored copies that were not hashed recently, so that the damaged ones count as
-   * missing. It is optional like `bytes`.
-   * @returns False if the checks continue after `waitMs`.
-   * @throws SkeinError BLOB_INVALID
-   */
-  readonly verifyDue?: (cids: readonly string[], waitMs?: number) => Promise<boolean> = (
-    cids,
-    waitMs,
-  ) => this.#verifyDue(cids, waitMs);
+  readonly #firstChunks: FirstChunks;
 
   constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;
     this.#store = store;
     this.#housekeeper = housekeeper;
     this.uploads = new UploadSessions(store);
-    const firstChunks = new FirstChunks(store, (cid) => blobs.get(cid)?.size);
-    this.pathImport = async (id, signal) =>
-      new PathImport(store, firstChunks, await takeRequest(store.path, id), signal);
+    this.#firstChunks = new FirstChunks(store, (cid) => blobs.get(cid)?.size);
     store.onAdded = (cid, size) => blobs.added(cid, size);
     store.onReused = (cid) => blobs.touch(cid);
     store.isVerified = (cid) => blobs.isVerified(cid);
@@ -223,8 +190,8 @@ export class NodeBlobs implements BlobPlace {
   ): Promise<readonly (NamedBlob | undefined)[]> {
     const place: UploadTarget = {
       missing: async (cids) => {
-        this.offer!(cids);
-        await this.#verifyDue(cids);
+        this.offer(cids);
+        await this.verifyDue(cids);
         return this.missing(cids);
       },
       putSmall: async (small) => {
@@ -249,7 +216,31 @@ export class NodeBlobs implements BlobPlace {
       .filter((cid) => this.#blobs.get(cid) === undefined);
   }
 
-  async #verifyDue(cids: readonly string[], waitMs?: number): Promise<boolean> {
+  /**
+   * Takes up a request to copy local files (by-path/DESIGN.md).
+   * @throws SkeinError UNAUTHORISED, REQUEST_INVALID
+   */
+  async pathImport(id: string, signal: AbortSignal): Promise<PathImport> {
+    const request = await takeRequest(this.#store.path, id);
+    return new PathImport(this.#store, this.#firstChunks, request, signal);
+  }
+
+  /**
+   * Protects blobs that a client is about to submit from the deletion of a run with the same
+   * content.
+   * @throws SkeinError BLOB_INVALID
+   */
+  offer(cids: readonly string[]): void {
+    this.#blobs.offer(cids.map((text) => checkedCid(text).cid));
+  }
+
+  /**
+   * Verifies the stored copies that were not hashed recently, so that the damaged ones count as
+   * missing.
+   * @returns False if the checks continue after `waitMs`.
+   * @throws SkeinError BLOB_INVALID
+   */
+  async verifyDue(cids: readonly string[], waitMs?: number): Promise<boolean> {
     const checks = cids
       .map((text) => checkedCid(text).cid)
       .filter((cid) => this.#blobs.get(cid) !== undefined && !this.#blobs.isVerified(cid))
@@ -293,7 +284,7 @@ export class NodeBlobs implements BlobPlace {
     const count = packCounter();
     const files: Uint8Array[] = [];
     await inParallel([...names.entries()], async ([at, cid]) => {
-      const { size, read } = await this.#readable(cid, signal);
+      const { size, read } = await this.readable(cid, signal);
       count(cid, size);
       files[at] = await buffer(read(0, size));
     });
@@ -442,8 +433,7 @@ export class NodeBlobs implements BlobPlace {
     const unseen = await new Promise<readonly Cid[]>((done) =>
       run(this.#blobs.inventories.unseen(missing), { done }),
     );
-    // Older Skein versions do not respond to the inventory query. Try to fetch the blobs that it
-    // did not find, in case such a node has them.
+    // A node may not have answered the inventory query in time, so try to fetch the rest.
     if (unseen.length > 0) await this.#bring(unseen, signal).catch(unlessDiskFull);
   }
 
@@ -452,11 +442,15 @@ export class NodeBlobs implements BlobPlace {
     text: string,
     signal?: AbortSignal,
   ): Promise<{ readonly cid: Cid; readonly size: number; readonly content: Readable }> {
-    const { cid, size, read } = await this.#readable(text, signal);
+    const { cid, size, read } = await this.readable(text, signal);
     return { cid, size, content: read(0, size) };
   }
 
-  async #readable(text: string, signal?: AbortSignal): Promise<ReadableBlob> {
+  /**
+   * Prepares a blob for reading, which also works if the disk is full.
+   * @throws SkeinError as `fetch` does
+   */
+  async readable(text: string, signal?: AbortSignal): Promise<ReadableBlob> {
     const { cid } = checkedCid(text);
     const stored = await this.#fetchToRead(cid, signal);
     if (stored === undefined) return remoteBlob(this.#blobs.remote, cid);
@@ -473,11 +467,12 @@ export class NodeBlobs implements BlobPlace {
    * @throws SkeinError as `fetch` does; BLOB_INVALID if the blob is not a file list.
    */
   async files(text: string, signal?: AbortSignal): Promise<BlobFile[]> {
-    const bytes = await this.#whole(text, signal);
+    const bytes = await this.bytes(text, signal);
     return inSlices((slice) => decodeTreeInSlices(bytes, slice));
   }
 
-  async #whole(text: string, signal?: AbortSignal): Promise<Uint8Array> {
+  /** Reads a whole blob. */
+  async bytes(text: string, signal?: AbortSignal): Promise<Uint8Array> {
     const { cid } = checkedCid(text);
     const stored = await this.#fetchToRead(cid, signal);
     if (stored === undefined) return remoteBytes(this.#blobs.remote, cid);
@@ -509,7 +504,7 @@ export class NodeBlobs implements BlobPlace {
    * @throws SkeinError as `files` does
    */
   async tree(files: readonly BlobFile[], text: string, signal?: AbortSignal): Promise<FileTree> {
-    const bytes = await this.#whole(text, signal);
+    const bytes = await this.bytes(text, signal);
     return withoutLinked(await inSlices((slice) => decodeDetailsInSlices(bytes, files, slice)));
   }
 

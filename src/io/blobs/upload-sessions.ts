@@ -56,14 +56,10 @@ export class UploadSessions {
   }
 
   /**
-   * Frees the space for the rest of a file before any of it is written. It is optional so that
-   * objects written for earlier releases fit this type.
+   * Frees the space for the rest of a file before any of it is written.
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL
    */
-  readonly makeRoom?: (size: number, received: number) => Promise<void> = (size, received) =>
-    this.#makeRoom(size, received);
-
-  async #makeRoom(size: number, received: number): Promise<void> {
+  async makeRoom(size: number, received: number): Promise<void> {
     if (size > BLOB_BYTES_MAX) throw tooLarge();
     const bytes = size - received;
     if (bytes <= 0) return;
@@ -160,7 +156,7 @@ export class UploadSessions {
 
   async #take(session: Session, source: Readable, size: number): Promise<NamedBlob> {
     try {
-      await this.#makeRoom(size, session.file.received);
+      await this.makeRoom(size, session.file.received);
       return (session.stored = await session.file.take(source));
     } catch (error) {
       if (isSkeinError(error)) {

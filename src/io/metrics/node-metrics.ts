@@ -10,7 +10,7 @@ import type { ClusterStatus, NodeApi, RunEvent } from '../../runtime/api.ts';
 import { BoundedNames } from './bounded-names.ts';
 import { ReadyTimes } from './ready-times.ts';
 import { triggerGauges, type Sample } from './trigger-gauges.ts';
-import { activeSamples, readCounts, taskGauges } from './queue-gauges.ts';
+import { activeSamples, taskGauges } from './queue-gauges.ts';
 
 /**
  * The maximum number of distinct pipeline names in labels. The cluster remembers module durations
@@ -157,7 +157,7 @@ export class NodeMetrics {
     this.#set(
       'skein_cut_off',
       'Whether this node is on a side of a partition that accepts only new runs',
-      [[{}, Number(status.health?.code === 'cut-off')]],
+      [[{}, Number(status.health.code === 'cut-off')]],
     );
     this.#set('skein_roaming', 'Whether this node is roaming', [
       [{}, Number(self?.capabilities.roaming === true)],
@@ -198,7 +198,7 @@ export class NodeMetrics {
       [{ state: 'online' }, here],
       [{ state: 'offline' }, expected.filter(({ asleep }) => !asleep).length - here],
     ]);
-    const { severity = 'ok', offline = [] } = status.health ?? {};
+    const { severity, offline } = status.health;
     this.#set('skein_healthy', 'Whether `skein status --check` passes on this node', [
       [{}, Number(severity === 'ok')],
     ]);
@@ -287,7 +287,11 @@ export class NodeMetrics {
         [{ phase: 'ready' }, modules.ready],
         [{ phase: 'running' }, modules.claimed],
       ]);
-      const { pipelines, tasks, load = 0 } = await readCounts(api, signal);
+      const {
+        pipelines,
+        tasks,
+        load = 0,
+      } = await api.queueCounts({ consistency: 'local', signal });
       this.#set(
         'skein_backlog_ratio',
         'How full the backlog of jobs is. At 1, new jobs are refused',
@@ -311,11 +315,11 @@ export class NodeMetrics {
 
   /** Updates the trigger gauges. If the cell is unreachable, they keep their last values. */
   async #triggers(): Promise<void> {
-    const listed = this.#init.api.triggers?.list({
+    const listed = this.#init.api.triggers.list({
       consistency: 'local',
       signal: AbortSignal.timeout(2000),
     });
-    const triggers = await listed?.catch(() => undefined);
+    const triggers = await listed.catch(() => undefined);
     for (const { name, help, samples, labelNames } of triggers ? triggerGauges(triggers) : [])
       this.#set(name, help, samples, labelNames);
   }

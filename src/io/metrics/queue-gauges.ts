@@ -1,31 +1,10 @@
 /** Derives the gauges of unfinished runs, and of the jobs of each task. */
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
-import { isSkeinError } from '../../errors.ts';
 import { TRIGGERS_MAX } from '../../records/automation/trigger-limits.ts';
-import type { NodeApi, PipelineCounts, QueueCounts, TaskCounts } from '../../runtime/api.ts';
+import type { PipelineCounts, TaskCounts } from '../../runtime/api.ts';
 import type { GaugeValues, Sample } from './trigger-gauges.ts';
 
 const jobStates = ['executing', 'ready', 'delayed', 'failed'] as const;
-
-export async function readCounts(api: NodeApi, signal: AbortSignal): Promise<QueueCounts> {
-  try {
-    const counts = await api.queueCounts?.({ consistency: 'local', signal });
-    if (counts !== undefined) return counts;
-  } catch (error) {
-    if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-  }
-  // A node without the log asks a member, which may be too old to tell jobs from other runs.
-  const groupsOf = async (status: 'pending' | 'running') =>
-    (await api.runList({ limit: 1000, byName: true, status, signal })).groups;
-  const [pending, running] = [await groupsOf('pending'), await groupsOf('running')];
-  return {
-    tasks: [],
-    pipelines: [
-      ...pending.map(({ name, count }) => ({ name, pending: count, executing: 0 })),
-      ...running.map(({ name, count }) => ({ name, pending: 0, executing: count })),
-    ],
-  };
-}
 
 /** @param labelOf May give several pipelines the same label, whose runs are then added up. */
 export function activeSamples(

@@ -1,15 +1,14 @@
-/** The API for a program that embeds a node. Like `skein run`, it can submit to older clusters. */
+/** The API for a program that embeds a node. Like the HTTP API, it checks listings of shares. */
 import { usesShares } from '../../core/cell/spec/shares/uses-shares.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { NodeApi } from '../../runtime/api.ts';
-import { warnProcess } from '../../terminal/process-warning.ts';
-import { submitWithFallback } from './fallback.ts';
+import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
 import type { ShareAccess } from '../../pipeline/files/params/param-files.ts';
 import { refuseOldListing } from './share-listings.ts';
 import { outdatedRun } from './share-reruns.ts';
 
-export function libraryApi(api: NodeApi, shares?: ShareAccess): NodeApi {
+export function libraryApi(api: RuntimeNodeApi, shares?: ShareAccess): NodeApi {
   return {
     ...api,
     async rerun(run, options) {
@@ -20,7 +19,7 @@ export function libraryApi(api: NodeApi, shares?: ShareAccess): NodeApi {
     async submit(spec, options) {
       if (hasListing(spec))
         await refuseOldListing(spec, { api, shares, requestKey: options?.requestKey });
-      return submitWithFallback(spec, (known) => api.submit(known, options), warnProcess);
+      return api.submit(spec, options);
     },
   };
 }

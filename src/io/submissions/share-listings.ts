@@ -4,10 +4,10 @@ import { filesOnShares } from '../../core/cell/spec/shares/share-inputs.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { ShareAccess, ShareQuery } from '../../pipeline/files/params/param-files.ts';
-import type { NodeApi } from '../../runtime/api.ts';
+import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
 
 export interface ListingCheck {
-  readonly api: NodeApi & { hasRequestKey?(key: string): Promise<boolean> };
+  readonly api: RuntimeNodeApi;
   readonly shares: ShareAccess | undefined;
   readonly requestKey: string | undefined;
 }
@@ -23,7 +23,7 @@ export async function changeOfListing(
 ): Promise<string | undefined> {
   const refs = filesOnShares(spec);
   if (refs.length === 0 || shares === undefined) return undefined;
-  if (requestKey !== undefined && (await api.hasRequestKey?.(requestKey))) return undefined;
+  if (requestKey !== undefined && (await api.hasRequestKey(requestKey))) return undefined;
   const now = await shares.list(
     refs.map(({ kind, share: { name, path, patterns = [], checksum = false } }): ShareQuery => ({
       name,

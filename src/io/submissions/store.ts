@@ -18,7 +18,7 @@ export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore
     putBytes: (bytes) => blobs.putBytes(bytes),
     fetch: (cid) => blobs.fetch(cid),
     files: (cid) => blobs.files(cid),
-    bytes: (cid) => blobs.bytes!(cid),
+    bytes: (cid) => blobs.bytes(cid),
     beside: async (from) => {
       const spec = await specOf(api, from);
       const envFiles = (await authoredOfRun(spec, blobs))?.envFiles;

@@ -1,14 +1,9 @@
-/**
- * Finds settings that are valid but probably a mistake. They are warnings and not errors because
- * earlier versions accepted them.
- */
+/** Finds settings that are valid but probably a mistake. */
 import { fieldsOfItems } from '../../core/cell/spec/lists/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { conditionText } from '../../core/cell/state/conditions.ts';
 import { results } from '../../core/cell/state/dependency-results.ts';
 import { scriptOf } from '../../records/actions.ts';
-import { decodeServices } from '../../upgrade/services/stored-services.ts';
-import { scanShell } from '../shell/scanner.ts';
 import { quote } from '../text/problems.ts';
 import { failedFilesNeeds, takesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
 import { fixedPathDoubts } from './fixed-path-doubts.ts';
@@ -58,7 +53,6 @@ function* doubtsOfModule(module: ModuleSpec, modules: RunSpec['modules']): Gener
   if (engine !== undefined)
     yield `a container started with \`${engine} run\` keeps running if the module or its node is killed; use \`container: IMAGE\``;
   if (module.fixedPath === true) yield* fixedPathDoubts(module, scripts.join('\n'));
-  yield* changedMeanings(module);
   yield* unusedFailedFiles(module, modules);
   const { attempts, only, never } = module.retry;
   if (attempts === 1 && (only ?? never) !== undefined)
@@ -83,23 +77,4 @@ function* unusedFailedFiles(module: ModuleSpec, modules: RunSpec['modules']): Ge
     yield `${subject} none of its inputs comes from a module with \`outputs-on-failure: true\``;
   else if (!mayFollowFailure && !keeping.some(isExcused))
     yield `${subject} the module is skipped if ${quote(keeping[0]!.name)} fails; add \`if: "!cancelled()"\``;
-}
-
-/** Finds commands that releases up to level 4 ran differently from later ones. */
-function* changedMeanings({ action, env }: ModuleSpec): Generator<string> {
-  if (action.type !== 'run') return;
-  const { command, services } = decodeServices({ command: action.command, env });
-  const job = services.length > 0 && /\b(?:kill|wait) [^\n;|&]{0,40}?(%\d+)/.exec(command)?.[1];
-  if (job && scanShell(command).jobStarts.length > 0)
-    yield `${quote(job)} counts the command's own background jobs, but some earlier versions counted its services first; use a process ID saved from \`$!\``;
-  if (services.length > 0 && !/\bkill\b/.test(command)) {
-    const { programs, jobStarts } = scanShell(command);
-    if (programs.has('jobs') && jobStarts.length === 0)
-      yield '`jobs` does not list services here, although some earlier versions did; refer to them as `%1`, `%2` and so on in `kill` and `wait`';
-  }
-  const isCustomPowerShell =
-    /\nexec (?!pwsh -NoProfile -NonInteractive -File "\$1"$)(?:\S*\/)?pwsh\b.*$/.test(command);
-  // Skein sets the preference once itself.
-  if (isCustomPowerShell && command.match(/\$ErrorActionPreference\b/gi)?.length === 1)
-    yield 'a `shell` that starts with `pwsh` stops at the first error, where some earlier versions continued; to choose, set `$ErrorActionPreference` in the script';
 }

@@ -42,9 +42,8 @@ import { namesFinalErrors } from '../../core/cell/spec/task-modules.ts';
 import { textsIn } from '../../core/cell/cache/references.ts';
 
 /**
- * If the module uses a newer Skein feature, adds the matching built-in tool to its
- * `requires.tools`. Older nodes lack that tool, so they are not assigned a module that they would
- * run incorrectly.
+ * Adds the built-in tool of each feature that the module uses to its `requires.tools`. A node that
+ * lacks a tool is not assigned the module. Cache keys and stored runs include these names.
  * @param uvBundles The Python bundles whose dependencies uv must install.
  * @param env The variables of the pipeline.
  */
@@ -94,7 +93,6 @@ export function withBuiltinTools(
   return {
     ...module,
     requires: withOwn(requires),
-    // An older leader would match the tool and retry anyway, but it refuses this field.
     ...(hasFinalErrors && { hasFinalErrors }),
     ...(foreach?.source.type !== 'list' || ofItems === undefined
       ? {}

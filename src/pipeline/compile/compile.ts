@@ -408,7 +408,7 @@ async function compileWith(
 }
 
 function fileWarnings(wanted: readonly ParamFiles[], source: FoundSource | undefined): string[] {
-  const ofSource = source === undefined ? [] : [...source.notices, ...source.warnings];
+  const ofSource = source?.warnings ?? [];
   return [...paramNotices(wanted), ...ofSource.map((warning) => `\`source\` ${warning}`)];
 }
 

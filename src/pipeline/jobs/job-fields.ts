@@ -46,7 +46,7 @@ export function jobFields(options: Partial<Record<keyof JobFields, unknown>>): J
 function checkedDelay(delay: unknown): string {
   const text: unknown = delay instanceof Date ? delay.toJSON() : delay;
   if (typeof text === 'string') {
-    // The client rounds the number, so that older nodes accept it too.
+    // A computed number may have more digits than a duration allows.
     const rounded = text.replace(LONG_FRACTION, (amount) => Number(amount).toFixed(9));
     if (parseDuration(rounded) !== undefined || isTime(rounded)) return rounded;
     const local = text.replace(' ', 'T');

@@ -70,7 +70,7 @@ export function withJobLimits(spec: RunSpec, jobLimits: readonly Limit[] = []): 
   return withJobSettings(spec, { limits: jobLimits });
 }
 
-/** Copies all limits of an unedited task. This also works below level 9, which drops `jobLimits`. */
+/** Copies all limits of an unedited task, even if its stored run lacks `jobLimits`. */
 export function withLimitsOf(earlier: ModuleSpec, spec: RunSpec): RunSpec {
   const { limits } = modulePolicy(earlier);
   const modules = spec.modules.map((one) =>

@@ -1,6 +1,6 @@
 /**
- * Before level 6, reruns, triggers and webhooks read the JSON number `1.0` as `1`. They now keep its
- * spelling, but must still accept it for a parameter that allows only `1`.
+ * Reruns, triggers and webhooks keep the spelling of the JSON number `1.0`, but also accept it for
+ * a parameter that allows only `1`.
  */
 import { own } from '../../core/lib/own.ts';
 import { SkeinError } from '../../errors.ts';

@@ -39,7 +39,7 @@ export interface ReusableCopy extends ReusableUse {
   readonly of: string;
   /** The name of this copy, including its item, such as `deploy (eu)`. */
   readonly name: string;
-  /** The name that this copy had up to level 4. */
+  /** The name that a stored run may have for this copy, by which `--resume` finds it. */
   readonly legacyName: string;
   readonly condition: string | null;
 }

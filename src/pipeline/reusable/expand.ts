@@ -27,7 +27,7 @@ import { expressionSource, type PipelineForeach } from '../fields/module/items/f
 import { renamedNode } from '../fields/module/items/item-requires.ts';
 import { templateOrder } from '../fields/module/order.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import type { Pipeline, PipelineModule, SettleParams } from '../model.ts';
+import type { Pipeline, PipelineModule } from '../model.ts';
 import { isFileType } from '../params/given-files.ts';
 import { GIVEN, type KnownParams, type ParamSpec } from '../params/spec.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
@@ -96,9 +96,9 @@ export function expandReusable(
   });
   const whole = assemble(pipeline, parts, previewParams(pipeline), problems);
   if (!isOpen) return whole;
-  const settle = ({ left = {}, fromOutputs = left, ...rest }: SettleParams): Pipeline => {
+  const settle = (known: KnownParams): Pipeline => {
     const found = new Problems(file, text);
-    const settled = assemble(pipeline, parts, { ...rest, fromOutputs }, found);
+    const settled = assemble(pipeline, parts, known, found);
     found.throwIfAny();
     return settled;
   };

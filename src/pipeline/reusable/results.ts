@@ -9,8 +9,7 @@ import { literal } from '../expressions/renaming.ts';
 
 /**
  * The maximum length of a result expression that names each module of a reusable pipeline, which is
- * enough for about forty modules. Beyond that, the shorthand `needs['NAME/*']` is used, which
- * requires nodes with feature level 3.
+ * enough for about forty modules. Beyond that, the shorthand `needs['NAME/*']` is used.
  */
 const NAMED_LENGTH_MAX = 3_000;
 /**

@@ -52,7 +52,7 @@ export interface NodeView {
   readonly gpusUsed?: readonly number[];
   /** The one-minute load average divided by the number of cores. */
   readonly load: number;
-  /** Memory in use, in bytes. Older nodes omit `memoryUsed`, `diskFree` and `diskTotal`. */
+  /** Memory in use, in bytes. */
   readonly memoryUsed?: number;
   /** Free space on the disk that holds the data directory, in bytes. */
   readonly diskFree?: number;
@@ -167,8 +167,8 @@ export interface ClusterHealth extends Health {
 /** The state of the cluster, as seen by the responding node. */
 export interface ClusterStatus {
   readonly clusterName: string;
-  /** What is wrong, what still works and what to do. Older nodes omit it. */
-  readonly health?: ClusterHealth;
+  /** What is wrong, what still works and what to do. */
+  readonly health: ClusterHealth;
   /** The nodes with another cluster key that this node has just met. They do not affect `health`. */
   readonly neighbours?: readonly Neighbour[];
   /** The responding node. */
@@ -244,8 +244,7 @@ export interface ClusterStatus {
    */
   readonly troubles?: readonly NodeTrouble[];
   /**
-   * The number of files that lack a second copy. Absent until the leader has reported it, and while
-   * any member runs an older version.
+   * The number of files that lack a second copy. Absent until the leader has reported it.
    */
   readonly replication?: Replication;
 }

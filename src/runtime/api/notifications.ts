@@ -52,7 +52,6 @@ export interface ReceiverView {
   readonly problem: DeliveryProblem | null;
 }
 
-/** Each method fails with VERSION_MISMATCH while the cluster has nodes of an older version. */
 export interface NotificationsApi {
   /** Adds a receiver, or updates the one with this name. */
   add(receiver: NewReceiver, options?: WriteOptions): Promise<ReceiverView>;

@@ -19,8 +19,7 @@ export interface ModuleExplanation extends Explanation {
   readonly title?: string;
   readonly phase: ModulePhaseShown;
   /**
-   * Why the module did or did not reuse a cached result. Absent until it is ready, and if an older
-   * node answered.
+   * Why the module did or did not reuse a cached result. Absent until it is ready.
    */
   readonly cache?: CacheExplanation;
 }
@@ -49,12 +48,11 @@ export interface QueueGroup {
   /** A human-readable description of what the modules are waiting for. */
   readonly summary: string;
   /**
-   * Whether no node meets the modules' requirements, so an operator must intervene. Absent in
-   * responses from older nodes.
+   * Whether no node meets the modules' requirements, so an operator must intervene.
    */
-  readonly stuck?: boolean;
-  /** The parts of `summary`. Absent in responses from older nodes. */
-  readonly reasons?: readonly Reason[];
+  readonly stuck: boolean;
+  /** The parts of `summary`. */
+  readonly reasons: readonly Reason[];
   readonly count: number;
   readonly runsCount: number;
   /** The first few affected runs, oldest first. */
@@ -172,17 +170,16 @@ export interface QueueView {
   readonly waitingRunsCount: number;
   /** The oldest waiting runs, oldest first. `waitingRunsCount` is the total. */
   readonly waitingRuns: readonly WaitingRun[];
-  /** `delayed`, `completed` and `failed` are absent in responses from older nodes. */
   readonly modules: {
     readonly waiting: number;
     readonly ready: number;
     readonly claimed: number;
     /** How many of the ready modules are waiting for their next attempt. */
-    readonly delayed?: number;
+    readonly delayed: number;
     /** The modules of all retained runs that succeeded, including cached ones. */
-    readonly completed?: number;
+    readonly completed: number;
     /** The modules of all retained runs that failed and will not be retried. */
-    readonly failed?: number;
+    readonly failed: number;
   };
   /** The priorities in use, highest first. */
   readonly priorities: readonly PriorityView[];

@@ -226,7 +226,7 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly losses: number;
   /**
    * How many of its last eight executions were requeued without a node loss, for example by a
-   * drain. Absent if none were, and in responses from older nodes.
+   * drain. Absent if none were.
    */
   readonly requeues?: number;
   /**
@@ -238,8 +238,7 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly startedAt: number;
   readonly durationMs: number;
   /**
-   * The peak memory usage of the module's processes, in bytes; 0 if unknown. Absent in responses
-   * from older nodes.
+   * The peak memory usage of the module's processes, in bytes; 0 if unknown.
    */
   readonly memoryUsed?: number;
   /**
@@ -320,7 +319,7 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
 export interface RunView extends RunSummary {
   /** The original text of numeric parameters that JavaScript prints differently, such as 3.10. */
   readonly spelledParams?: Readonly<Record<string, string>>;
-  /** Set if the run has many short logs, and no older version can have dropped any of them. */
+  /** Set if the run has many short logs, and none of them can have been dropped. */
   readonly logsComplete?: true;
   /** The container images that the run has pinned so far, for each CPU architecture. */
   readonly images?: ReadonlyArray<{
@@ -422,13 +421,13 @@ export interface RunTable {
     readonly durationMs: readonly number[];
     /**
      * The time from the run's submission until the module became ready; -1 while it waits for
-     * dependencies. This column, `filesMs` and `beganMs` are absent in responses from older nodes.
+     * dependencies.
      */
-    readonly readyAfterMs?: readonly number[];
+    readonly readyAfterMs: readonly number[];
     /** The time from assignment until the input files had arrived. */
-    readonly filesMs?: readonly number[];
+    readonly filesMs: readonly number[];
     /** The time from assignment until the module started running. */
-    readonly beganMs?: readonly number[];
+    readonly beganMs: readonly number[];
     /**
      * The indexes of the module's dependencies. An item has the dependencies of its parent module.
      */
@@ -442,8 +441,7 @@ export interface RunTable {
     readonly demand?: readonly number[];
   };
   /**
-   * The display names of items, in order. Absent if the items have no names, and in responses from
-   * older nodes.
+   * The display names of items, in order. Absent if the items have no names.
    */
   readonly itemNames?: readonly {
     /** The index of the `foreach` module. */
@@ -460,10 +458,10 @@ export interface RunTable {
    * stops those too.
    */
   readonly cleansUp?: boolean;
-  /** The number of files in all artifacts, and their size in bytes. Older nodes omit it. */
-  readonly artifacts?: { readonly count: number; readonly size: number };
-  /** Whether any item has output values. Older nodes omit it. */
-  readonly hasResults?: boolean;
+  /** The number of files in all artifacts, and their size in bytes. */
+  readonly artifacts: { readonly count: number; readonly size: number };
+  /** Whether any item has output values. */
+  readonly hasResults: boolean;
   /** The blobs of the modules' summaries, if there are any. */
   readonly summaries?: readonly {
     readonly module: number;
@@ -483,9 +481,8 @@ export interface RunTable {
   }[];
   /**
    * The requirements of modules that need several slots or particular nodes, or are effectful.
-   * Absent in responses from older nodes.
    */
-  readonly demands?: readonly {
+  readonly demands: readonly {
     readonly slots: number;
     readonly effectful: boolean;
     /** The indexes in `nodes` of the nodes that meet the requirements; null if all do. */
@@ -539,7 +536,7 @@ export interface ResultRow {
   readonly itemJson?: string;
   /** The same for `values`. */
   readonly valuesJson?: string;
-  /** Whether the values are missing: an older version dropped them, or they are unavailable. */
+  /** Whether the values are missing: they were not kept, or they are unavailable. */
   readonly valuesDropped: boolean;
   /** Set if no reachable node has the values. See `ReadOptions.partial`. */
   readonly valuesUnavailable?: true;
@@ -566,9 +563,9 @@ export interface RunProgress {
     readonly etaMs: number | null;
     /**
      * When the input files arrived (`filesAt`) and when the module started (`beganAt`), in Unix
-     * milliseconds; 0 while the inputs are being fetched. Absent in responses from older nodes.
+     * milliseconds; 0 while the inputs are being fetched.
      */
-    readonly filesAt?: number;
-    readonly beganAt?: number;
+    readonly filesAt: number;
+    readonly beganAt: number;
   }[];
 }

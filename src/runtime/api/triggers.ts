@@ -205,8 +205,8 @@ export type FireAnswer =
  * a name that several triggers have with status 409. Reads are strong by default.
  */
 export interface TriggerApi {
-  /** Counts the jobs of the trigger with this ID. It is undefined if the leader is too old to. */
-  olderJobs?(id: string): Promise<OlderJobs | undefined>;
+  /** Counts the jobs of the trigger with this ID. */
+  olderJobs(id: string): Promise<OlderJobs | undefined>;
   /**
    * Adds a trigger, or edits the one with this name. No scheduled time of the past fires.
    * @throws SkeinError TRIGGER_CHANGED
@@ -220,7 +220,7 @@ export interface TriggerApi {
   list(options?: ReadOptions): Promise<TriggerSummary[]>;
   get(trigger: string, options?: ReadOptions): Promise<TriggerView>;
   /** Works like `get`, but leaves out the trigger's runs and history. */
-  getToStart?(trigger: string): Promise<TriggerToStart>;
+  getToStart(trigger: string): Promise<TriggerToStart>;
   /** Skips all occasions except manual ones until `resume` is called. */
   pause(
     trigger: string,
@@ -228,15 +228,15 @@ export interface TriggerApi {
   ): Promise<TriggerView>;
   resume(trigger: string, options?: WriteOptions): Promise<TriggerView>;
   /** Ends the problems that lie in the past, such as a missed time, and restarts `expect`. */
-  dismiss?(trigger: string, options?: WriteOptions): Promise<TriggerView>;
+  dismiss(trigger: string, options?: WriteOptions): Promise<TriggerView>;
   /** Counts a delivery with a bad signature, or resets the count after a valid one. */
-  noteSignature?(trigger: Pick<TriggerView, 'name' | 'id'>, isValid: boolean): Promise<void>;
+  noteSignature(trigger: Pick<TriggerView, 'name' | 'id'>, isValid: boolean): Promise<void>;
   /** Removes a trigger permanently. Its runs continue. */
   remove(trigger: string, options?: WriteOptions): Promise<void>;
   /** Fires one occasion. Resolves once a quorum has stored the outcome. */
   fire(request: FireRequest): Promise<FireAnswer>;
   /** Adds or edits a trigger that follows a repository. Resolves once its baseline is recorded. */
-  follow?(
+  follow(
     name: string,
     definition: FollowDefinition,
     options?: PutTriggerOptions,
@@ -245,7 +245,7 @@ export interface TriggerApi {
    * Queues the revisions of a delivery. Resolves once a quorum has stored them.
    * @throws SkeinError LIMIT_EXCEEDED if the queue is full
    */
-  report?(request: ReportRequest): Promise<ReportAnswer>;
+  report(request: ReportRequest): Promise<ReportAnswer>;
   /** Fetches the latest commit of a ref on this node, and starts its run. */
-  build?(request: ManualBuild): Promise<FireAnswer>;
+  build(request: ManualBuild): Promise<FireAnswer>;
 }

@@ -1,7 +1,7 @@
 /**
  * Sends the jobs of one task that are waiting for their turn in one request. Whatever a batch cannot
- * settle is left to a request of its own with the same key, which handles older nodes, proxies
- * that refuse the route, and lost uploads.
+ * settle is left to a request of its own with the same key, which handles proxies that refuse the
+ * route, and lost uploads.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BATCH_JOBS_MAX } from '../../api/job-batches.ts';

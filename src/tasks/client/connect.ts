@@ -1,6 +1,6 @@
 /** The client's methods that start runs. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorMessage, isSkeinError, SkeinError, tryOr } from '../../errors.ts';
+import { errorMessage, tryOr } from '../../errors.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { definitionOf, isMappable } from '../definition.ts';
@@ -111,14 +111,12 @@ class ClusterClient {
     const { key } = options;
     const { client, waiter } = this.#connection;
     const send = (requestKey: string): Promise<AcceptedJson> =>
-      client
-        .call('POST /api/v1/triggers/{trigger}:run', {
-          trigger: name,
-          body,
-          requestKey,
-          isRepeatable: true,
-        })
-        .catch(explainOlderNode);
+      client.call('POST /api/v1/triggers/{trigger}:run', {
+        trigger: name,
+        body,
+        requestKey,
+        isRepeatable: true,
+      });
     const job: Batchable = {
       task: name,
       job: body,
@@ -215,14 +213,6 @@ class ClusterClient {
     );
     return this.#submitter;
   }
-}
-
-function explainOlderNode(error: unknown): never {
-  if (!isSkeinError(error) || !/Unrecognized key.*"unique"/.test(error.message)) throw error;
-  throw new SkeinError(
-    'VERSION_MISMATCH',
-    '`unique` needs a newer version on every node; upgrade Skein on all nodes',
-  );
 }
 
 function jobOf(task: AnyTask, input: unknown, options: JobOptions): Work {

@@ -40,7 +40,7 @@ function firstFailed(modules: readonly ModuleJson[]): ModuleJson | undefined {
   return failed.find(({ item }) => item?.of === first!.name) ?? first;
 }
 
-/** An older node reports only the message. */
+/** A process that was killed has left only a message. */
 function thrownBy({ values }: ModuleJson, message: string): unknown {
   return values[ERROR_OUTPUT] === undefined
     ? new Error(message)
@@ -80,8 +80,8 @@ function checkRow({
   if (valuesDropped)
     throw new SkeinError(
       'BLOB_NOT_FOUND',
-      `an older version of Skein dropped the result of "${name}" when the run finished`,
-      { hint: 'Upgrade all nodes and run it again, or pass the result as a file.' },
+      `the result of "${name}" was not kept when the run finished`,
+      { hint: 'Run it again.' },
     );
 }
 

@@ -23,7 +23,6 @@ type Listener = (ending: Ending | undefined) => void;
 
 interface Subscription {
   readonly listeners: Set<Listener>;
-  values?: Ending['values'];
 }
 
 /** A run can end before anyone waits for it, so this many ends are remembered. */
@@ -152,14 +151,10 @@ export class SharedStream {
   }
 
   #receive(data: string): void {
-    const { type, runId, runName, module, phase, values } = JSON.parse(data) as RunEventJson;
+    const { type, runId, phase, values } = JSON.parse(data) as RunEventJson;
     const subscription = this.#subscriptions.get(runId);
-    // An older node sends all events, and the values with those of modules.
-    if (subscription !== undefined && type === 'module' && module === runName)
-      subscription.values = values;
     if (type !== 'run' || !hasEnded(phase)) return;
-    for (const listener of subscription?.listeners ?? [])
-      listener({ phase, values: values ?? subscription?.values });
+    for (const listener of subscription?.listeners ?? []) listener({ phase, values });
     this.#remember(runId, { phase, ...(data.length <= RECENT_END_LENGTH_MAX && { values }) });
     if (this.#users === 0 && ++this.#unusedEnds > UNUSED_ENDS_MAX) this.#close();
   }

@@ -58,7 +58,7 @@ export class ChildJobs {
     // A position alone would drop a job if a retry saw other data. `delay` may depend on the clock.
     const { key: ownKey, debounce, mutex, unique } = options;
     const call = [this.#parentKey, trigger, text, ownKey, debounce, mutex];
-    // A call without `unique` keeps the key that earlier versions derived for it.
+    // Stored keys of calls without `unique` do not cover that option.
     const digest = hash('sha256', JSON.stringify(unique === undefined ? call : [...call, unique]));
     const equal = getOrCreate(this.#equalCalls, digest, () => ({ count: 0, failed: [] }));
     const key = ownKey ?? equal.failed.pop() ?? childJobKey(digest, equal.count++);

@@ -30,15 +30,6 @@ const place: CommandPlace = {
   write: (text, stream) => process[stream].write(text),
 };
 
-/** Stands in on a node that offers no `TaskHost`. */
-const olderHost: TaskHost = {
-  markFinal: () => undefined,
-  startJob: async () => ({
-    code: 'VERSION_MISMATCH',
-    message: 'this node is too old for a task to start jobs; upgrade Skein on all nodes',
-  }),
-};
-
 export function defineTasks(): TaskBuilder {
   return taskBuilder('', {}, (task) =>
     defined.set(task.name, defined.has(task.name) ? 'ambiguous' : task),
@@ -55,7 +46,7 @@ export async function runSkeinTask(context: ModuleContext): Promise<Outputs> {
     throw new Error(
       `loading the file did not define task "${name}"; define it at the top level of the file that calls defineTasks`,
     );
-  const host = (Reflect.get(context, TASK_HOST) as TaskHost | undefined) ?? olderHost;
+  const host = Reflect.get(context, TASK_HOST) as TaskHost;
   const call: Call = { idempotencyKey: context.idempotencyKey, host };
   current = call;
   try {

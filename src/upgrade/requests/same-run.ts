@@ -10,6 +10,7 @@ import { encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { changed } from '../../records/level.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
 import { decodeServices, encodeServices } from '../../upgrade/services/stored-services.ts';
+import { withoutScript } from '../exec/stored-script.ts';
 import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import { filesOfParam } from '../../core/cell/spec/files/files.ts';
@@ -91,7 +92,7 @@ function* isEqual(a: RunSpec, b: RunSpec, slice: Slice): Generator<undefined, bo
 /** Removes what only some versions derive from the rest of a specification. */
 function withoutDerived(given: RunSpec): RunSpec {
   const spec = withoutLongTexts(given);
-  const written = spec.modules.map(withoutConversions);
+  const written = spec.modules.map(withoutConversions).map(withoutScript);
   // Up to level 5, a long list of files had no digests, and thus needed no newer node.
   const modules = changed(written, (module) =>
     Object.hasOwn(module.requires.tools, LONG_LISTS_TOOL)

@@ -8,12 +8,10 @@ import { isFiles } from '../../core/cell/state/foreach.ts';
 import {
   distinct,
   keptItemNames,
-  storedItemName,
   distinctNamesOf,
   valuesToName,
-  type KeyOrder,
 } from '../../core/cell/state/names/item-names.ts';
-import type { ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
+import type { RunRecord } from '../../core/cell/state/state.ts';
 import { legacyValueName } from '../../core/cell/state/names/value-names.ts';
 
 /** Returns the names that a module may have in an earlier run of its pipeline. */
@@ -21,28 +19,12 @@ export function namesOfModule({ name, legacyName }: ModuleSpec): readonly string
   return legacyName === undefined ? [name] : [name, legacyName];
 }
 
-/** Returns a function that gives the name and the title that a module of the run had at level 4. */
-export function legacyNamesIn(run: RunRecord): (module: ModuleRecord) => readonly string[] {
-  const lists = new Map<number, readonly string[] | undefined>();
-  return (module) => {
-    const { template, item } = module;
-    const { name, legacyName = name, legacyItemNames, foreach } = run.spec.modules[template]!;
-    if (item === -1) return [legacyName];
-    if (!lists.has(template)) {
-      const hasValues = foreach !== undefined && !isFiles(foreach.source);
-      lists.set(template, hasValues ? legacyNamesOf(run, template, 'held') : legacyItemNames);
-    }
-    const own = lists.get(template)?.[item] ?? storedItemName(module);
-    return [`${legacyName}[${item}]`, ...(own === '' ? [] : [`${legacyName} (${own})`])];
-  };
-}
-
 /** Returns the item names that a finishing run keeps, with the legacy ones where they differ. */
 export function keptNames(run: RunRecord): (position: number) => ModuleSummary {
   const current = keptItemNames(run);
   // Level 4 had no longer lists.
   const legacy = keptItemNames(run, ({ template, count }) =>
-    count > LEGACY_FOREACH_ITEMS_MAX ? undefined : legacyNamesOf(run, template, 'stored'),
+    count > LEGACY_FOREACH_ITEMS_MAX ? undefined : legacyNamesOf(run, template),
   );
   return (position) => {
     const kept = current(position);
@@ -52,9 +34,10 @@ export function keptNames(run: RunRecord): (position: number) => ModuleSummary {
   };
 }
 
-function legacyNamesOf(run: RunRecord, template: number, keys: KeyOrder): readonly string[] {
+function legacyNamesOf(run: RunRecord, template: number): readonly string[] {
   const { foreach, rows } = run.spec.modules[template]!;
-  if (isFiles(foreach!.source) || rows !== undefined) return distinctNamesOf(run, template, keys);
-  const { values, order } = valuesToName(run, template, keys);
+  if (isFiles(foreach!.source) || rows !== undefined)
+    return distinctNamesOf(run, template, 'stored');
+  const { values, order } = valuesToName(run, template, 'stored');
   return distinct(values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order)));
 }

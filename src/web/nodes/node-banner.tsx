@@ -13,7 +13,7 @@ import { isOnline, nameList } from './node-status.ts';
 
 export function NodeBanner() {
   const known = status.value;
-  if (known?.health === undefined || health.value.isStale) return null;
+  if (known === undefined || health.value.isStale) return null;
   const { code, offline, leftOut, rejecting } = known.health;
   if (code === 'cut-off' && rejecting === undefined) {
     const names = known.apart?.nodes.map(({ name }) => name) ?? [];

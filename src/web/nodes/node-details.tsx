@@ -53,7 +53,7 @@ export function NodeCard({ node, onWorkChange }: { node: NodeJson; onWorkChange:
         <Empty icon={node.asleep ? 'moon' : 'nodes'} title={text}>
           {node.asleep
             ? 'It went to sleep because it had no work, and rejoins when it wakes.'
-            : status.value?.health?.leftOut?.includes(node.name)
+            : status.value?.health.leftOut?.includes(node.name)
               ? 'The cluster key was rotated without it, so it must join again.'
               : 'It rejoins automatically when it is back.'}
         </Empty>

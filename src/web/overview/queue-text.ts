@@ -28,7 +28,7 @@ const titles: Partial<Record<Reason['code'], string>> = {
 const shownElsewhere = new Set<Reason['code']>(['limit', 'group', 'queue-paused', 'soon']);
 
 /** Returns the heading of a group of queued modules, and its details, which may be ''. */
-export function groupText({ summary, stuck, reasons = [] }: Group): [title: string, note: string] {
+export function groupText({ summary, stuck, reasons }: Group): [title: string, note: string] {
   const [first, ...others] = reasons;
   const title = first?.awaits ? `Queued for ${first.awaits}` : first && titles[first.code];
   if (needsOfflineNode({ reasons })) return ['Queued for an offline node', sentence(summary)];
@@ -39,7 +39,7 @@ export function groupText({ summary, stuck, reasons = [] }: Group): [title: stri
   return [title, sentence(notes.join('; '))];
 }
 
-/** Says what a run waits for. An older leader sends only the sentence of the command line. */
+/** Says what a run waits for. */
 export function waitingText({ waits, wait, behind }: WaitingRun, now: number): string {
   if (behind !== undefined) {
     const place = behind.kind === 'group' ? 'concurrency group' : 'trigger';

@@ -134,7 +134,7 @@ function PausedBanner({ paused }: { paused: NonNullable<QueueJson['paused']> }) 
 }
 
 function Totals({ queue: { modules, slots } }: { queue: QueueJson }) {
-  const { claimed, ready, waiting, delayed = 0 } = modules;
+  const { claimed, ready, waiting, delayed } = modules;
   const totals = [
     ['Running', claimed, pluralize(claimed, 'module')],
     ['Queued', ready, delayed > 0 ? `${grouped(delayed)} waiting to retry` : 'ready to start'],

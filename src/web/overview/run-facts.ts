@@ -87,7 +87,7 @@ export function waitNote(wait: WaitingGroupJson | undefined): string {
 type Group = QueueExplanationJson['groups'][number];
 
 /** Whether only an offline node could run the modules of a group. */
-export function needsOfflineNode({ reasons = [] }: Pick<Group, 'reasons'>): boolean {
+export function needsOfflineNode({ reasons }: Pick<Group, 'reasons'>): boolean {
   return reasons.some(({ code, awaits }) => code === 'unfit' && awaits !== undefined);
 }
 

@@ -77,7 +77,7 @@ export function RunHeader({
         ) : (
           <DurationFact run={run} />
         )}
-        {finishedAt === null || !artifacts?.count ? null : (
+        {finishedAt === null || artifacts.count === 0 ? null : (
           <Fact name="Artifacts" class="desktop-only">
             <Icon name="box" />
             <Link class="link" to={`/runs/${run.runId}?tab=artifacts`}>

@@ -100,15 +100,8 @@ class NameIndex {
  * Converts offsets from `start` to ms since the epoch. The result is 0 where the event has not
  * happened or was not reported.
  */
-function timesSince(
-  start: number,
-  afterMs: readonly number[] | undefined,
-  length: number,
-): Float64Array {
-  const times = new Float64Array(length);
-  for (let position = 0; position < (afterMs?.length ?? 0); position++)
-    if (afterMs![position]! >= 0) times[position] = start + afterMs![position]!;
-  return times;
+function timesSince(start: number, afterMs: readonly number[]): Float64Array {
+  return Float64Array.from(afterMs, (ms) => (ms >= 0 ? start + ms : 0));
 }
 
 export class RunModel {
@@ -144,7 +137,7 @@ export class RunModel {
   readonly past: Past;
   readonly nodes: string[];
   readonly failures: ReadonlyMap<number, Failure>;
-  /** Whether any item has output values. For an older node's table, whether there are items. */
+  /** Whether any item has output values. */
   readonly hasResults: boolean;
   /** The `foreach` modules with an item that succeeded, in a run that has no results. */
   readonly #valueless = new Set<number>();
@@ -180,10 +173,10 @@ export class RunModel {
     this.attempts = modules.attempt.slice();
     this.durations = new Float64Array(modules.durationMs);
     const { length } = this.names;
-    this.startedAt = timesSince(this.submittedAt, modules.startedAfterMs, length);
-    this.readyAt = timesSince(this.submittedAt, modules.readyAfterMs, length);
-    this.filesMs = timesSince(0, modules.filesMs, length);
-    this.beganMs = timesSince(0, modules.beganMs, length);
+    this.startedAt = timesSince(this.submittedAt, modules.startedAfterMs);
+    this.readyAt = timesSince(this.submittedAt, modules.readyAfterMs);
+    this.filesMs = timesSince(0, modules.filesMs);
+    this.beganMs = timesSince(0, modules.beganMs);
     this.past = table.past ?? noPast;
     this.nodes = [...table.nodes];
     this.#nodeOf = modules.node.slice();
@@ -201,7 +194,7 @@ export class RunModel {
     );
     this.counts = noCounts();
     this.#summaries = table.summaries?.length ?? 0;
-    this.hasResults = table.hasResults ?? this.#hidden.size > 0;
+    this.hasResults = table.hasResults;
     for (let position = 0; position < length; position++) {
       const state = stateOf(this.phases[position]!);
       if (!this.#hidden.has(position)) this.counts[state] += 1;
@@ -303,7 +296,7 @@ export class RunModel {
   begun({ modules }: RunProgressJson): void {
     for (const { module, beganAt } of modules) {
       const position = this.#index.positionOf(module);
-      if (position === undefined || beganAt === undefined) continue;
+      if (position === undefined) continue;
       if (stateOf(this.phases[position]!) !== 'running') continue;
       const startedAt = this.startedAt[position]!;
       this.beganMs[position] = beganAt === null ? 0 : Math.max(0, Date.parse(beganAt) - startedAt);

@@ -69,7 +69,7 @@ const tabs: readonly Tab[] = [
   {
     id: 'artifacts',
     label: 'Artifacts',
-    count: ({ table }) => (table.run.finishedAt && table.artifacts?.count) || undefined,
+    count: ({ table }) => (table.run.finishedAt && table.artifacts.count) || undefined,
     View: ({ model }) => (
       <ArtifactsPart>{({ RunArtifacts }) => <RunArtifacts model={model} />}</ArtifactsPart>
     ),
@@ -108,23 +108,14 @@ export function RunPage({ children }: { children: ComponentChildren }) {
   );
 }
 
-/** The tab for each value of `view`, which links from earlier versions use. */
-const tabsOfViews = new Map([
-  ['list', 'modules'],
-  ['all', 'modules'],
-  ['steps', 'graph'],
-  ['time', 'timeline'],
-]);
-
 function currentTab(): string {
   const isFiltered = ['find', 'state', 'order'].some((name) => query(name) !== '');
-  return query('tab') || (tabsOfViews.get(query('view')) ?? (isFiltered ? 'modules' : 'graph'));
+  return query('tab') || (isFiltered ? 'modules' : 'graph');
 }
 
 /** Returns the URL of a tab. It keeps the selection and the filters. */
 function linkTo({ id }: Tab): string {
   const search = new URLSearchParams(location.search);
-  search.delete('view');
   search.set('tab', id);
   return `${path.value}?${search.toString()}`;
 }

@@ -72,7 +72,7 @@ export function outcomeOf(occasion: OccasionJson, run?: RunSummaryJson): Outcome
     return { occasion, state: 'skipped', tone: 'warn', word: 'Skipped', detail: reason };
   if (result === 'replaced')
     return { occasion, state: 'cancelled', tone: 'idle', word: 'Replaced', detail: '' };
-  // The run has expired, or is not among the pipeline's latest runs. An older node has no results.
+  // The run has expired, or is not among the pipeline's latest runs.
   if (run === undefined) {
     const state = phases.find((phase) => phase === result);
     if (state === undefined)

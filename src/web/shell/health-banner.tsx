@@ -83,7 +83,7 @@ export function HealthBanner(props: {
   const { major, blocked = 0, actions } = props;
   const { isStale, state, heading } = health.value;
   const known = status.value;
-  if (isStale || known?.health === undefined) return null;
+  if (isStale || known === undefined) return null;
   if (heading === '') return <Returned />;
   if (heading === dismissed.value) return null;
   if (major && known.health.code === 'node-offline')
@@ -126,7 +126,7 @@ export function ConfirmOff({ nodeId, name }: { nodeId: string; name: string }) {
 }
 
 function Actions({ status: known }: { status: StatusJson }) {
-  const { code, offline } = known.health!;
+  const { code, offline } = known.health;
   const [absent] = unconfirmed(known, nodes.value);
   // The key closes an open dialog, which would otherwise confirm the next node instead.
   if (absent !== undefined) return <ConfirmOff key={absent.nodeId} {...absent} />;
@@ -158,7 +158,7 @@ function Actions({ status: known }: { status: StatusJson }) {
 }
 
 function Outage({ status: known, blocked }: { status: StatusJson; blocked: number }) {
-  const report = known.health!;
+  const report = known.health;
   const [working, ...remedies] = splitDetails(report.details).sentences;
   const lost = nodes.value.filter(({ nodeId }) =>
     report.offline.some((one) => one.nodeId === nodeId),

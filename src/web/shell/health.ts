@@ -63,7 +63,6 @@ export function disconnected(
 
 export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[]): HealthView {
   const { health } = status;
-  if (health === undefined) return connecting;
   const { code, severity, summary } = health;
   if (code === 'healthy')
     return {
@@ -131,7 +130,7 @@ export function concernsOnlyTriggers({
   troubles = [],
   triggerProblems = [],
 }: Pick<StatusJson, 'health' | 'troubles' | 'triggerProblems'>): boolean {
-  return health?.code === 'degraded' && troubles.length === 0 && triggerProblems.length > 0;
+  return health.code === 'degraded' && troubles.length === 0 && triggerProblems.length > 0;
 }
 
 /** Returns the nodes that were taken over and that nobody has confirmed to be off. */
@@ -139,7 +138,7 @@ export function unconfirmed(
   { health, apart }: HealthStatus,
   nodes: readonly HealthNode[],
 ): NonNullable<StatusJson['apart']>['nodes'] {
-  if (health?.code !== 'taken-over' || health.rejecting !== undefined) return [];
+  if (health.code !== 'taken-over' || health.rejecting !== undefined) return [];
   const isOnline = (name: string): boolean =>
     nodes.some((one) => one.name === name && one.state !== 'dead' && !one.away) &&
     !health.offline.some((one) => one.name === name);

@@ -186,7 +186,7 @@ function stepsLeft(
   nodes: readonly Node[],
   nowMs: number,
 ): Step[] {
-  const { demands = [], modules } = table;
+  const { demands, modules } = table;
   const model = new RunModel(table);
   const { list, stepOf } = stepsOf(model);
   const isOver = table.run.finishedAt !== null;

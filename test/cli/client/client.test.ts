@@ -3,6 +3,7 @@
  * not nodes.
  */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { ClientRequest, createServer, IncomingMessage, type RequestListener } from 'node:http';
@@ -13,8 +14,9 @@ import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { Client, isOutcomeUnknown } from '../../../src/client/client.ts';
+import { CLIENT_VERSION, NODE_VERSION_MIN } from '../../../src/client/old-node.ts';
+import { VERSION } from '../../../src/version.ts';
 import type { Endpoint } from '../../../src/client/connection/endpoints.ts';
-import { remoteShares } from '../../../src/client/submission/remote-shares.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { TestBed } from '../harness.ts';
 
@@ -482,23 +484,35 @@ test('a read is repeated on a new connection if the node has closed the idle one
     assert.equal(String(await (await client.download('/x')).toArray()), '{"fine":true}');
 });
 
-test('the events of a run are requested without results from a node that refuses them', async (t) => {
-  const node = await serve(t, (request, response) =>
-    request.url!.includes('results')
-      ? problem('REQUEST_INVALID', 400)(request, response)
-      : void response.end('event: final\ndata: {}\n\n'),
-  );
-  const client = new Client({ endpoints: () => [node] });
-  const events = await Readable.from(client.runEvents('r', t.signal, true)).toArray();
-  assert.partialDeepStrictEqual(events, [{ event: 'final' }]);
-});
-
-test('listing a share through an older node asks for an upgrade', async (t) => {
-  const node = await serve(t, problem('REQUEST_INVALID', 404));
-  const shares = remoteShares(new Client({ endpoints: () => [node], retryForMs: 0 }));
-  await assert.rejects(shares.list([{ name: 'lab', path: 'a', type: 'file', checksum: false }]), {
-    code: 'VERSION_MISMATCH',
+for (const [version, expected] of [
+  ['0.6.0', { code: 'VERSION_MISMATCH', message: /desk runs Skein 0\.6\.0, .* needs 0\.7\.0/ }],
+  ['0.7.0', { code: 'REQUEST_INVALID' }],
+  ['0.10.0', { code: 'REQUEST_INVALID' }],
+] as const)
+  test(`an unknown route of a node of ${version} is reported as ${expected.code}`, async (t) => {
+    const paths: string[] = [];
+    const node = await serve(t, (request, response) => {
+      paths.push(request.url!);
+      if (request.url === '/api/v1/queue')
+        return problem('REQUEST_INVALID', 404)(request, response);
+      response.end(JSON.stringify({ nodes: [{ name: 'desk', self: true, version }] }));
+    });
+    const client = new Client({ endpoints: () => [node] });
+    await client.call('GET /api/v1/status');
+    await assert.rejects(
+      client.patiently(() => client.call('GET /api/v1/queue')),
+      expected,
+    );
+    assert.deepEqual(paths, ['/api/v1/status', '/api/v1/queue', '/api/v1/nodes']);
   });
+
+test('the clients know their own version, and the previous release', () => {
+  const python = new URL('../../../clients/python/src/skein/_old_node.py', import.meta.url);
+  assert.equal(CLIENT_VERSION, VERSION);
+  assert.deepEqual(readFileSync(python, 'utf8').match(/\d+\.\d+\.\d+/g), [
+    VERSION,
+    NODE_VERSION_MIN,
+  ]);
 });
 
 test('downloads wait only once for a node that stays away, and not for one that never responded', async (t) => {

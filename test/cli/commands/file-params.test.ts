@@ -7,7 +7,6 @@ import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../../src/errors.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
-import { FakeNode } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';
 import { TestBed } from '../harness.ts';
 
@@ -127,38 +126,6 @@ test('`validate`, `plan` and `graph` need the input files but not a running node
     assert.equal(fine.code, 0, fine.stderr);
     assert.equal((await bed.run(['pipeline', verb, 'p.yaml', '-p', 'src=gone'])).code, 2);
   }
-});
-
-test('omits unsupported fields when submitting to an older node', async (t) => {
-  const bed = withFiles(new TestBed(t));
-  const api = new FakeNode();
-  const submit = api.submit.bind(api);
-  // Reject the request as a node of the third release does.
-  t.mock.method(api, 'submit', async (...[spec, options]: Parameters<typeof submit>) => {
-    const [key] = /"(?:names|graceMs)":|"written":"/.exec(JSON.stringify(spec.modules)) ?? [];
-    if (key !== undefined)
-      throw new SkeinError('REQUEST_INVALID', `$.spec does not fit: Unrecognized key: ${key}`);
-    return submit(spec, options);
-  });
-  await bed.serve(api);
-  const part = 'modules: { one: { run: echo, if: "params.os == \'a\'" } }';
-  writeFileSync(join(bed.home, 'part.yaml'), `params: { os: { default: a } }\n${part}`);
-  const photos = 'params: { photos: { type: files } }\n';
-  const files = {
-    'each.yaml': `${photos}modules: { a: { foreach: "\${{ params.photos }}", run: 'true' } }`,
-    'matrix.yaml': `modules: { a: { strategy: { matrix: { os: [a, b] } }, if: "matrix.os == 'a'", run: 'true' } }`,
-    'whole.yaml': `modules: { a: { uses: ./part.yaml, if: always() } }`,
-  };
-  for (const [name, text] of Object.entries(files)) {
-    writeFileSync(join(bed.home, name), text);
-    const given = name === 'each.yaml' ? ['-p', 'photos=many/f*'] : [];
-    const { code, stderr } = await bed.run(['run', name, '-d', ...given]);
-    assert.equal(code, 0, `${name}: ${stderr}`);
-    assert.equal(api.submitted.at(-1)?.origin?.file, name);
-  }
-  writeFileSync(join(bed.home, 'grace.yaml'), `modules: { a: { run: 'true', grace: 1m } }`);
-  const { stderr } = await bed.run(['run', 'grace.yaml', '-d']);
-  assert.match(stderr, /`grace` needs a newer version on every node/);
 });
 
 test('a dry run uploads nothing, and previews the run that would be submitted', async (t) => {

@@ -116,7 +116,7 @@ test('the queue can be inspected, paused and resumed', async (t) => {
   const { api } = await bed.serve();
   assert.equal(
     (await bed.run(['queue'])).stdout,
-    'Queue:   running\nRuns:    0 active\nModules: 0 running, 0 ready, 0 waiting for dependencies\nSlots:   11 of 12 free\n',
+    'Queue:   running\nRuns:    0 active\nModules: 0 running, 0 ready, 0 waiting for dependencies\nEnded:   0 succeeded, 0 failed\nSlots:   11 of 12 free\n',
   );
   assert.equal(
     (await bed.run(['queue', 'pause', '--reason', 'new disks'])).stdout,

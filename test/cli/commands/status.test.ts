@@ -205,7 +205,7 @@ test('all commands give the same reason and advice, and only --check-blocked fai
   activeRunsSchema.parse(await (await fetch(`${url}/api/v1/queue/runs`)).json());
 });
 
-test('`status` works with an older node, but --check-blocked does not pass unchecked', async (t) => {
+test('`status` works without the list of active runs, but --check-blocked does not pass unchecked', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   await api.submit(fakeSpec());

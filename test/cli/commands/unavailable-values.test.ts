@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ReadOptions, RunView } from '../../../src/runtime/api.ts';
 import { requireValues } from '../../../src/core/cell/state/packs/unavailable.ts';
-import { SkeinError } from '../../../src/errors.ts';
 import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
 import { TestBed } from '../harness.ts';
 
@@ -48,13 +47,3 @@ for (const command of ['wait', 'watch'])
     assert.match(stderr, /The output values of fit are unavailable/);
     assert.equal(code, 1);
   });
-
-test("`runs rm` works even if the node lacks the disk space to fetch the run's output values", async (t) => {
-  const cli = new TestBed(t);
-  const { api } = await cli.serve();
-  const { runId } = await api.submit(fakeSpec({ fit: [] }));
-  api.finish(runId, 'succeeded');
-  t.mock.method(api, 'run', () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'no space')));
-  const { stdout, stderr } = await cli.run(['runs', 'rm', 'latest']);
-  assert.match(stdout, /^run \w+ \S+ was removed\n$/, stderr);
-});

@@ -395,7 +395,7 @@ test('resumes a download after the connection breaks', async (t) => {
     const { range } = request.headers;
     ranges.push(range);
     const from = Number(/\d+/.exec(range ?? '')?.[0] ?? 0);
-    // The second server ignores the Range header, as older nodes do.
+    // The second server ignores the Range header, as a proxy may.
     const isPart = from > 0 && ranges.length !== 2;
     response.writeHead(isPart ? 206 : 200, {
       'content-length': whole.length - (isPart ? from : 0),

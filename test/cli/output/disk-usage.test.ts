@@ -1,7 +1,6 @@
 /** Tests what `skein blob list` and `skein blob gc` say about the disk space of nodes. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { SkeinError } from '../../../src/errors.ts';
 import { FakeNode } from '../../support/fake-node.ts';
 import { TestBed } from '../harness.ts';
 
@@ -12,7 +11,9 @@ class ThreeNodes extends FakeNode {
   keptPath = '';
   moreHoldings: object[] = [];
 
-  async diskUsage({ sweep }: { readonly sweep: boolean }) {
+  override diskUsage = this.#usage.bind(this) as unknown as FakeNode['diskUsage'];
+
+  async #usage({ sweep }: { readonly sweep: boolean }) {
     if (sweep) this.sweeps++;
     const holdings = [
       { reason: 'kept-run', runId: '7f01-ab', name: 'nightly', bytes: 20 * MIB, until: null },
@@ -93,13 +94,4 @@ test('a listing, a dry run and a plain `blob gc` delete nothing on other nodes',
   for (const command of ['gc --wait', 'gc --all-nodes --dry-run --wait'])
     assert.match((await bed.run(['blob', ...command.split(' ')])).stderr, /--wait requires/);
   assert.equal(api.sweeps, 0);
-});
-
-test('on an older node, `blob gc` works and --all-nodes names the alternative', async (t) => {
-  const bed = new TestBed(t);
-  const api = new ThreeNodes();
-  api.diskUsage = () => Promise.reject(new SkeinError('REQUEST_INVALID', 'no such route'));
-  await bed.serve(api);
-  assert.equal((await bed.run(['blob', 'gc'])).code, 0);
-  assert.match((await bed.run(['blob', 'gc', '--all-nodes'])).stderr, /too old[^]*on each node/);
 });

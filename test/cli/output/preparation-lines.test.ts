@@ -5,7 +5,14 @@ import { PreparationLines } from '../../../src/cli/output/preparation-lines.ts';
 test('prints the preparation of modules when it changes, at most every five seconds', () => {
   const lines = new PreparationLines();
   const next = (now: number, message: string, isPreparing = true): string | undefined => {
-    const progress = { fraction: null, etaMs: null, message, isPreparing };
+    const progress = {
+      fraction: null,
+      etaMs: null,
+      message,
+      isPreparing,
+      filesAt: null,
+      beganAt: null,
+    };
     const modules = ['a', 'b'].map((module) => ({ module, ...progress }));
     return lines.next({ runId: '', etaMs: null, modules }, now);
   };

@@ -16,11 +16,7 @@ import { checkDirectory } from './generated.ts';
 const events = [runEventSchema, clusterEventSchema, logEventSchema];
 
 test('the reference describes every route, schema and metric', async (t) => {
-  // The routes for table rows and settings are registered only if the node implements these methods.
-  const noRows = async (): Promise<never[]> => [];
-  const unused = (): never => assert.fail('the reference calls no setting');
-  const tables = { listRows: noRows, getRows: noRows, putRow: noRows, deleteRows: noRows };
-  const api = Object.assign(new FakeNode(), tables, { retention: unused, fenceTimeout: unused });
+  const api = new FakeNode();
   const { app, request } = testServer({ api });
   t.after(() => app.close());
   // A node exports some gauges only while it has a value for them.

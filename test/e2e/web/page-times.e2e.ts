@@ -83,7 +83,7 @@ scenario(
 
     if (noBrowser === undefined)
       await step('the timeline explains a retry, and works by mouse and keyboard', async () => {
-        const { page, wrong } = await openPage(node, '/runs/latest?view=time');
+        const { page, wrong } = await openPage(node, '/runs/latest?tab=timeline');
         await page.getByText(/\d+% of the critical path was spent /).waitFor();
         const events = page.getByRole('region', { name: 'Events' });
         await events.getByText(/^flaky failed on n\d/).waitFor();

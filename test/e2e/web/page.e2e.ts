@@ -84,14 +84,14 @@ scenario(
       assert.equal(await search.inputValue(), 'shrink[0]');
     });
 
-    await step('legacy links open the right views, and the views fit a phone screen', async () => {
+    await step('links open the right views, and the views fit a phone screen', async () => {
       await page.setViewportSize({ width: 360, height: 740 });
       const squares = page.getByRole('application', { name: /^Grid of all modules/ });
       for (const [query, shown] of [
-        ['view=steps', button(/^shrink 1 failed/)],
+        ['tab=graph', button(/^shrink 1 failed/)],
         ['state=failed', list],
         ['tab=parameters', page.getByText('This run has no parameters')],
-        ['view=all', squares],
+        ['tab=modules', squares],
       ] as const) {
         await visit(`?${query}`);
         await shown.waitFor();

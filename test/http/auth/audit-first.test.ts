@@ -42,21 +42,20 @@ function errorsOf(node: SimNode): string[] {
   return errors;
 }
 
-for (const level of [5, 6])
-  test(`an action has an entry if its node crashes while acting, at level ${level}`, async () => {
-    const cluster = steadyCluster({ seed: 'audit-first', nodes: 3, level });
-    const leader = leaderOf(cluster);
-    const node = cluster.nodes.find((one) => one !== leader)!;
-    const { context } = node.runtime!;
-    const stop = (): void => {
-      cluster.crashNode(node, 'power');
-      // The server outlives the simulated process, and must not wait for its timers.
-      context.stop();
-    };
-    await serve(cluster, node, { stop })(OWNER, STOP, { payload: {} });
-    cluster.run(1000);
-    assert.deepEqual(listed(leader), ['node.stop.started']);
-  });
+test('an action has an entry if its node crashes while acting', async () => {
+  const cluster = steadyCluster({ seed: 'audit-first', nodes: 3 });
+  const leader = leaderOf(cluster);
+  const node = cluster.nodes.find((one) => one !== leader)!;
+  const { context } = node.runtime!;
+  const stop = (): void => {
+    cluster.crashNode(node, 'power');
+    // The server outlives the simulated process, and must not wait for its timers.
+    context.stop();
+  };
+  await serve(cluster, node, { stop })(OWNER, STOP, { payload: {} });
+  cluster.run(1000);
+  assert.deepEqual(listed(leader), ['node.stop.started']);
+});
 
 test('a failure is listed as such until a resend succeeds, and an invalid request is not listed', async () => {
   const cluster = steadyCluster({ seed: 'audit-failed', nodes: 1 });

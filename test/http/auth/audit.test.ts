@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cluster } from '../../../sim/cluster.ts';
-import { chain, pairOf, partition, TWO_NODES } from '../../../sim/scenarios/apart.ts';
+import { pairOf, partition, TWO_NODES } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import { leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
@@ -219,22 +219,6 @@ test('a request key that the cell has forgotten makes a second change with its o
   assert.deepEqual(entriesOf(node), ['queue.pause', 'queue.pause']);
 });
 
-test('in a cell below level 6, the entry follows the change, once', async () => {
-  const cluster = steadyCluster({ seed: 'audit-level-5', nodes: 3, level: 5 });
-  const leader = leaderOf(cluster);
-  const other = cluster.nodes.find((node) => node !== leader)!;
-  await serveWithoutFollowUp(cluster, other)(OWNER, 'POST /api/v1/queue:resume');
-  const call = serve(cluster, other);
-  const spec = specOf(...chain(600_000));
-  const { runId } = await within(cluster, createNodeApi(other.runtime!).submit(spec));
-  for (let round = 0; round < 2; round++) {
-    await call(OWNER, 'POST /api/v1/runs/latest:cancel', keyed('k'));
-    cluster.run(1000);
-  }
-  assert.deepEqual(entriesOf(leader), [`runs.cancel ${runId}`]);
-  assert.equal(cluster.violation, undefined);
-});
-
 test('every audited route has a sentence in src/core/text/audit.ts', () => {
   const declared = operations.map((operation) => ({ ...splitName(operation.name), operation }));
   const actions = declared.filter(isAudited).map(actionOf);
@@ -285,14 +269,6 @@ test('entries keep names and reasons after their targets are deleted', async () 
     'removed trigger nightly',
     'paused the queue: power cut',
   ]);
-});
-
-test('a cell of level 6 stores no details, and names the runs that it still has', async () => {
-  const cluster = steadyCluster({ seed: 'audit-level-6', nodes: 1, level: 6 });
-  const { node, post, sentences } = await auditedRunOn(cluster);
-  await post('runs/latest/modules/yes:approve');
-  assert.deepEqual(await sentences(), ['started run ID (p)', 'approved a module of run ID (p)']);
-  assert.ok(auditEntries(node.replica!.state.audit).every((entry) => !('details' in entry)));
 });
 
 test('sentences cover attempts, exec runs, unknown actions and entries without names', () => {

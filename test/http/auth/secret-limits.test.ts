@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import test from 'node:test';
 import { chain } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
-import { leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
+import { leaderOf } from '../../../sim/scenarios/steady.ts';
 import { jobSpec } from '../../../sim/workload/job-spec.ts';
 import { limitOf, withLimit } from '../../../src/core/cell/secrets/limits.ts';
 import { ownTools, SECRETS_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
@@ -239,13 +239,4 @@ test('a write that keeps another limit on each side of a partition makes two ver
   assert.equal(withLimit(row, undefined), row);
   assert.notEqual(withLimit(row, ['a']).write, row.write);
   assert.notEqual(withLimit(row, ['a']).write, withLimit(row, ['a', 'b']).write);
-});
-
-test('a cell below level 6 refuses a limit, and stores no secret without it', async () => {
-  const cluster = steadyCluster({ seed: 'secret-limits', nodes: 1, level: 5 });
-  const node = leaderOf(cluster);
-  const payload = { value: 'KEY=1', triggers: ['deploy'] };
-  const { body } = await serve(cluster, node)(OWNER, 'PUT /api/v1/secrets/KEY', { payload });
-  assert.match(body, /limited to triggers need protocol level 6/);
-  assert.equal(node.replica!.state.tables.secrets.rows.size, 0);
 });

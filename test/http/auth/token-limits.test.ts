@@ -1,21 +1,13 @@
 /** Tests the scope, the expiry and the request rate of tokens over HTTP, on a simulated cluster. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { steadyCluster } from '../../../sim/scenarios/steady.ts';
 import { waitModule } from '../../../sim/workload/waits.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { RequestRates } from '../../../src/http/auth/request-rates.ts';
 import { checkStart } from '../../../src/http/auth/token-scope.ts';
 import type { TokenListJson } from '../../../src/http/routes/access.ts';
 import { digestOf, newClusterToken } from '../../../src/io/key/cluster-token.ts';
-import {
-  accessCluster,
-  createToken,
-  nodeServer,
-  OWNER,
-  serve,
-  type Call,
-} from './access-cluster.ts';
+import { accessCluster, createToken, nodeServer, OWNER, type Call } from './access-cluster.ts';
 
 const STATUS = 'GET /api/v1/status';
 const NONE = { expiresAt: 0, requestsPerMinute: 0, slots: 0 };
@@ -99,19 +91,6 @@ test('limits are listed, and are refused if they are invalid or differ from a st
     tokens.map((token) => token.limits),
     [{ ...limits, approve: [] }],
   );
-});
-
-test('a level 5 cluster refuses limits, and still takes the answers of its tokens', async () => {
-  const cluster = steadyCluster({ seed: 'older', nodes: 1, level: 5 });
-  const call = serve(cluster, cluster.nodes[0]!);
-  const payload = { name: 'ci', role: 'runner', limits: { slots: 1 } };
-  assert.match((await call(OWNER, 'POST /api/v1/tokens', { payload })).body, /VERSION_MISMATCH/);
-  const token = await createToken(call, 'ci', 'runner');
-  await addTrigger(call, 'deploy');
-  await call(token, 'POST /api/v1/triggers/deploy:run');
-  const approved = await call(token, 'POST /api/v1/runs/latest/modules/gate:approve');
-  assert.equal(approved.statusCode, 200, approved.body);
-  assert.equal(cluster.violation, undefined);
 });
 
 test('an expired token, its sessions and its login links are refused', async (t) => {

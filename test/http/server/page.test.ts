@@ -60,7 +60,7 @@ test("a run's page preloads its modules for authenticated users", async () => {
     (await request({ url, headers })).headers.link;
   const authorization = 'Bearer secret';
   assert.equal(
-    await linkOf('/runs/a%3E%22%2F?view=time', { authorization }),
+    await linkOf('/runs/a%3E%22%2F?tab=timeline', { authorization }),
     '</api/v1/runs/a%3E%22%2F/table>; rel=preload; as=fetch; crossorigin, </page/timeline-view-CD34.js>; rel=modulepreload',
   );
   assert.equal(await linkOf('/runs/7f01'), undefined);

@@ -39,7 +39,7 @@ test('a node exports cluster, run and node metrics', async () => {
     'skein_module_run_seconds_count{result="failure"} 0',
     'skein_module_wait_seconds_count 0',
     'cicd_worker_count{cicd_worker_state="busy"} 1',
-    'skein_build_info{version="0.1.0"} 1',
+    'skein_build_info{version="0.8.0"} 1',
   ])
     assert.ok(first.includes(line), line);
   assert.ok(first.some((line) => line.startsWith('nodejs_eventloop_lag_seconds ')));

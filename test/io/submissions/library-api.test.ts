@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { libraryApi } from '../../../src/io/submissions/library-api.ts';
-import type { NodeApi } from '../../../src/runtime/api.ts';
+import type { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 
 test('a program cannot start a run again after its file on a share has changed', async () => {
@@ -20,7 +20,7 @@ test('a program cannot start a run again after its file on a share has changed',
     hasRequestKey: async (key: string) => keys.includes(key),
   };
   let cid = 'old';
-  const api = libraryApi(node as unknown as NodeApi, {
+  const api = libraryApi(node as unknown as RuntimeNodeApi, {
     list: async () => [{ ...input, cid: cid as Cid }],
     read: () => assert.fail('nothing is read'),
   });

@@ -96,20 +96,3 @@ test('warns that a module still runs if an approval listed in `after` is rejecte
   assert.match((await warningsFor('after')).join(), /even if `ask` is rejected/);
   assert.deepEqual(await warningsFor('needs'), []);
 });
-
-test('warns about a command that behaved differently in earlier releases', async () => {
-  const services = { db: { run: 'serve' } };
-  for (const [module, expected] of [
-    [{ services, run: 'client & kill %1' }, /counted its services first/],
-    [{ services, run: 'client 2>&1 && kill %1' }, /^$/],
-    [{ services, run: 'wait $(jobs -p)' }, /does not list services/],
-    [{ services, run: 'client & wait $(jobs -p)' }, /^$/],
-    [{ run: 'client & kill %1' }, /^$/],
-    [{ shell: 'pwsh -File {0}', run: 'a' }, /stops at the first error/],
-    [{ shell: 'pwsh -File {0}', run: "$ErrorActionPreference = 'Continue'; a" }, /^$/],
-    [{ shell: 'pwsh', run: 'a' }, /^$/],
-  ] as const) {
-    const spec = await compileRun(await load(JSON.stringify({ modules: { a: module } })));
-    assert.match(runWarnings(spec).join(), expected);
-  }
-});

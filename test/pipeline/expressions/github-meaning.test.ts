@@ -117,14 +117,12 @@ test('property lookup in expressions is case-insensitive, but prefers an exact m
   });
 });
 
-test('`--only` selects a matrix combination that contains a map by its current or legacy name', async () => {
+test('`--only` selects a matrix combination that contains a map by its name', async () => {
   const pipeline = await load(
     JSON.stringify({ modules: { a: { strategy: { matrix: { cc: [gcc, tcc] } }, run: 'x' } } }),
   );
-  for (const name of ['a (tcc)', 'a ({"cc":{"name":"tcc","version":1}})']) {
-    const source = (await compileRun(pipeline, {}, { only: [name] })).modules[0]!.foreach!.source;
-    assert.deepEqual(source.type === 'list' && source.values, [{ cc: tcc }]);
-  }
+  const { source } = (await compileRun(pipeline, {}, { only: ['a (tcc)'] })).modules[0]!.foreach!;
+  assert.deepEqual(source.type === 'list' && source.values, [{ cc: tcc }]);
 });
 
 test('after cancellation, a reusable pipeline runs its cleanup only if it had started', async (context) => {

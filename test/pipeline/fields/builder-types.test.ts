@@ -28,9 +28,8 @@ const repository = path.resolve(import.meta.dirname, '../../..');
 const UNITS = 'ms s m h d B K KB Ki KiB M MB Mi MiB G GB Gi GiB T TB Ti TiB'.split(' ');
 const QUANTITIES = UNITS.flatMap((unit) => [`4${unit}`, `1.5 ${unit}`]);
 const TEXTS = ['text', '${{ item }}', 'x2', 'share:data/a', './a.yml', '/a', '4'];
-/** Code that compiles with earlier releases, and would not if a definition's members were widened. */
+/** Code that compiles with the previous release, and would not if a definition's members were widened. */
 const RELEASED_USES = [
-  `({ on }: PipelineDefinition) => on?.webhook?.['cache-age'];`,
   `({ env, outputs }: PipelineDefinition) => [env!['A']!.toString(), outputs!['a']!.trim()];`,
   `({ env = {} }: ModuleDefinition) => Object.values(env).map((value) => value.toString());`,
   `({ source }: ModuleDefinition) => typeof source === 'object' && source.folder.trim();`,

@@ -67,10 +67,9 @@ test('refuses a version of Node.js as a name, and a name with `foreach: nodes`',
   await assert.rejects(compiled('foreach: nodes, requires: { node: desk }'), /cannot name a node/);
 });
 
-test('`exec --node` refuses a name that is unknown, shared or that of an older node', () => {
+test('`exec --node` refuses a name that is unknown or shared', () => {
   assert.throws(() => checkNodeName('dsk', nodes), /known nodes: desk, mini, off, old/);
   assert.throws(() => checkNodeName('desk', [...nodes, ...nodes]), /2 online nodes are named desk/);
-  assert.throws(() => checkNodeName('old', nodes), /old needs a newer version/);
   for (const name of ['desk', 'mini', 'off'])
     assert.doesNotThrow(() => checkNodeName(name, [...nodes, node('desk', 'dead')]));
 });

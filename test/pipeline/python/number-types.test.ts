@@ -2,9 +2,6 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import type { Client } from '../../../src/client/client.ts';
-import { postRun } from '../../../src/client/submission/post-run.ts';
-import { SkeinError } from '../../../src/errors.ts';
 import { NUMBER_TYPES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
@@ -111,18 +108,6 @@ test('number types require an up-to-date node, and are dropped with a warning in
   }
   const large = await compile(withParam('{ type: integer }'), { x: '9007199254740993' });
   assert.match(unknownAt(5, large)!, /`integer` parameter/);
-});
-
-test('the CLI warns if an older node would turn a float into an integer', async (t) => {
-  const compile = await compiler(t);
-  const call = (_name: string, { body }: { body: { spec: RunSpec } }): Promise<object> =>
-    body.spec.keepsTypes === true
-      ? Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "keepsTypes"'))
-      : Promise.resolve({});
-  const client = { call } as unknown as Client;
-  const { warnings } = await postRun(client, await compile(over('[1.0]')), 'key');
-  assert.match(String(warnings), /1 for 1\.0/);
-  assert.deepEqual(await postRun(client, await compile(over('[0.5]')), 'key'), {});
 });
 
 test("a cached or resumed result is not reused if a number's type has changed", async (t) => {

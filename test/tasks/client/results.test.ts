@@ -17,9 +17,12 @@ function resultWith(origin: Origin, row: object): Promise<unknown> {
   return new ClusterRun(connection as never, 'abcd', origin).result();
 }
 
-test('tells a result that an older cluster dropped from undefined', async () => {
+test('tells a result that was not kept from undefined', async () => {
   for (const origin of [task, map, { kind: 'file' } as const])
-    await assert.rejects(resultWith(origin, { valuesDropped: true }), /dropped the result of "sum/);
+    await assert.rejects(
+      resultWith(origin, { valuesDropped: true }),
+      /the result of "sum.* was not kept/,
+    );
   assert.equal(await resultWith(task, { valuesDropped: false }), undefined);
 });
 

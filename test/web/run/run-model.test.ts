@@ -22,10 +22,16 @@ function table(more: Partial<RunTableJson> = {}): RunTableJson {
       attempt: [1, 0, 0, 1, 2],
       startedAfterMs: [5, -1, -1, 20, 20],
       durationMs: [10, 0, 0, 0, 30],
+      readyAfterMs: [-1, -1, -1, -1, -1],
+      filesMs: [0, 0, 0, 0, 0],
+      beganMs: [0, 0, 0, 0, 0],
       needs: [[], [0], [1], [], []],
       itemOf: [-1, -1, -1, 1, 1],
     },
     failures: [],
+    demands: [],
+    artifacts: { count: 0, size: 0 },
+    hasResults: true,
     ...more,
   };
 }

@@ -79,7 +79,9 @@ test("a run's time forecast uses only the estimates reported by the node", () =>
         report: {
           runId: '',
           etaMs,
-          modules: [{ module: 'slow', fraction: null, message: '', etaMs }],
+          modules: [
+            { module: 'slow', fraction: null, message: '', etaMs, filesAt: null, beganAt: null },
+          ],
         },
       },
       now,

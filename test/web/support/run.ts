@@ -44,6 +44,9 @@ export function tableOf(
     params: {},
     nodes,
     failures: [],
+    demands: [],
+    artifacts: { count: 0, size: 0 },
+    hasResults: modules.some(({ itemOf }) => itemOf !== undefined),
     past: {
       module: earlier.map(({ module }) => module),
       node: earlier.map(({ node }) => nodes.indexOf(node)),

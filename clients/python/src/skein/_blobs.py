@@ -138,7 +138,7 @@ def wait_for_blob(transport: Transport, cid: str) -> None:
         while not transport.request("POST", f"{api_path('blobs', cid)}:fetch", {})["whole"]:
             pass
     except ApiError as error:
-        # A full node streams the blob from another one. An older version repeats this error.
+        # A full node streams the blob from another one.
         if error.code != "BLOB_DISK_FULL":
             raise
 

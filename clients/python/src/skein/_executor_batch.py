@@ -26,9 +26,9 @@ from ._executor_worker import PYTHON_VERSION, payload_variable
 BATCH_TASKS_MAX = 128
 #: Each file is one of a run's 256 parameters. A batch ends here, as one more task can add 64.
 BATCH_FILES_MAX = 180
-#: In base64, this is below the 16 KiB of output values that older clusters allow per module.
+#: A larger outcome travels as a file, so that it does not enlarge the cluster's state.
 _INLINE_OUTCOME_BYTES_MAX = 12_000
-#: In base64, this is below the 256 KiB of output values that older clusters keep per run.
+#: The same limit for all outcomes of a run.
 _INLINE_OUTCOMES_BYTES_MAX = 190_000
 #: Each of this many groups gets the full size of output values.
 BATCH_GROUPS_MAX = _INLINE_OUTCOMES_BYTES_MAX // _INLINE_OUTCOME_BYTES_MAX

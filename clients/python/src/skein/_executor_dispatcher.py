@@ -290,7 +290,6 @@ class Dispatcher:
         try:
             if not tasks:
                 return
-            self._nodes.check_support()
             run_id = self._runs.submit(batch)
             with self._lock:
                 self._ended.run_id = run_id

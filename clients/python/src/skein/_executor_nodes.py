@@ -5,11 +5,11 @@ from __future__ import annotations
 import contextlib
 from typing import Any
 
-from ._errors import ConfigurationError, NotFoundError
+from ._errors import NotFoundError
 from ._executor_batch import PACKAGES_TOOL, TASKS_MAX_VARIABLE, Template
 from ._transport import Transport, api_path
 
-#: A tool whose version identifies the node. The nodes that have it also obey TASKS_MAX_VARIABLE.
+#: A tool whose version identifies the node.
 _NODE_TOOL = "skein:node"
 
 
@@ -22,25 +22,14 @@ class ExecutorNodes:
         self._params = template.params
         self._is_single = max_workers == 1
         self._limits_tasks = TASKS_MAX_VARIABLE in template.module["env"]
-        self._needs_check = self._is_single or self._limits_tasks
         #: The name of the node to which all calls go, or "".
         self.pinned = ""
+        if self._is_single or self._limits_tasks:
+            self.unpin()
 
     def capacity(self) -> int:
         """Returns how many calls the idle cluster could run at once, but at least 1."""
         return max(1, sum(_calls_at_once(node, self._requires) for node in self._online()))
-
-    def check_support(self) -> None:
-        """Keeps the calls from older nodes if those would ignore an option."""
-        if not self._needs_check:
-            return
-        nodes = [node for node in self._online() if _calls_at_once(node, self._requires)]
-        if not nodes or any(_NODE_TOOL in node["tools"] for node in nodes):
-            self.unpin()
-        elif self._limits_tasks or len(nodes) > 1:
-            option = "max_tasks_per_child" if self._limits_tasks else "max_workers=1"
-            raise ConfigurationError(f"{option} needs a newer version of Skein on the nodes")
-        self._needs_check = False
 
     def pin(self, run_id: str, module: str) -> None:
         """Sends the further calls of a single worker to the node that ran this module."""

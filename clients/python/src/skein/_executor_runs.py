@@ -34,11 +34,7 @@ _DIRECT_DOWNLOAD_BYTES_MAX = 4 * 1024 * 1024
 
 def inline_outcome(module: Any) -> bytes:
     """Returns the pickle in the output values of a module or its event, or b"" if there is none."""
-    values = module.get("values", {})
-    if "outcome0" not in values:
-        return b""
-    count = sum(name.startswith("outcome") for name in values)
-    return base64.b64decode("".join(values[f"outcome{at}"] for at in range(count)))
+    return base64.b64decode(module.get("values", {}).get("outcome0", ""))
 
 
 class BatchRuns:

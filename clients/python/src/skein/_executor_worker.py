@@ -108,9 +108,7 @@ def run_calls(ctx: Any) -> dict[str, Any]:
     else:
         task, outcome, room = _run_group(ctx, call, begin_group())
     if task.error is None and len(outcome) <= room:
-        text = base64.b64encode(outcome).decode()
-        # Older clusters limit one output value to 4 KiB.
-        return {f"outcome{at // 4000}": text[at : at + 4000] for at in range(0, len(text), 4000)}
+        return {"outcome0": base64.b64encode(outcome).decode()}
     with open(path, "wb") as file:
         file.write(outcome)
     if task.error is not None:

@@ -132,7 +132,7 @@ class Submission:
                 _warn_of_started_run(text)
             return str(accepted["runId"])
 
-        # Most pipelines need no files, and nodes of earlier versions refuse the key `local`.
+        # Most pipelines need no files.
         refusal = None
         lookalikes = [
             os.path.basename(each)

@@ -31,6 +31,7 @@ from ._errors import (
     error_of_problem,
 )
 from ._local import known_data_dirs
+from ._old_node import is_not_understood, old_node_error
 
 _Answer = TypeVar("_Answer")
 
@@ -251,7 +252,20 @@ class Transport:
             request.headers["Content-Type"] = "application/json"
         if method != "GET":
             request.headers["Idempotency-Key"] = request_key or new_request_key()
-        return self.exchange(request, Response.json)
+        try:
+            return self.exchange(request, Response.json)
+        except ApiError as error:
+            refusal = self._old_node_error() if is_not_understood(error) else None
+            if refusal is None:
+                raise
+            raise refusal from error
+
+    def _old_node_error(self) -> ApiError | None:
+        """Asks for the version of the node, and returns an error if it is too old."""
+        request = Request("GET", api_path("nodes"), deadline=time.monotonic())
+        with contextlib.suppress(SkeinError, KeyError, TypeError):
+            return old_node_error(self.exchange(request, Response.json)["nodes"])
+        return None
 
     def exchange(self, request: Request, read: Callable[[Response], _Answer]) -> _Answer:
         """Returns what `read` makes of the response. It is called again if the connection breaks."""

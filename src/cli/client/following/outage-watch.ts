@@ -68,8 +68,7 @@ export class OutageWatch {
   }
 }
 
-function noticeOf({ quorum, health }: StatusJson): string {
-  if (health === undefined) return quorum ? '' : "Can't reach the leader";
+function noticeOf({ health }: StatusJson): string {
   return health.code === 'no-quorum' || health.code === 'cut-off' ? oneLine(health.summary) : '';
 }
 

@@ -39,8 +39,6 @@ export class LogReader {
   readonly #client: Client;
   readonly #path: string;
   readonly #query: string;
-  /** The query parameters that nodes of earlier versions refuse; '' once one has. */
-  #details: string;
   readonly #signal: AbortSignal;
   readonly #service: string | undefined;
   readonly #withServices: boolean;
@@ -50,10 +48,10 @@ export class LogReader {
 
   constructor(client: Client, runId: string, reading: LogReading) {
     const { follow, attempt, timestamps = false, steps = false, signal } = reading;
-    this.#details = `${timestamps ? '&timestamps=true' : ''}${steps ? '&steps=true' : ''}`;
+    const details = `${timestamps ? '&timestamps=true' : ''}${steps ? '&steps=true' : ''}`;
     this.#client = client;
     this.#path = `/api/v1/runs/${encodeURIComponent(runId)}`;
-    this.#query = `?follow=${follow}${attempt === undefined ? '' : `&attempt=${attempt}`}`;
+    this.#query = `?follow=${follow}${attempt === undefined ? '' : `&attempt=${attempt}`}${details}`;
     this.#signal = signal;
     this.#service = reading.service;
     this.#withServices = reading.withServices === true;
@@ -95,22 +93,10 @@ export class LogReader {
   }
 
   async #readOne(module: string, print: Print, service?: string): Promise<LogEnd | undefined> {
-    const details = this.#details;
-    if (service !== undefined)
-      return await this.#read(module, print, `${details}&service=${encodeURIComponent(service)}`);
-    try {
-      return await this.#read(module, print, details);
-    } catch (error) {
-      if (details === '' || !isSkeinError(error, 'REQUEST_INVALID')) throw error;
-      this.#details = '';
-      return this.#read(module, print, '');
-    }
-  }
-
-  async #read(module: string, print: Print, details: string): Promise<LogEnd | undefined> {
+    const ofService = service === undefined ? '' : `&service=${encodeURIComponent(service)}`;
     const announced = new Set<number>();
     for await (const { data } of this.#client.events(
-      `${this.#path}/modules/${encodeURIComponent(module)}/log${this.#query}${details}`,
+      `${this.#path}/modules/${encodeURIComponent(module)}/log${this.#query}${ofService}`,
       0,
       this.#signal,
     )) {

@@ -4,7 +4,7 @@ import { getAvailable } from '../available.ts';
 
 /**
  * Returns the name by which the API lists a module. A name with a value in parentheses may be the
- * title of an item, or the name from an earlier release. Any other name is returned unchanged.
+ * title of an item. Any other name is returned unchanged.
  * @throws SkeinError MODULE_NOT_FOUND
  */
 export async function listedName(client: Client, run: string, name: string): Promise<string> {

@@ -1,5 +1,4 @@
 /** Checks the name in `skein exec --node`, so that a mistake does not leave the command waiting. */
-import { nameTool } from '../../../core/cell/spec/builtin-tools.ts';
 import { nodeNameHint } from '../../../core/plan/explain/named-node.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { NodeJson } from '../../../http/views/cluster.ts';
@@ -23,7 +22,7 @@ export function fullNodeName(
  */
 export function checkNodeName(
   name: string,
-  nodes: readonly Pick<NodeJson, 'name' | 'state' | 'capabilities'>[],
+  nodes: readonly Pick<NodeJson, 'name' | 'state'>[],
 ): void {
   const named = nodes.filter((node) => node.name === name);
   if (named.length === 0) {
@@ -37,9 +36,5 @@ export function checkNodeName(
   if (online.length > 1)
     throw new SkeinError('OPTION_INVALID', `${online.length} online nodes are named ${name}`, {
       hint: 'Run `skein config set name NAME` on one of them, and restart its node.',
-    });
-  if (online.some(({ capabilities }) => !Object.hasOwn(capabilities.tools, nameTool(name))))
-    throw new SkeinError('OPTION_INVALID', `${name} needs a newer version of Skein for --node`, {
-      hint: 'Upgrade that node, or choose it with --label. `skein node list -o wide` shows the labels.',
     });
 }

@@ -21,10 +21,9 @@ export async function searchNodes(
   try {
     return (await client.call('POST /api/v1/nodes:probe', { body: { tools } })).nodes;
   } catch (error) {
-    // An older node lacks the route, and a viewer may make a dry run but not probe. Only the tools
-    // that the nodes have already reported count then.
-    if (!isSkeinError(error, 'REQUEST_INVALID') && !isSkeinError(error, 'UNAUTHORISED'))
-      throw error;
+    // A viewer may make a dry run but not probe. Only the tools that the nodes have already
+    // reported count then.
+    if (!isSkeinError(error, 'UNAUTHORISED')) throw error;
     return [];
   }
 }

@@ -180,14 +180,8 @@ export class RunUpload {
       lists: lists.map((list) => ({ ...list, failed: [...list.failed] })),
       ...(windows && { windows: windows.map((one) => ({ ...one, failed: [...one.failed] })) }),
     };
-    try {
-      const input = { body, isRepeatable: true };
-      return (await this.#client.call('POST /api/v1/uploads:report', input)).arrived ?? undefined;
-    } catch (error) {
-      // An older node does not have this route.
-      if (isSkeinError(error, 'REQUEST_INVALID')) return undefined;
-      throw error;
-    }
+    const input = { body, isRepeatable: true };
+    return (await this.#client.call('POST /api/v1/uploads:report', input)).arrived ?? undefined;
   }
 
   /** Whether the cluster knows of an unfinished upload, which would fail any run with its key. */

@@ -7,7 +7,7 @@ import type { Client } from '../../../client/client.ts';
 const ANSWER_WAIT_MS = 3000;
 
 /**
- * Returns undefined if the node is too old to answer, or does not answer in time.
+ * Returns undefined if the node does not answer in time.
  * @param runs The IDs of the only runs to ask about.
  */
 export function askActiveRuns(
@@ -21,7 +21,7 @@ export function askActiveRuns(
     .catch(() => undefined);
 }
 
-/** Returns the jobs of each task. The list is empty if the node is too old, or too slow. */
+/** Returns the jobs of each task. The list is empty if the node does not answer in time. */
 export function askTasks(client: Client): Promise<TaskListJson> {
   const signal = AbortSignal.timeout(ANSWER_WAIT_MS);
   return client.call('GET /api/v1/queue/tasks', { signal, isOptional: true }).catch(() => NO_TASKS);

@@ -47,14 +47,7 @@ export function warnIfDrainUndone(
   isDrained: boolean,
 ): Promise<string | undefined> {
   return warnIfUndone(session, `${name} is ${isDrained ? 'not ' : ''}draining`, async () => {
-    try {
-      const { rows } = await session.client.call('GET /api/v1/tables/{table}', { table: 'drains' });
-      return rows.some(({ key }) => key === nodeId) !== isDrained;
-    } catch (error) {
-      // A cluster that is too old for tables also ignores the request key of a drain.
-      if (isSkeinError(error, 'VERSION_MISMATCH') || isSkeinError(error, 'REQUEST_INVALID'))
-        return false;
-      throw error;
-    }
+    const { rows } = await session.client.call('GET /api/v1/tables/{table}', { table: 'drains' });
+    return rows.some(({ key }) => key === nodeId) !== isDrained;
   });
 }

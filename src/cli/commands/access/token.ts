@@ -1,6 +1,6 @@
 /** `skein token create|list|revoke`: manages the tokens of the cluster. */
 import { limitsText } from '../../../api/token-limits.ts';
-import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import {
   digestOf,
   newClusterToken,
@@ -94,12 +94,7 @@ const create = defineCommand({
       body: { name, role, sha256: digestOf(token), ...(isLimited && { limits }) },
       // Running the command again generates another token, whatever its request key.
       advice: `If \`skein token list\` shows ${name}, revoke it before you repeat the command.`,
-    }).catch((error: unknown) => {
-      throw isLimited && refusesLimits(error) ? tooOld('Upgrade Skein on all nodes.') : error;
     });
-    // Only this process knows the token, so one that was stored without its limits is never used.
-    if (isLimited && made.limits === undefined)
-      throw tooOld(`Run \`skein token revoke ${name}\`, and upgrade Skein on all nodes.`);
     print({ ...made, token }, token, token);
     if (isHumanReadable(flags.output))
       line(
@@ -111,17 +106,6 @@ const create = defineCommand({
     for (const doubt of doubts) line(io.stderr, `warning: ${doubt}`);
   },
 });
-
-/** Whether a node has refused a request because it does not know the field `limits`. */
-function refusesLimits(error: unknown): boolean {
-  if (!isSkeinError(error, 'REQUEST_INVALID')) return false;
-  const { problems = [] } = error.data as { problems?: readonly { path: string }[] };
-  return problems.some(({ path }) => path === '$' || path === '$.limits');
-}
-
-function tooOld(hint: string): SkeinError {
-  return new SkeinError('VERSION_MISMATCH', 'The node is too old for tokens with limits', { hint });
-}
 
 const list = defineCommand({
   usage: 'list',

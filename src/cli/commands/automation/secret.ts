@@ -1,5 +1,5 @@
 /** `skein secret set|limit|list|rm`: manages the secrets of the cluster. */
-import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import type { SecretChangedJson, SecretListJson } from '../../../http/automation/secrets.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import {
@@ -49,8 +49,7 @@ const set = defineCommand({
     if (value === undefined) return exitCodes.interrupted;
     checkSecretValue(value);
     const body = { value, ...(triggers !== undefined && { triggers }) };
-    const sent = write('PUT /api/v1/secrets/{secret}', { secret: name, body });
-    const changed = await (triggers === undefined ? sent : sent.catch(explainOlderNode));
+    const changed = await write('PUT /api/v1/secrets/{secret}', { secret: name, body });
     const limited = changed.triggers && `, which ${limitText(changed)}`;
     print(changed, name, `Set the secret ${name}${limited ?? ''}`);
     warnIfUntrusted(io, changed);
@@ -86,7 +85,7 @@ const limit = defineCommand({
     const changed = await write('PUT /api/v1/secrets/{secret}/limit', {
       secret: name,
       body: { triggers },
-    }).catch(explainOlderNode);
+    });
     print(changed, name, `The secret ${name} ${limitText(changed)}`);
     warnIfUntrusted(io, changed);
     if (triggers) warnOfRunners(io, name, triggers);
@@ -199,18 +198,6 @@ function warnOfRunners(io: CliIo, name: string, [trigger]: readonly string[]): v
   line(
     io.stderr,
     `warning: a runner can still read ${name} by running a module on a node that uses it, because all modules there share one user, even with --module-user. Give people who must not read it a limited token instead: \`skein token create NAME --start ${trigger}\`.`,
-  );
-}
-
-/** An older node refuses the field `triggers` and lacks the route for limits, so it stores nothing. */
-function explainOlderNode(error: unknown): never {
-  if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
-  // The CLI has checked everything else in the body.
-  if (error.data['status'] !== 404 && error.data['problems'] === undefined) throw error;
-  throw new SkeinError(
-    'VERSION_MISMATCH',
-    'this node cannot limit secrets, so nothing was changed',
-    { hint: 'Upgrade all nodes of the cluster.' },
   );
 }
 

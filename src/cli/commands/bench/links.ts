@@ -73,8 +73,6 @@ async function measureLink(
     return await client.call('POST /api/v1/links:measure', { body });
   } catch (error) {
     if (isSkeinError(error, 'NODE_NOT_FOUND')) return { status: 'unreachable' };
-    // The node that serves this command is too old to have the route.
-    if (isSkeinError(error) && error.data['status'] === 404) return { status: 'outdated' };
     throw error;
   }
 }

@@ -142,10 +142,6 @@ function withNextCommand(error: unknown, run: RunJson): unknown {
     run.phase === 'failed'
       ? `To keep the working directory of a failed module on its node: ${keepCommand(run)}`
       : `To see the modules: skein runs view ${run.shortId}`;
-  if (error.code === 'REQUEST_INVALID' && error.data['status'] === 404)
-    return new SkeinError('VERSION_MISMATCH', 'This node is too old for `skein debug`', {
-      hint: `Upgrade it. ${instead}`,
-    });
   if (error.code === 'BLOB_NOT_FOUND')
     return new SkeinError(error.code, `A file of the module is unavailable: ${error.message}`, {
       hint: 'Start the nodes that are offline, or run the pipeline again.',

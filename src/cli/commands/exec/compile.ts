@@ -35,7 +35,7 @@ import type { Problem } from '../../../pipeline/text/problems.ts';
 import type { ExecFlags } from './flags.ts';
 import { putItemTrees } from '../../../io/blobs/item-trees.ts';
 import { filesOfItem, remotePath, type Item, type LocalFiles } from './inputs/local-files.ts';
-import { itemVariables, legacyScriptOf } from './legacy-script.ts';
+import { commandOfInvocation } from '../../../core/cell/spec/shell/invocation-command.ts';
 import {
   FILES,
   invocationSpecOf,
@@ -74,8 +74,6 @@ interface Batch {
   readonly name: string;
   readonly kind: ModuleKind;
   readonly invocation: InvocationSpec;
-  /** What older nodes run instead of `invocation`. */
-  readonly script: string;
   readonly items: readonly Item[];
   /** Set if these items run last, so that they cannot hold up the others. */
   readonly excess?: Excess | undefined;
@@ -140,7 +138,7 @@ export async function planRun(
         {
           ...common,
           description: shortened(invocation.words.join(' ').replaceAll('${{', '$ {{'), 200),
-          env: { ...Object.fromEntries(secrets), ...itemVariables[kind] },
+          env: Object.fromEntries(secrets),
           ...(kind !== 'command' && {
             foreach: kind === 'files' ? `\${{ params.${name} }}` : ['value'],
             'fail-fast': false,
@@ -166,16 +164,8 @@ function batchesOf(
   items: readonly Item[] | undefined,
   large: ReadonlyMap<Item, Excess>,
 ): Batch[] {
-  const batch = (name: string, kind: ModuleKind, own: readonly Item[]): Batch => {
-    const script = legacyScriptOf(invocation, kind);
-    if (Buffer.byteLength(script) > COMMAND_LENGTH_MAX)
-      throw usageError(
-        `The command and its environment variables are longer than ${COMMAND_LENGTH_MAX} bytes`,
-        'Put them into a script, and send it with --in.',
-      );
-    return { name, kind, invocation, script, items: own };
-  };
-  if (items === undefined) return [batch('command', 'command', [])];
+  checkLength(invocation);
+  if (items === undefined) return [{ name: 'command', kind: 'command', invocation, items: [] }];
   const batches: Batch[] = [];
   for (const excess of [undefined, 'tight', 'oversized'] as const) {
     const alike = items.filter((item) => large.get(item) === excess);
@@ -184,10 +174,19 @@ function batchesOf(
         const earlier = batches.filter((other) => other.kind === kind).length;
         const name = earlier === 0 ? kind : `${kind}${earlier + 1}`;
         const own = all.slice(first, first + LEGACY_FOREACH_ITEMS_MAX);
-        batches.push({ ...batch(name, kind, own), excess });
+        batches.push({ name, kind, invocation, items: own, excess });
       }
   }
   return batches;
+}
+
+function checkLength({ words, env, directory, directories }: InvocationSpec): void {
+  const texts = [...words.flatMap(({ pieces }) => pieces), ...env, directory, ...directories];
+  if (Buffer.byteLength(texts.join(' ')) > COMMAND_LENGTH_MAX)
+    throw usageError(
+      `The command and its environment variables are longer than ${COMMAND_LENGTH_MAX} bytes`,
+      'Put them into a script, and send it with --in.',
+    );
 }
 
 function kindOfItem({ file, inputs, isOnShare }: Item): ModuleKind {
@@ -325,11 +324,12 @@ async function upload(local: LocalFiles, place: BlobPlace): Promise<Map<string, 
 
 function withBatch(
   module: ModuleSpec,
-  { kind, invocation, script, items }: Batch,
+  { kind, invocation, items }: Batch,
   shared: ReadonlyMap<string, FilesRef>,
   trees: ReadonlyMap<Item, FilesRef>,
 ): ModuleSpec {
-  const running = { ...module, invocation, action: { type: 'run', command: script } } as const;
+  const action = { type: 'run', command: commandOfInvocation(invocation) } as const;
+  const running = { ...module, invocation, action };
   if (kind === 'command' || kind === 'files') return running;
   // An item on a share is a table row with one file, so the items can be in any order and place.
   const rowOf = (item: Item): Json => ({

@@ -72,13 +72,12 @@ export function reportFailures(outcome: Outcome, { words, isShell }: Invocation)
   };
 }
 
-/** The error of an item begins with its name, its path or, from an older node, its `listedPath`. */
+/** The error of an item begins with its name or its path. */
 export function withoutItemName(message: string, { item }: ModuleJson, argument?: string): string {
   const name = [item?.name, argument].find(
     (text) => text !== undefined && message.startsWith(`${text}: `),
   );
-  if (name !== undefined) return message.slice(`${name}: `.length);
-  return message.replace(/^\d{6}-\d+-[du]*\/.*?: /s, '');
+  return name === undefined ? message : message.slice(`${name}: `.length);
 }
 
 export function exitCodeOf({ error, exitCode }: ModuleJson): number {

@@ -18,7 +18,7 @@ const NOTHING_TO_KEEP =
 
 export interface Submission {
   readonly spec: RunSpec;
-  /** The same request as it would be with other nodes online, or with an earlier version. */
+  /** The same request as it would be with other nodes online. */
   readonly variant: RunSpec | undefined;
 }
 

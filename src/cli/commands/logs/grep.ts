@@ -164,8 +164,8 @@ export class LogSearch {
 }
 
 /**
- * Returns the modules that ran but have no log, if the run's short logs are near their budget. Older
- * versions dropped the excess, and a run's record does not tell a dropped log from an empty one.
+ * Returns the modules that ran but have no log, if the run's short logs are near their budget. A
+ * stored run may have lost the excess, and its record does not tell a dropped log from an empty one.
  */
 function possiblyDroppedLogs({ moduleList, logsComplete }: RunJson): string[] {
   if (logsComplete === true) return [];

@@ -4,7 +4,6 @@ import { digestsOfFiles, filesOfParam } from '../../../core/cell/spec/files/file
 import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
-import { sendToAnyNode } from '../../../pipeline/compile/partial-runs/fallback.ts';
 import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
@@ -224,13 +223,11 @@ export class Resumption {
     return renewed === undefined ? verdicts : planResume(now, earlier, renewed);
   }
 
-  /** Asks the cluster what it would reuse. Returns undefined if it cannot tell, as older ones cannot. */
+  /** Asks the cluster what it would reuse. Returns undefined if it cannot tell. */
   async #predict(spec: RunSpec): Promise<DryRunJson['modules'] | undefined> {
     try {
       // The run resolves its packages anyway, and should not wait for that twice.
-      const ask = (form: RunSpec): Promise<DryRunJson> =>
-        dryRunOf(this.#client, form, { resolve: 'false' });
-      return (await sendToAnyNode(spec, ask)).modules;
+      return (await dryRunOf(this.#client, spec, { resolve: 'false' })).modules;
     } catch (error) {
       if (!isSkeinError(error)) throw error;
       return undefined;
@@ -257,19 +254,14 @@ export class Resumption {
   }
 
   /**
-   * Replaces the names that modules had up to level 4, in the options and in the earlier run. A
-   * renamed module would otherwise count as new, and repeat its side effects.
+   * Replaces each `legacyName` in the earlier run with the module's name. A renamed module
+   * would otherwise count as new, and repeat its side effects.
    */
   #useNamesOf({ modules }: RunSpec): void {
     const names = new Map(modules.map(({ name, legacyName = name }) => [legacyName, name]));
     for (const { name } of modules) names.delete(name);
     if (names.size === 0) return;
     const current = (name: string): string => names.get(name) ?? name;
-    const { rerun, reuse } = this.#overrides;
-    this.#overrides = {
-      rerun: new Set([...rerun].map(current)),
-      reuse: new Set([...reuse].map(current)),
-    };
     for (const { name } of this.#spec.modules)
       if (names.has(name)) this.#renamed.add(current(name));
     this.#spec = {

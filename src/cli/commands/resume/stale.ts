@@ -23,12 +23,7 @@ export function staleResultsOf({ moduleList }: RunJson, spec: RunSpec): StaleRes
  * cache, and about the side effects that it may repeat.
  * @param named The values of `--module`.
  */
-export async function warnOfStaleResults(
-  io: CliIo,
-  client: Client,
-  rerun: string,
-  named: readonly string[] = [],
-): Promise<void> {
+export async function warnOfStaleResults(io: CliIo, client: Client, rerun: string): Promise<void> {
   try {
     const view = await client.call('GET /api/v1/runs/{run}', {
       run: rerun,
@@ -45,11 +40,6 @@ export async function warnOfStaleResults(
       line(
         io.stderr,
         `warning: ${oneLine(spec.modules[module]!.name)} is effectful and has succeeded, but runs again unless its dependencies give the same results`,
-      );
-    if (named.length > 0 && spec.repeats === undefined && spec.modules.some(({ cache }) => cache))
-      line(
-        io.stderr,
-        'warning: until every node is upgraded, `--module` does not execute a module that has a cached result',
       );
     if (view.rerunOf !== '' && spec.modules.some(({ effectful }) => effectful)) {
       // The rerun may continue from a newer run than the one that the user named.

@@ -143,7 +143,7 @@ function repairColumns(runs: readonly RunSummaryJson[]): Column<RunSummaryJson>[
   return [{ head: 'REPAIR', cell: ({ repair }) => (repair ? repairText(repair) : '') }];
 }
 
-/** Whether the run is waiting for another run in its concurrency group. Older nodes say only this. */
+/** Whether the run is waiting for another run in its concurrency group. */
 function isWaiting({ concurrency }: RunSummaryJson): boolean {
   return (concurrency?.waitsFor ?? '') !== '';
 }

@@ -71,7 +71,7 @@ export const results = defineCommand({
     if (dropped === 0) return exitCodes.ok;
     line(
       io.stderr,
-      `The values of ${dropped} of ${rows.length} rows are missing, because an older version of Skein dropped them when the run finished. Run it again once all nodes are upgraded.`,
+      `The values of ${dropped} of ${rows.length} rows are missing, because they were not kept when the run finished. Run it again.`,
     );
     return exitCodes.runFailed;
   },

@@ -5,7 +5,7 @@ import { dirname, resolve } from 'node:path';
 import { formatCount, groupedCount } from '../../../core/text/count.ts';
 import { shellQuoteFile } from '../../../core/text/shell-quote.ts';
 import { shortSize } from '../../../core/text/size.ts';
-import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
+import { SkeinError, usageError } from '../../../errors.ts';
 import type { BackupSummary } from '../../../io/backup/format.ts';
 import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
 import type { Restored } from '../../../io/backup/restore.ts';
@@ -39,8 +39,6 @@ export async function backup(io: CliIo, name: string, flags: BackupFlags): Promi
     return warn(io, saved);
   } catch (error) {
     if (signal.aborted) return exitCodes.interrupted;
-    if (isSkeinError(error) && error.data['status'] === 404)
-      throw new SkeinError('VERSION_MISMATCH', 'The node is too old to make a backup');
     throw fileError(error, `Cannot write ${file}`);
   } finally {
     for (const off of offs) off();

@@ -2,7 +2,8 @@
 import { connect } from 'node:net';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isNodeTooOld } from '../../../client/old-node.ts';
+import { SkeinError } from '../../../errors.ts';
 import { localSocketOf } from '../../../io/data-dir/local-socket.ts';
 import { firstDataDir } from '../../../io/data-dir/host-dirs.ts';
 import { clientFor } from '../../client/connect.ts';
@@ -37,14 +38,8 @@ export async function stopNode(io: CliIo, dataDir: string, now: boolean): Promis
       oneNode: true,
     });
   } catch (error) {
-    if (isSkeinError(error) && error.data['status'] === 404)
-      throw new SkeinError(
-        'VERSION_MISMATCH',
-        `The node in ${dataDir} is too old for this command`,
-        {
-          hint: 'Stop it with Ctrl-C or SIGTERM.',
-        },
-      );
+    if (error instanceof SkeinError && isNodeTooOld(error))
+      throw new SkeinError(error.code, error.message, { hint: 'Stop it with Ctrl-C or SIGTERM.' });
     if (await isRunning(dataDir, io.env)) throw error;
   }
   while (await isRunning(dataDir, io.env)) await delay(POLL_MS);

@@ -88,8 +88,6 @@ async function startedNode(
     return { node, members: list?.nodes ?? [] };
   }
   throw new SkeinError('API_UNREACHABLE', 'No running node on this host provided its key', {
-    hint: hasStarted
-      ? 'The node runs an older version. Restart it, and run `skein invite` again.'
-      : `Start a node with \`${programName()}\`, or wait for one that you have just started. Then run this command on the same host, as the same user.`,
+    hint: `Start a node with \`${programName()}\`, or wait for one that you have just started. Then run this command on the same host, as the same user.`,
   });
 }

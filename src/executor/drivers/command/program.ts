@@ -69,8 +69,8 @@ function refuse(why: string): never {
 }
 
 /**
- * Removes the variables from which the script for older nodes takes its item, so that the program's
- * environment is the same on every node.
+ * Removes the variables that `skein exec` of 0.7.0 adds for a script that no node runs. Stored runs
+ * have them too.
  */
 export function withoutScriptVariables({
   EXEC_ITEM: _item,

@@ -20,7 +20,7 @@ export async function findExpiredRun(client: Client, name: string): Promise<Expi
     const isOnly = runs.length === 1 && !runs[0]!.hasDetails;
     return { run: isOnly ? runs[0] : undefined, gaps };
   } catch (error) {
-    // The caller already has an error to report, and an older node has no history.
+    // The caller already has an error to report.
     if (!isSkeinError(error)) throw error;
     return { run: undefined, gaps: [] };
   }

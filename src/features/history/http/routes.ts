@@ -2,7 +2,6 @@
 import { declaredFields } from '../../../api/view.ts';
 import type { HistoryPlace } from '../../../runtime/api/history.ts';
 import { operation } from '../../../http/server/operation.ts';
-import { notImplemented } from '../../../http/server/problem.ts';
 import { historyQuerySchema, historyRunSchema, historySchema } from './views.ts';
 
 export const historyOperations = [
@@ -14,7 +13,6 @@ export const historyOperations = [
     query: historyQuerySchema,
     answer: historySchema,
     async handle({ api }, { query: { cursor, since, until, consistency = 'local', ...filter } }) {
-      if (api.history === undefined) throw notImplemented('This node does not keep a history');
       const query = {
         ...filter,
         since: since === undefined ? undefined : Date.parse(since),

@@ -130,9 +130,7 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
       ...(changesFile && { ifFileMissing: true }),
     },
   }).catch((error: unknown) => {
-    const isOlderNode = isSkeinError(error) && error.message.includes('"ifFileMissing"');
-    const isRefused = isOlderNode || isSkeinError(error, 'TRIGGER_CHANGED');
-    throw changesFile && isRefused ? nameTaken(taken!) : error;
+    throw changesFile && isSkeinError(error, 'TRIGGER_CHANGED') ? nameTaken(taken!) : error;
   });
   const lines = [`${outcomeText(before, added)}. It follows ${url}.`, ...nextSteps(added)];
   print(added, name, lines.join('\n'));

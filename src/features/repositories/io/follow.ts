@@ -92,7 +92,7 @@ export function follower(init: FollowInit): Follow {
     const found = early && { listing: early.listing, warnings: early.warnings ?? [] };
     const unplaceable = early?.placement.unplaceable;
     const definition = { on: { ...on, ...(unplaceable && { unplaceable }) }, by, ...found };
-    const stored = await triggers.follow!(name, definition, options);
+    const stored = await triggers.follow(name, definition, options);
     // Another write may have replaced these settings already, so only the stored ones are tried.
     const trial = early ?? (await tryAs(stored, stored.on.repository));
     const { listing, problem, warnings = [], spec, placement } = trial;

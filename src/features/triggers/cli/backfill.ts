@@ -79,11 +79,6 @@ async function perform(session: Backfilling, trigger: string): Promise<ExitCode 
   if ([starts, status, cancel].filter(Boolean).length > 1)
     throw usageError('--status and --cancel cannot be combined with other backfill options');
   await client.call('GET /api/v1/triggers/{trigger}', { trigger });
-  if ((await backfillsOf(client, trigger)) === undefined)
-    throw new SkeinError(
-      'VERSION_MISMATCH',
-      'backfills need a newer version of Skein on every node',
-    );
   if (status === true) return list(session, trigger);
   if (cancel === true) return stop(session, trigger);
   if (from === undefined)
@@ -168,19 +163,12 @@ async function poll(client: Client, trigger: string, id: string): Promise<Backfi
 
 /** Describes the newest backfill of a trigger, for `skein trigger view`, or returns '' without one. */
 export async function latestBackfillText(client: Client, trigger: string): Promise<string> {
-  const [latest] = (await backfillsOf(client, trigger)) ?? [];
+  const [latest] = await backfillsOf(client, trigger);
   return latest === undefined ? '' : describeBackfill(latest, trigger);
 }
 
-/** Returns undefined if the node or its cluster is too old. The trigger must exist. */
-async function backfillsOf(client: Client, trigger: string): Promise<BackfillJson[] | undefined> {
-  try {
-    return (await client.call('GET /api/v1/triggers/{trigger}/backfills', { trigger })).backfills;
-  } catch (error) {
-    const lacksRoute = isSkeinError(error) && error.data['status'] === 404;
-    if (lacksRoute || isSkeinError(error, 'VERSION_MISMATCH')) return undefined;
-    throw error;
-  }
+async function backfillsOf(client: Client, trigger: string): Promise<BackfillJson[]> {
+  return (await client.call('GET /api/v1/triggers/{trigger}/backfills', { trigger })).backfills;
 }
 
 /** Like `pointInTime`, but refuses a date such as 30 February instead of moving it into March. */

@@ -86,7 +86,7 @@ function repositoryNotes(before: TriggerJson, after: TriggerJson): string[] {
 }
 
 function fileNotes(before: TriggerJson, after: TriggerJson): string[] {
-  // Older versions recorded only the name of the file.
+  // A stored trigger may have only the name of its file.
   const [old, current] =
     before.path !== undefined && after.path !== undefined
       ? [before.path, after.path]

@@ -52,7 +52,7 @@ function minuteText(time: string | null | undefined): string {
   return time == null ? '' : localTime(time).slice(0, 16);
 }
 
-/** An older node reports only the last occasion, which may have been skipped. */
+/** A stored trigger may have only its last occasion, which may have been skipped. */
 function lastRunOf({ last, lastRun }: TriggerSummaryJson): OccasionJson | undefined {
   return lastRun ?? (last?.runId === undefined ? undefined : last);
 }

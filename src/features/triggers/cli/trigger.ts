@@ -265,7 +265,6 @@ export const triggerCommand = defineCommand({
   subcommands: [add, remove, list, view, run, backfillCommand, pause, resume, dismiss],
 });
 
-/** The warnings are computed here, because an older node sends none. */
 async function warnOfDayRule(io: CliIo, { on }: TriggerJson): Promise<void> {
   const { dayRuleWarnings } = await import('../../../core/schedule/day-rule.ts');
   for (const warning of dayRuleWarnings(on.schedule)) line(io.stderr, `warning: ${warning}`);

@@ -94,7 +94,7 @@ export const backfillOperations = [
     query: z.strictObject(periodShape),
     answer: timesSchema,
     handle: async ({ api }, { params, query }) => {
-      const all = await api.backfills!.times(params.trigger, periodOf(query));
+      const all = await api.backfills.times(params.trigger, periodOf(query));
       const times = all.map(({ time, status }) => ({ time: timeText(time)!, status }));
       return { count: times.length, times };
     },
@@ -105,7 +105,7 @@ export const backfillOperations = [
     query: readQuerySchema,
     answer: listSchema,
     handle: async ({ api }, { params, query }) =>
-      presentList(await api.backfills!.list(params.trigger, readOptions(api, query))),
+      presentList(await api.backfills.list(params.trigger, readOptions(api, query))),
   }),
   operation('POST /api/v1/triggers/{trigger}/backfills', {
     summary: 'Run each scheduled time of a period that has not run',
@@ -121,7 +121,7 @@ export const backfillOperations = [
       const { parallel = 1, onlyFailed = false, includeUnknown = false } = body;
       const by = callerOf(request).name;
       const options = { ...write, ...periodOf(body), parallel, onlyFailed, includeUnknown, by };
-      return present(await api.backfills!.start(params.trigger, options));
+      return present(await api.backfills.start(params.trigger, options));
     },
   }),
   operation('POST /api/v1/triggers/{trigger}/backfills:cancel', {
@@ -132,7 +132,7 @@ export const backfillOperations = [
     isWrite: true,
     answer: listSchema,
     handle: async ({ api }, { params, write }) =>
-      presentList(await api.backfills!.cancel(params.trigger, write)),
+      presentList(await api.backfills.cancel(params.trigger, write)),
   }),
 ];
 

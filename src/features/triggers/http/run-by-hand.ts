@@ -67,7 +67,7 @@ export async function runByHand(
       hint: 'Omit --ref.',
     });
   const answer = trigger.on.repository
-    ? await triggers.build!({
+    ? await triggers.build({
         trigger: trigger.id,
         ...(expectedVersion && { version: expectedVersion }),
         ...(ref && { ref }),

@@ -282,7 +282,7 @@ export const triggerOperations = [
       };
       const triggers = triggersOf(api);
       const added = await triggers.put(name, definition, options);
-      const olderJobs = submittedTaskOf(spec) && (await triggers.olderJobs?.(added.id));
+      const olderJobs = submittedTaskOf(spec) && (await triggers.olderJobs(added.id));
       return { ...presentTrigger(added, Date.now()), ...(olderJobs && { olderJobs }) };
     },
   }),

@@ -32,7 +32,7 @@ export function triggersOf({ triggers }: NodeApi): TriggerApi {
 }
 
 export function triggerToStart(triggers: TriggerApi, trigger: string): Promise<TriggerToStart> {
-  return triggers.getToStart?.(trigger) ?? triggers.get(trigger);
+  return triggers.getToStart(trigger);
 }
 
 /**

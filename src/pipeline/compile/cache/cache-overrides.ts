@@ -11,7 +11,7 @@ export interface CacheOverrides {
 }
 
 /**
- * A run without such modules stays as it is, so that older clusters accept it.
+ * A run without such modules stays as it is.
  * @throws SkeinError MODULE_NOT_FOUND
  */
 export function withCacheOverrides(
@@ -33,10 +33,8 @@ export function withCacheOverrides(
 }
 
 function positionOf({ modules }: RunSpec, wanted: string): number {
-  for (const field of ['name', 'legacyName'] as const) {
-    const position = modules.findIndex((module) => module[field] === wanted);
-    if (position !== -1) return position;
-  }
+  const position = modules.findIndex(({ name }) => name === wanted);
+  if (position !== -1) return position;
   throw new SkeinError('MODULE_NOT_FOUND', `The pipeline has no module ${wanted}`, {
     hint: '`--rerun` takes the name of a whole module. For an item, use `skein runs rerun RUN --module ITEM`.',
   });

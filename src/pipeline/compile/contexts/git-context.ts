@@ -123,7 +123,7 @@ function refuseUnknownDefaultBranch(pipeline: Pipeline, git: GitFacts): void {
 
 /**
  * Returns the clause of a warning that names the conditions which test an unknown branch, or ''.
- * Released versions run such a pipeline, so it is not refused.
+ * A stored trigger may have such a pipeline, so it is not refused.
  */
 function unknownBranchClause(pipeline: Pipeline, git: GitFacts): string {
   if (whyUnknown('branch', git) === undefined) return '';

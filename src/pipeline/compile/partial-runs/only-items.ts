@@ -4,13 +4,9 @@
  */
 import type { ForeachSource } from '../../../core/cell/spec/lists/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import type { Json, ModuleSpec, Requires } from '../../../core/cell/spec/types.ts';
+import type { Json, ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { distinct } from '../../../core/cell/state/names/item-names.ts';
-import {
-  legacyValueName,
-  valueNames,
-  rowNames,
-} from '../../../core/cell/state/names/value-names.ts';
+import { valueNames, rowNames } from '../../../core/cell/state/names/value-names.ts';
 import { SkeinError, usageError } from '../../../errors.ts';
 import { scriptOf } from '../../../records/actions.ts';
 import { withStepTemplates } from '../../../records/steps.ts';
@@ -22,7 +18,6 @@ import type { PipelineModule } from '../../model.ts';
 import type { Params } from '../../params/spec.ts';
 import { quote } from '../../text/problems.ts';
 import { availableNamesHint, type SelectedItems } from './only.ts';
-import { ITEM_INDEXES_TOOL } from '../../../core/cell/spec/builtin-tools.ts';
 import { mapStrings } from '../../../records/http-workers.ts';
 
 type List = Extract<ForeachSource, { type: 'list' }>;
@@ -93,17 +88,10 @@ export function withItems(module: ModuleSpec, source: List, places: readonly num
 /** Returns the indexes of the named items, in list order and without duplicates. */
 function placesOf(spec: ModuleSpec, list: List, names: readonly string[]): number[] {
   const module = spec.name;
-  const { values, written = values, fields } = list;
   const titles = itemTitles(spec, list);
-  const legacyTitles = titlesOf(
-    module,
-    written.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, fields)),
-  );
-  const placeOf = (name: string): number =>
-    (titles.includes(name) ? titles : legacyTitles).indexOf(name);
   const places = names.map((name) => {
     const number = /^\[(\d+)\]$/.exec(name.slice(module.length))?.[1];
-    const place = number === undefined ? placeOf(name) : Number(number);
+    const place = number === undefined ? titles.indexOf(name) : Number(number);
     if (titles[place] !== undefined) return place;
     throw usageError(
       `--only: ${quote(module)} has no item ${quote(name)}`,
@@ -115,28 +103,25 @@ function placesOf(spec: ModuleSpec, list: List, names: readonly string[]): numbe
 
 /** Returns the display name of every item of a list, such as `test (linux, 22)` or `test[1]`. */
 export function itemTitles(
-  { name, rows }: ModuleSpec,
+  { name: module, rows }: ModuleSpec,
   { values, written = values, fields }: List,
 ): string[] {
-  return titlesOf(name, (rows ? rowNames : valueNames)(written, ITEM_NAME_LENGTH_MAX, fields));
-}
-
-function titlesOf(module: string, names: readonly string[]): string[] {
+  const names = (rows ? rowNames : valueNames)(written, ITEM_NAME_LENGTH_MAX, fields);
   return distinct(names).map((name, at) =>
     name === '' ? `${module}[${at}]` : `${module} (${name})`,
   );
 }
 
 /**
- * Whether rewriting a module's text gives its items their indexes, which works on nodes of every
- * version. Any other module gets `indexes`. A cached one must keep the text that is in its key.
+ * Whether rewriting a module's text gives its items their indexes. Any other module gets
+ * `indexes`. A cached one must keep the text that is in its key.
  */
 function isRewritable(module: ModuleSpec): boolean {
   return module.cache !== true && module.rows === undefined && hasIndexOnlyInText(module);
 }
 
 /** Whether a module can get its item's index only through text that can be rewritten. */
-export function hasIndexOnlyInText({
+function hasIndexOnlyInText({
   action,
   container,
   serviceContainers,
@@ -167,25 +152,6 @@ function withIndexes(
     }),
   };
   return isRewritable(module) ? rewritten(decided, places, rename) : decided;
-}
-
-/** Replaces the `indexes` of a module by rewriting its text, as far as that is possible. */
-export function withIndexesInText(module: ModuleSpec): ModuleSpec {
-  const { foreach } = module;
-  if (foreach?.source.type !== 'list') return module;
-  const { indexes, ...list } = foreach.source;
-  if (indexes === undefined) return module;
-  const source = { ...list, ...(list.requires && { requires: list.requires.map(withoutTool) }) };
-  return {
-    ...rewritten(module, indexes, indexRename(module, indexes, list.values)),
-    requires: withoutTool(module.requires),
-    foreach: { ...foreach, source },
-  };
-}
-
-function withoutTool(requires: Requires): Requires {
-  const { [ITEM_INDEXES_TOOL]: _version, ...tools } = requires.tools;
-  return { ...requires, tools };
 }
 
 function indexRename(

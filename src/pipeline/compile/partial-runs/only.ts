@@ -139,11 +139,9 @@ function wantedOf(
     const found = called(name, byName);
     for (const each of found) whole.add(each);
     if (found.length > 0) continue;
-    const current = modules.find((module) => isItemOf(name, module, module.name));
-    const owner = current ?? modules.find((module) => isItemOf(name, module, module.legacyName));
+    const owner = modules.find((module) => isItemOf(name, module));
     if (owner === undefined) throw unknown(name, [...byName.keys()]);
-    const item = owner === current ? name : owner.name + name.slice(owner.legacyName!.length);
-    items.set(owner.name, [...(items.get(owner.name) ?? []), item]);
+    items.set(owner.name, [...(items.get(owner.name) ?? []), name]);
     for (const need of owner.needs) whole.add(need);
   }
   for (const name of whole) for (const need of byName.get(name)!.needs) whole.add(need);
@@ -152,25 +150,20 @@ function wantedOf(
 
 function called(name: string, byName: ByName): readonly string[] {
   if (byName.has(name)) return [name];
-  const isInside = (each = ''): boolean =>
-    each.startsWith(`${name}/`) || each.startsWith(`${name} (`);
-  const inside = [...byName.keys()].filter((each) => isInside(each));
-  if (inside.length > 0) return inside;
-  return [...byName.values()]
-    .filter(({ legacyName }) => legacyName === name || isInside(legacyName))
-    .map((module) => module.name);
+  return [...byName.keys()].filter(
+    (each) => each.startsWith(`${name}/`) || each.startsWith(`${name} (`),
+  );
 }
 
 /**
  * Whether the name looks like an item of the module. The match is lenient so that the error for a
  * typo can list the items.
  */
-function isItemOf(name: string, module: PipelineModule, moduleName?: string): boolean {
+function isItemOf(name: string, module: PipelineModule): boolean {
   return (
     module.foreach !== null &&
-    moduleName !== undefined &&
-    name.startsWith(moduleName) &&
-    /^ ?[([]/.test(name.slice(moduleName.length))
+    name.startsWith(module.name) &&
+    /^ ?[([]/.test(name.slice(module.name.length))
   );
 }
 

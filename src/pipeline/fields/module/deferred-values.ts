@@ -189,7 +189,7 @@ export function withDeferredExpressions(
 
 /**
  * Evaluates `continue-on-error` for each item and returns the indexes of the items that may fail.
- * If all may fail, it returns the module-wide flag instead, which older nodes also understand.
+ * If all may fail, it returns the module-wide flag instead.
  */
 function excuses(
   values: Values,

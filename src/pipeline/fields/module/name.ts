@@ -6,7 +6,7 @@ import { defineField } from './field.ts';
 
 export interface Names {
   readonly name: string;
-  /** The name that a module of a reusable pipeline had up to level 4, if it differs. */
+  /** The name that a stored run may have for this module of a reusable pipeline, if it differs. */
   readonly legacyName?: string;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The order in which the module fields are read, checked, compiled and printed. These orders keep
- * error lists, run specifications and printed pipelines identical to those of released versions. A
+ * error lists, run specifications and printed pipelines stable from one release to the next. A
  * new field needs no entry here.
  */
 import { dependenciesFirst } from '../registry.ts';

@@ -14,11 +14,6 @@ const HAS_TEXT = /Function|^Class(?:Declaration|Expression)$/;
 const MODULE_WRAPPERS = new Set(['__commonJS', '__esm']);
 /** The comment with which the bundler introduces the runtime of tasks, which sends no text. */
 const TASK_RUNTIME_TITLE = ' skein:tasks';
-/**
- * Where no function's text is affected, both forms work. Cache keys cover the bundle, so a call
- * keeps the form that 0.5.0 gives it: inlined if only this precedes it on its line.
- */
-const INLINED_AFTER = /^ (?: *|[^"'`]*\/\* @__PURE__ \*\/ )$/;
 
 interface HelperCall {
   readonly callee: Identifier;
@@ -46,18 +41,11 @@ export async function withoutNameHelper(code: string): Promise<string> {
   let copied = 0;
   for (const { callee, isInText } of helperCalls(program)) {
     const isRuntime = runtime.some(({ start, end }) => start < callee.start && callee.start < end);
-    const mayBeSent = isInText && !isRuntime;
-    if (!mayBeSent && !isInlinedAnyway(code, callee.start, copied)) continue;
+    if (!isInText || isRuntime) continue;
     pieces.push(code.slice(copied, callee.start), SET_NAME);
     copied = callee.end;
   }
   return pieces.join('') + code.slice(copied);
-}
-
-/** @param previous The end of the last call that was inlined. */
-function isInlinedAnyway(code: string, start: number, previous: number): boolean {
-  const lineStart = code.lastIndexOf('\n', start) + 1;
-  return previous <= lineStart && INLINED_AFTER.test(code.slice(lineStart, start));
 }
 
 /** Returns the calls in the order of the text. The bundler lets no variable hide its helper. */

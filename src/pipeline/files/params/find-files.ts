@@ -196,7 +196,7 @@ export function systemFilesChoice(): 'send' | 'skip' | '' {
 /** Returns a warning that continues a sentence that starts with "parameter NAME", or ''. */
 export function skippedNotice({ skipped = [] }: FoundTree): string {
   if (skipped.length === 0) return '';
-  return `leaves out system files that some earlier versions of Skein sent: ${listOfChanges(skipped)}. To choose, set SKEIN_SYSTEM_FILES to \`send\` or \`skip\``;
+  return `leaves out system files: ${listOfChanges(skipped)}. To choose, set SKEIN_SYSTEM_FILES to \`send\` or \`skip\``;
 }
 
 function withoutLink<T extends { readonly link?: string }>(entry: T): Omit<T, 'link'> {

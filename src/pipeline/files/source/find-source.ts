@@ -15,8 +15,6 @@ import { quote } from '../../text/problems.ts';
 import { localMetadata } from '../local-metadata.ts';
 import { convertedScript } from '../windows-scripts.ts';
 import { largestDirectory } from './largest-directory.ts';
-import type { Selection } from './earlier-selection.ts';
-import { selectionNotices } from './selection-notices.ts';
 import { BY_OUT, SourceFilter, toSlashes, type DirectoryRules } from './source-filter.ts';
 import { SourceProblem } from './source-problem.ts';
 import {
@@ -59,8 +57,6 @@ export interface FoundSource {
   readonly leftOut: readonly string[];
   /** Each warning continues a sentence that starts with "`source`". */
   readonly warnings: readonly string[];
-  /** Warnings of the same form about files that earlier releases treated differently. */
-  readonly notices: readonly string[];
   /**
    * Explains why a path is not among the source files. Returns the name of the ignore file that
    * excludes it, '' if no ignore file does, or undefined if the path is included.
@@ -77,9 +73,6 @@ export interface SourceOptions {
   /** Whether Skein fetched the directory from a remote repository, so that git must work in it. */
   readonly isFetched?: boolean;
 }
-
-/** `source`, or one of its patterns, selects no files. */
-class NothingSelected extends SourceProblem {}
 
 /** The file search yields to the event loop every this many milliseconds. */
 const TURN_MS = 10;
@@ -112,23 +105,12 @@ export async function findSource(
   const base = path.join(root, path.relative(written, directory));
   const filter = await SourceFilter.of(root, base, excluded);
   const search = new Search(root, base, filter, options);
-  const places = { root: written, directory: path.resolve(directory) };
-  const compare = async (): Promise<string[]> =>
-    options.isFetched === true
-      ? []
-      : selectionNotices({ ...places, wanted, excluded, ...search.selection() });
-  try {
-    for (const pattern of wanted) await search.add(pattern);
-    if (options.isFetched === true && filter.failure !== undefined)
-      throw new SourceProblem(`cannot be listed, because ${filter.failure.message}`);
-    const found = search.found();
-    const misplaced = root === base ? [] : misplacedExclusions(excluded, climb, found);
-    return { ...found, warnings: [...found.warnings, ...misplaced], notices: await compare() };
-  } catch (error) {
-    if (!(error instanceof NothingSelected)) throw error;
-    const hints = (await compare()).map((notice) => `it ${notice}`);
-    throw new SourceProblem(error.message, hints.join('; '));
-  }
+  for (const pattern of wanted) await search.add(pattern);
+  if (options.isFetched === true && filter.failure !== undefined)
+    throw new SourceProblem(`cannot be listed, because ${filter.failure.message}`);
+  const found = search.found();
+  const misplaced = root === base ? [] : misplacedExclusions(excluded, climb, found);
+  return { ...found, warnings: [...found.warnings, ...misplaced] };
 }
 
 /** Warns about `!` patterns that look as if they were meant to be relative to the root. */
@@ -158,7 +140,6 @@ class Search {
   readonly #isFetched: boolean;
   /** What excludes each entry that the search skipped, by its path relative to the root. */
   readonly #skipped = new Map<string, string>();
-  readonly #mustBeNamed = new Set<string>();
   readonly #pointers: string[] = [];
   readonly #emptySubmodules = new Set<string>();
   readonly #files = new Map<string, LocalFile>();
@@ -203,7 +184,7 @@ class Search {
       await this.#walk(where, await this.#filter.above(where, false), fits);
     }
     if (this.#files.size + this.#links.size === before)
-      throw new NothingSelected(
+      throw new SourceProblem(
         `refers to ${quote(pattern)}, which matches no files in ${this.#directory}, or only ignored ones`,
       );
   }
@@ -229,20 +210,12 @@ class Search {
       const by =
         this.#filter.excludedBy(inner, isFolder, isSpecial ? { ...open, isListed: false } : open) ??
         (this.#isOut(file, entry) ? BY_OUT : undefined);
-      if (by !== undefined) this.#skip(file, by, where, open);
+      if (by !== undefined) this.#skipped.set(this.#inRoot(file), by);
       else if (isFolder) await this.#walk(inner, open, fits);
       else if (fits?.(inner) === false) continue;
       else if (isSpecial) this.#leftOut.push(this.#inRoot(file));
       else this.#take(file, entry.isSymbolicLink());
     }
-  }
-
-  #skip(file: string, by: string, parent: string, { rules }: DirectoryRules): void {
-    const where = this.#inRoot(file);
-    this.#skipped.set(where, by);
-    // An ignored directory is entered for its tracked files, but `!` rules have no effect in it.
-    const isInIgnored = parent !== '' && rules.ignoredBy(parent, true) !== undefined;
-    if (by === BY_OUT || by === 'git' || isInIgnored) this.#mustBeNamed.add(where);
   }
 
   /** Whether an entry is the directory for downloaded artifacts, or a symlink to it. */
@@ -268,20 +241,6 @@ class Search {
     return isSkipped && this.#filter.git.isTracked(this.#filter.below(out))
       ? [`leaves out the tracked files in ${quote(where)}, which is the \`--out\` directory`]
       : [];
-  }
-
-  selection(): Pick<Selection, 'sent' | 'skipped' | 'mustBeNamed' | 'isUnwanted'> {
-    const out = this.#out === undefined ? undefined : `${this.#inRoot(this.#out)}/`;
-    return {
-      sent: new Set([...this.#files.keys(), ...this.#links.keys()]),
-      skipped: this.#skipped,
-      mustBeNamed: this.#mustBeNamed,
-      // Nobody misses a symlink to the `--out` directory, or the artifacts of earlier runs.
-      isUnwanted: (where) =>
-        out !== undefined &&
-        (this.#skipped.get(where) === BY_OUT ||
-          (where.startsWith(out) && this.#isDownloaded(path.join(this.#root, where)))),
-    };
   }
 
   async #turn(): Promise<void> {
@@ -352,12 +311,12 @@ class Search {
     );
   }
 
-  found(): Omit<FoundSource, 'notices'> {
+  found(): FoundSource {
     this.#checkLimits(true);
     this.#refuse(this.#unreadable, 'cannot be read: permission denied');
     const links = this.#linksInside();
     if (this.#files.size === 0 && links.size === 0)
-      throw new NothingSelected('matches no files that are not ignored');
+      throw new SourceProblem('matches no files that are not ignored');
     return {
       root: this.#root,
       files: this.#files,

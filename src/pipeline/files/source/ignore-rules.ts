@@ -69,12 +69,6 @@ export class IgnoreRules {
     return new IgnoreRules([], away, []);
   }
 
-  /** Returns the rules with which releases up to level 4 began at the top directory. */
-  static ofEarlierReleases(top: string): IgnoreRules {
-    const exclude = rulesIfPresent(path.join(top, '.git', 'info', 'exclude'), '', '');
-    return new IgnoreRules(exclude, IgnoreRules.startingAt('').#away, []);
-  }
-
   /**
    * Returns the rules for the top of a project or a nested checkout, to which outer `.gitignore`
    * files do not apply.

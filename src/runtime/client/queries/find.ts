@@ -7,7 +7,6 @@ import {
   storedJobsWithPrefix,
 } from '../../../core/cell/state/accessors.ts';
 import { itemByLongerPath, moduleTitle } from '../../../core/cell/state/names/item-names.ts';
-import { legacyNamesIn } from '../../../upgrade/state/legacy-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import { commaList } from '../../../core/text/list.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -83,22 +82,18 @@ function runsWithPrefix(state: CellState, prefix: string): RunRecord[] {
   return [...runs, ...jobs.map((job) => viewOfJob(state, job))];
 }
 
-/** Finds a module by its name, display name or legacy name, or by a unique prefix of one. */
+/** Finds a module by its name or display name, or by a unique prefix of one. */
 function findModule(run: RunRecord, name: string): ModuleRecord | SkeinError {
   const { modules } = run;
-  const legacyNames = legacyNamesIn(run);
   const exact =
     moduleByName(run, name) ??
     modules.find((module) => module.item !== -1 && moduleTitle(module) === name) ??
-    modules.find((module) => legacyNames(module).includes(name)) ??
     itemByLongerPath(run, name);
   if (exact !== undefined) return exact;
   const hasPrefix = (each: string): boolean => name !== '' && each.startsWith(name);
-  const current = modules.filter(
+  const begun = modules.filter(
     (module) => hasPrefix(moduleName(module)) || hasPrefix(moduleTitle(module)),
   );
-  const begun =
-    current.length > 0 ? current : modules.filter((module) => legacyNames(module).some(hasPrefix));
   // Prefer a `foreach` module to its items: `enc` matches `encode`, although `encode[0]` has the
   // same prefix.
   const own = begun.filter(({ item }) => item === -1);

@@ -51,7 +51,7 @@ export function clusterStatus(runtime: NodeRuntime): ClusterStatus {
     shown === undefined ? told.undelivered(cell) : deliveryProblems(shown.state),
   );
   const neighbours = context.ports.neighbours?.() ?? [];
-  const status: ClusterStatus = {
+  const status: Omit<ClusterStatus, 'health'> = {
     clusterName: context.init.clusterName,
     node: { nodeId: context.self, name: context.init.name, phase, ...ownBuild(runtime) },
     ...(asOf !== undefined && { asOf }),

@@ -10,7 +10,7 @@ import { isNotice } from '../../../core/lib/node-condition.ts';
 
 export function healthView(
   runtime: NodeRuntime,
-  status: ClusterStatus,
+  status: Omit<ClusterStatus, 'health'>,
   nodes: readonly NodeView[],
 ): ClusterHealth {
   const { node, quorum } = status;
@@ -100,7 +100,7 @@ function lacksKey(runtime: NodeRuntime, node: NodeView): boolean {
   return ports.clock.wall() - node.lastSeenMs - lateMs <= rotatedAt;
 }
 
-function problemsOf(status: ClusterStatus): string[] {
+function problemsOf(status: Omit<ClusterStatus, 'health'>): string[] {
   const { troubles = [], merges = [], triggerProblems = [], replication } = status;
   const { offlineFiles = 0, outOfSpace = false, checking = false } = replication ?? {};
   return [

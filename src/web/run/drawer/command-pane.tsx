@@ -4,7 +4,7 @@ import type { ModuleDefinitionJson } from '../../../http/views/specs.ts';
 import { Values } from './values.tsx';
 import { isExecRun } from '../run-store.ts';
 
-/** The variables that carry an item of `skein exec` to its node. The command does not get them. */
+/** A stored run of `skein exec` may have these variables, which its command does not get. */
 const EXEC_VARIABLES = new Set(['EXEC_ITEM', 'EXEC_FILE']);
 
 export function CommandPane({ spec, terms }: { spec: ModuleDefinitionJson; terms: string }) {

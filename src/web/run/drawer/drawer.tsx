@@ -51,7 +51,7 @@ export function Drawer({ model, name }: { model: RunModel; name: string }) {
     <aside class="drawer" ref={drawer} aria-label="Module" tabIndex={-1}>
       {position === undefined ? (
         name.includes(' (') ? (
-          <RenamedModule model={model} name={name} />
+          <TitledModule model={model} name={name} />
         ) : (
           <NotFound name={name} />
         )
@@ -62,8 +62,8 @@ export function Drawer({ model, name }: { model: RunModel; name: string }) {
   );
 }
 
-/** A link may have the name that an earlier release gave to a module, which only the node knows. */
-function RenamedModule({ model, name }: { model: RunModel; name: string }) {
+/** A link may have the title of an item, such as `test (linux)`, which the node resolves. */
+function TitledModule({ model, name }: { model: RunModel; name: string }) {
   const { value, error } = useModule(model.runId, name);
   if (value === undefined && error === '') return null;
   const position = value && model.positionOf(value.name);

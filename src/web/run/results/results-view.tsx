@@ -173,7 +173,7 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
             The values of {groupedCount(dropped, 'row')} are missing, because{' '}
             {sweep.rows.some(({ valuesUnavailable }) => valuesUnavailable === true)
               ? 'no reachable node has them.'
-              : 'an older version of Skein dropped them.'}
+              : 'they were not kept.'}
           </footer>
         )}
       </section>

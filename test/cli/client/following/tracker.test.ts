@@ -202,8 +202,15 @@ test('the progress tracker counts foreach items instead of their parent module',
     runId,
     etaMs: null,
     modules: [
-      { module: 'b[1]', fraction: 0.5, message: '', etaMs: null },
-      { module: 'b[0]', fraction: 1, message: 'does not run yet', etaMs: null },
+      { module: 'b[1]', fraction: 0.5, message: '', etaMs: null, filesAt: null, beganAt: null },
+      {
+        module: 'b[0]',
+        fraction: 1,
+        message: 'does not run yet',
+        etaMs: null,
+        filesAt: null,
+        beganAt: null,
+      },
     ],
   });
   assert.deepEqual([tracker.share, late.share], [0.5, 1]);

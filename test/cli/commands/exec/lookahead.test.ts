@@ -212,12 +212,9 @@ test('warns about effects that no option brings home', async (t) => {
   }
 });
 
-test('warns that a directory of --in loses its final slash as an item', async (t) => {
+test('a directory of --in may have a final slash as an item', async (t) => {
   const { look } = workspace(t);
-  const { warnings } = await look('echo {}', { in: ['d'] }, ['d/']);
-  assert.match(warnings.join('\n'), /\{\} is d, without the final \//);
-  assert.deepEqual((await look('echo {}/', { in: ['d'] }, ['d'])).warnings, []);
-  assert.deepEqual((await look('echo {}', {}, ['d/'])).warnings, []);
+  assert.deepEqual((await look('echo {}', { in: ['d'] }, ['d/'])).warnings, []);
 });
 
 test('a request key keeps the request independent of the directories for results', async (t) => {

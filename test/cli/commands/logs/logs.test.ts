@@ -308,7 +308,16 @@ test('run views show module progress with a time estimate [full]', async (t) => 
   api.module(runId, 'split', 'claimed', { node: 'node1', attempt: 1, fence: 8 });
   api.progressNow = {
     etaMs: 250_000,
-    modules: [{ module: 'split', fraction: 0.42, message: 'packing', etaMs: 90_000 }],
+    modules: [
+      {
+        module: 'split',
+        fraction: 0.42,
+        message: 'packing',
+        etaMs: 90_000,
+        filesAt: 0,
+        beganAt: 0,
+      },
+    ],
   };
   assert.match(
     (await cli.run(['module', 'list', runId])).stdout,

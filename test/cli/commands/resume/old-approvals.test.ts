@@ -1,11 +1,6 @@
 /** A resume does not repeat approved work on the old approval, also during an upgrade. */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
-import { reducedTo } from '../../../../src/core/cell/spec/versioned-fields.ts';
-import { SkeinError } from '../../../../src/errors.ts';
-import { olderResumeWarnings } from '../../../../src/http/submissions/older-resume.ts';
-import { encodedSpec } from '../../../../src/protocol/spec-codec.ts';
 import { FakeNode } from '../../../support/fake-node.ts';
 import { TestBed, type CliResult } from '../../harness.ts';
 
@@ -19,13 +14,6 @@ modules:
 `;
 const edited = text.replace('deployed', 'edited');
 const REPEAT = /deploy succeeded in run 7f01, and can run again without a new approval/;
-
-class OlderNode extends FakeNode {
-  override submit(spec: RunSpec, options = {}): ReturnType<FakeNode['submit']> {
-    if (spec.resumes?.repeated === undefined) return super.submit(spec, options);
-    return Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "repeated"'));
-  }
-}
 
 type Resume = (stdin: string, ...flags: string[]) => Promise<CliResult>;
 
@@ -41,25 +29,24 @@ async function failedRun(t: TestContext, api: FakeNode): Promise<Resume> {
     bed.run(['run', '-', '--detach', '--resume', '7f01', ...flags], { stdin });
 }
 
-for (const [kind, Node] of Object.entries({ current: FakeNode, older: OlderNode }))
-  test(`a resume asks again only if approved work repeats (${kind} node)`, async (t) => {
-    const api = new Node();
-    const resume = await failedRun(t, api);
-    for (const [pipeline, flags, asksAgain] of [
-      [edited, [], true],
-      [edited, ['--rerun', 'deploy'], false],
-      [edited, ['--reuse', 'deploy'], false],
-      [text.replace('verified', 'edited'), [], false],
-      [text.replace('tidied', 'edited'), [], false],
-    ] as const) {
-      const { code, stderr } = await resume(pipeline, ...flags);
-      assert.equal(code, 0, stderr);
-      const { modules, resumes } = api.submitted.at(-1)!;
-      const reused = resumes!.modules.map(({ module }) => modules[module]!.name);
-      assert.equal(reused.includes('gate'), !asksAgain, stderr);
-      assert.equal(stderr.includes('deploy needs a new approval'), asksAgain, stderr);
-    }
-  });
+test('a resume asks again only if approved work repeats', async (t) => {
+  const api = new FakeNode();
+  const resume = await failedRun(t, api);
+  for (const [pipeline, flags, asksAgain] of [
+    [edited, [], true],
+    [edited, ['--rerun', 'deploy'], false],
+    [edited, ['--reuse', 'deploy'], false],
+    [text.replace('verified', 'edited'), [], false],
+    [text.replace('tidied', 'edited'), [], false],
+  ] as const) {
+    const { code, stderr } = await resume(pipeline, ...flags);
+    assert.equal(code, 0, stderr);
+    const { modules, resumes } = api.submitted.at(-1)!;
+    const reused = resumes!.modules.map(({ module }) => modules[module]!.name);
+    assert.equal(reused.includes('gate'), !asksAgain, stderr);
+    assert.equal(stderr.includes('deploy needs a new approval'), asksAgain, stderr);
+  }
+});
 
 test('a resume keeps no result that a new answer can outdate', async (t) => {
   const pipeline = `name: release
@@ -90,15 +77,4 @@ modules:
   const { modules, resumes } = api.submitted.at(-1)!;
   const kept = resumes!.modules.filter(({ forced }) => forced);
   assert.deepEqual(kept.map(({ module }) => modules[module]!.name).sort(), ['invoice', 'plain']);
-});
-
-test('a node warns an older client whose resume repeats an approved module', async (t) => {
-  const api = new FakeNode();
-  const resume = await failedRun(t, api);
-  assert.doesNotMatch((await resume(edited, '--rerun', 'deploy')).stderr, REPEAT);
-  const older = reducedTo(6, api.submitted.at(-1)!);
-  const answer = await api.submit(older);
-  for (const form of [older, encodedSpec(older)])
-    assert.match((await olderResumeWarnings(api, form, answer)).join(), REPEAT);
-  assert.deepEqual(await olderResumeWarnings(api, older, { ...answer, duplicate: true }), []);
 });

@@ -13,7 +13,7 @@ import { released } from '../released.ts';
 import { compileRequests } from './compile.ts';
 import { requestsOf } from './requests.ts';
 
-/** The upgrade notes name the pipelines whose keys of earlier releases are refused. */
+/** The changelog names the pipelines whose keys of earlier releases are refused. */
 export const RECORDED_RELEASES = RELEASES.filter(({ level }) => level >= 5);
 
 type Line = readonly [name: string, spec: RunSpec];

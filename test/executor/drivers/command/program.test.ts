@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
-import { itemVariables, legacyScriptOf } from '../../../../src/cli/commands/exec/legacy-script.ts';
 import {
   invocationSpecOf,
   MIRROR,
@@ -39,7 +38,6 @@ const ways = {
   'a launcher': !hasLaunchers && 'needs Perl on Linux',
   'a shell': false,
   'a sandbox': !(await canSandbox(process.env['PATH'] ?? '')) && 'needs bubblewrap',
-  'the script for older nodes': false,
 } as const;
 
 const NUMBER = 18;
@@ -82,23 +80,22 @@ function lab(t: TestContext, way: keyof typeof ways) {
       ...invocationSpecOf(typed, argument !== undefined, true),
       ...options.spec,
     };
-    const kind = argument === undefined ? 'command' : content === undefined ? 'values' : 'files';
     const item = { argument: argument ?? '', number: NUMBER };
     const file = content === undefined ? null : await put(listedPath(item, marks.mode), content);
     const value = file ? null : invocation.isNumbered ? numberedValue(item) : item.argument;
     const source = await Promise.all(Object.entries(sent).map((entry) => put(...entry)));
     const outputs = ['files', 'stdout'].map((name) => ({ name, pattern: name, optional: true }));
-    const isOld = way === 'the script for older nodes';
-    return command(isOld ? legacyScriptOf(invocation, kind) : 'exit 99', {
+    return command('exit 99', {
       spec: {
-        ...(!isOld && { invocation }),
-        env: itemVariables[kind],
+        invocation,
+        // A stored run may have this variable, which the program must not get.
+        env: { EXEC_ITEM: 'stored' },
         files: { inputs: [], outputs },
         outputsOnFailure: true,
         sandbox: way === 'a sandbox',
       },
       inputs: [{ variable: SOURCE_VARIABLE, single: false, files: source }],
-      ...(kind !== 'command' && { item: { index: 0, value, file } }),
+      ...(argument !== undefined && { item: { index: 0, value, file } }),
     });
   };
   const read = (outcome: Outcome, output: string): Buffer => {
@@ -150,7 +147,7 @@ for (const [name, skip] of Object.entries(ways)) {
       assert.equal(theirs.length, ITEMS.length * PLACEHOLDERS.length + 1);
       for (const item of ITEMS) {
         const expected = theirs.splice(0, PLACEHOLDERS.length);
-        // Released versions keep such a name in `{.}`, and commands may rely on that.
+        // Unlike GNU parallel, Skein keeps such a name in `{.}`.
         if (/(?:^|\/)\.[^./]*$/.test(item)) expected[PLACEHOLDERS.indexOf('{.}')] = `<${item}>`;
         assert.equal((await run(words, { item })).stdout, `${expected.join('|')}|`);
       }

@@ -3,8 +3,6 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { Client } from '../../../../src/client/client.ts';
-import { SkeinError } from '../../../../src/errors.ts';
 import type { TriggerJson } from '../../../../src/features/triggers/http/trigger-views.ts';
 import type { AuditJson } from '../../../../src/http/routes/access.ts';
 import type { AcceptedJson, RunJson } from '../../../../src/http/views/runs.ts';
@@ -312,28 +310,6 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
       ['triggers.remove', 'triggers.resume', 'triggers.pause', 'triggers.add'],
     );
   });
-});
-
-test('omits unsupported fields when sending a trigger to an older node [full]', async (t) => {
-  const bed = new TestBed(t);
-  await startNode(t, bed.env);
-  const request = t.mock.method(Client.prototype, 'request');
-  // The first two requests list the triggers and the nodes.
-  request.mock.mockImplementationOnce(
-    () => Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "legacyName"')),
-    2,
-  );
-  writeFileSync(join(bed.home, 'part.yaml'), 'modules: { one: { run: echo } }');
-  writeFileSync(
-    join(bed.home, 'all.yaml'),
-    'modules: { a: { uses: ./part.yaml, foreach: [{ to: { os: bsd } }, { to: { os: mac } }] } }',
-  );
-  const { code, stderr } = await bed.run(['trigger', 'add', 'all.yaml'], { now: Date.now });
-  assert.equal(code, 0, stderr);
-  const sent = request.mock.calls
-    .filter((call) => call.arguments[0] === 'POST')
-    .map((call) => JSON.stringify(call.arguments).includes('legacyName'));
-  assert.deepEqual(sent, [true, false]);
 });
 
 const ROWS = `

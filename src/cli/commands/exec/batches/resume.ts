@@ -46,7 +46,7 @@ const START_OVER = 'To run all items, omit --resume.';
 export function keyOf({ words, flags }: Command): string {
   const sorted = (value: ExecFlags[(typeof DEFINING)[number]]): unknown =>
     typeof value === 'object' ? value.toSorted() : value;
-  // Batches without packages keep the keys that earlier versions gave them.
+  // The keys of stored batches without packages do not cover that option.
   const names = DEFINING.filter((name) => name !== 'packages' || flags.packages !== undefined);
   return digestOf(JSON.stringify([words, names.map((name) => sorted(flags[name]))]));
 }

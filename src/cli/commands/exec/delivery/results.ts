@@ -41,7 +41,7 @@ const RETRY_MS = 2000;
 
 /** A command that has ended. */
 export type Finished = Pick<ModuleJson, 'name' | 'phase' | 'files'> & StampReport;
-/** An older node sends no `files` with its events. */
+/** An event has `files` only if it carries the module's result. */
 export type Announced = Omit<Finished, 'files'> & { readonly files: Finished['files'] | undefined };
 
 /** A result that has not been downloaded yet. `file` is undefined for a symlink to a directory. */

@@ -3,7 +3,6 @@ import { filesOf } from '../../../../core/cell/spec/files/files.ts';
 import { sourceParam } from '../../../../core/cell/spec/files/source.ts';
 import type { ModuleSpec, RunSpec } from '../../../../core/cell/spec/types.ts';
 import { itemOfListedPath, itemOfNumberedValue } from '../../../../core/lib/paths/exec-item.ts';
-import { firstSingleQuoted } from '../../../../core/text/shell-quote.ts';
 import type { ModuleJson } from '../../../../http/views/runs.ts';
 import type { DownloadFile } from '../../../../io/results/result-tree.ts';
 import type { Tree, Trees } from '../../../../client/download/trees.ts';
@@ -12,14 +11,10 @@ import { STDOUT } from '../invocation.ts';
 import { withheldBits } from './withheld-bits.ts';
 import { execRowOf } from '../../../../core/cell/spec/lists/exec-rows.ts';
 import { submittedRows } from '../../../../core/cell/spec/lists/rows.ts';
+import { directoryOfScript } from '../../../../upgrade/exec/stored-script.ts';
 
-/** The start of the script of level 5. The command's directory follows. */
-const SCRIPT_START = 'set +e; skein_work=$PWD\nmkdir -p ';
-
-function directoryOf({ invocation, action }: ModuleSpec): string | undefined {
-  if (invocation !== undefined) return invocation.directory;
-  if (action.type !== 'run' || !action.command.startsWith(SCRIPT_START)) return undefined;
-  return firstSingleQuoted(action.command.slice(SCRIPT_START.length));
+function directoryOf(module: ModuleSpec): string | undefined {
+  return module.invocation?.directory ?? directoryOfScript(module);
 }
 
 /** Whether `skein exec` submitted the run. A pipeline may have the name `exec` too. */
@@ -87,7 +82,7 @@ export async function storedLayout(
         tasks.push({
           module: `${name}[${at}]`,
           argument,
-          // Level 5 counts from the start of each module.
+          // Without an invocation, the numbers start again in each module.
           ...(invocation !== undefined && { number }),
           file: sentFile({ ...file, path: `${directory}/${argument}` }),
         });

@@ -24,8 +24,6 @@ export interface Item extends ExecItem {
   readonly file?: FoundFile;
   /** The absolute path of an item that is a directory, unless `--in` sends it to all items. */
   readonly directory?: string;
-  /** Set if the line of a directory ends with `/`, but the argument does not. */
-  readonly hasLostSlash?: true;
   /** What only this item gets besides `file`: its directory, and its own matches of `--in`. */
   readonly inputs?: FoundTree;
   /** Set if the argument is `share:NAME/PATH`. */
@@ -290,10 +288,8 @@ async function itemOf(
       `The item ${JSON.stringify(text)} is a special file, and only regular files and directories are sent`,
       'List only files (`find . -type f`), or pass the items as text with --values.',
     );
-  const hasSlash = text.endsWith('/');
-  // Version 0.4.0 dropped the slash of such an item, and commands with `{}.tar` may rely on that.
-  if (isWithinAny(inputs, local)) return { argument, ...(hasSlash && { hasLostSlash: true }) };
-  return { argument: hasSlash ? `${argument}/` : argument, directory: local };
+  const typedForm = text.endsWith('/') ? `${argument}/` : argument;
+  return { argument: typedForm, ...(!isWithinAny(inputs, local) && { directory: local }) };
 }
 
 function unlessDenied(error: NodeJS.ErrnoException): undefined {

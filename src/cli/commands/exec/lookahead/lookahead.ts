@@ -163,18 +163,13 @@ function variablesWarning(names: readonly string[]): string | undefined {
   return `the command does not get your ${someOf(names.map((name) => `$${name}`))}; add ${names.map((name) => `--env ${name}`).join(' ')}, or use --secret for a password`;
 }
 
-function inputWarnings({ unmatched = [], skipped = [], items }: LocalFiles, cwd: string): string[] {
+function inputWarnings({ unmatched = [], skipped = [] }: LocalFiles, cwd: string): string[] {
   const warnings: string[] = [];
   if (unmatched.length > 0)
     warnings.push(`--in ${someOf(unmatched)} matches nothing here for any item`);
   if (skipped.length > 0)
     warnings.push(
       `system files such as ${path.relative(cwd, skipped[0]!)} are not sent; to choose, set SKEIN_SYSTEM_FILES to send or skip`,
-    );
-  const shortened = items?.find(({ hasLostSlash }) => hasLostSlash);
-  if (shortened !== undefined)
-    warnings.push(
-      `{} is ${shortened.argument}, without the final /, because --in sends that directory too; list the items without it, and write {}/ where the command needs it`,
     );
   return warnings;
 }

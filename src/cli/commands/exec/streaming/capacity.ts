@@ -22,7 +22,7 @@ export async function askCapacity(client: Client, bytes: number) {
     const input = { body: { bytes }, isRepeatable: true, isNewRoute: true } as const;
     return (await client.call('POST /api/v1/blobs:capacity', input)).capacity ?? undefined;
   } catch (error) {
-    // An older node does not have this route, and a proxy may not allow it.
+    // A proxy may not allow this route.
     if (isSkeinError(error, 'REQUEST_INVALID')) return undefined;
     throw error;
   }

@@ -1,8 +1,7 @@
 /**
- * Up to level 4, services were the first background jobs of the command's shell, so a command could
- * use `kill %1`, `wait $!` or `jobs -p` on them. Since level 5, those refer to the command's own
- * jobs. This file lets them fall back to the services where the command has no such job. It has to
- * be shell code, because only the running shell knows its jobs.
+ * Services are not jobs of the command's shell, but a command may use `kill %1`, `wait $!` or
+ * `jobs -p` on them. This file lets those fall back to the services where the command has no such
+ * job. It has to be shell code, because only the running shell knows its jobs.
  */
 import {
   scanShell,
@@ -54,7 +53,7 @@ function listsServices(command: string, outline: ShellOutline): boolean {
 }
 
 const FUNCTIONS = [
-  // Sets skein_args to the arguments, numbered as at level 4. It leaves it empty if the shell knows
+  // Sets skein_args to the arguments, with services first. It leaves it empty if the shell knows
   // every job, or if the command has jobs and tolerates a failure here, as in `kill %1 || true`:
   // it may then mean one of its own that has ended or was never started.
   `skein_resolve() {

@@ -155,7 +155,7 @@ export class WebhookReceiver {
     // GitLab has its own field for a push to a merge request.
     const before = textOf(json, 'before') || textOf(json, 'object_attributes.oldrev');
     const request = { trigger, revisions, ...(isObjectId(before) && { before }) };
-    const answer = await this.#retried(() => this.#init.triggers.report!(request));
+    const answer = await this.#retried(() => this.#init.triggers.report(request));
     if (answer === 'removed') throw notAuthenticated();
     if (answer === 'changed') return answer;
     return answer === 'known'

@@ -32,6 +32,6 @@ export class SignatureRecord {
     if (writes >= REJECTIONS_MAX) return;
     this.#writes.set(key, writes + 1);
     // If the write fails, the next delivery makes it again.
-    this.#triggers.noteSignature?.(trigger, isValid).catch(() => undefined);
+    this.#triggers.noteSignature(trigger, isValid).catch(() => undefined);
   }
 }

@@ -2,11 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json } from '../../../../../src/core/cell/spec/types.ts';
-import { titleInLog } from '../../../../../src/core/cell/state/names/item-names.ts';
-import { legacyNamesIn } from '../../../../../src/upgrade/state/legacy-names.ts';
 import { valueNames } from '../../../../../src/core/cell/state/names/value-names.ts';
-import { module, TestCell } from '../../support/cells.ts';
-import { over } from '../../support/foreach-cells.ts';
 
 const common = { machine: 'ubuntu-24.04', options: 'x'.repeat(90) };
 const targets = ['glibc', 'musl'].map((target) => ({ variant: { ...common, target } }));
@@ -43,13 +39,4 @@ test('an item name includes scalar fields and the distinguishing fields of a map
 test('generates unique item names for 10,000 maps with different keys', () => {
   const values = Array.from({ length: 10_000 }, (_, at) => ({ v: { [`k${at}`]: true } }));
   assert.equal(new Set(valueNames(values)).size, values.length);
-});
-
-test('below level 5, items are logged under their JSON names, which remain valid aliases', () => {
-  const cell = new TestCell();
-  const values = [{ v: { a: 'x' } }, { v: { a: 'y' } }];
-  const item = cell.module(cell.submit([module('build', [], over({ type: 'list', values }))]), 2);
-  assert.equal(titleInLog(item), 'build (y)');
-  assert.equal(titleInLog(item), 'build ({"v":{"a":"y"}})');
-  assert.deepEqual(legacyNamesIn(item.run)(item), ['build[1]', 'build ({"v":{"a":"y"}})']);
 });
