@@ -11,7 +11,7 @@ export const registries: Readonly<Record<string, RegExp>> = {
 };
 
 /** The number of imports in `kernelImports`. Lower it when you remove one, and never raise it. */
-export const KERNEL_IMPORTS = 87;
+export const KERNEL_IMPORTS = 86;
 
 /**
  * All other imports, from a file below `src` to files below `src/features`. This list only shrinks. The reducer's calls
