@@ -53,7 +53,6 @@ import { simulatedNextTime } from './ports/schedule.ts';
 import { simShares } from './ports/shares.ts';
 import { ReachabilityChecker } from './checkers/reachability.ts';
 import { SimAddressStore } from './ports/address-store.ts';
-import { supports } from '../src/core/cell/spec/level.ts';
 import { RestartChecker } from './checkers/effects/restarts.ts';
 import { RestoredEffectChecker } from './checkers/effects/restored-effects.ts';
 
@@ -307,7 +306,7 @@ export class Cluster {
         random,
         disk: mutants === undefined ? disk : new ForgetfulDisk(disk, process, mutants),
         transport,
-        addressStore: supports(node.level, 'addressBook') ? node.addressStore : undefined,
+        addressStore: node.addressStore,
         executor,
         evaluateCondition,
         imageNames: literalImageNames,

@@ -34,8 +34,6 @@ export interface ExecutionRecord {
   ok: boolean;
   /** The error code that the executor reported, or ''. */
   code: string;
-  /** Whether its result is invalid without leading byte order marks. */
-  needsMarks?: boolean;
 }
 
 export interface LedgerWatcher {

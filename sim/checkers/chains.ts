@@ -5,7 +5,6 @@
  * @invariant S194 An effectful module or item that has succeeded does not start in another run of
  *   its chain, unless the user asked for that.
  */
-import { supports } from '../../src/core/cell/spec/level.ts';
 import { moduleName } from '../../src/core/cell/state/accessors.ts';
 import { CANCELLED, FAILURE } from '../../src/core/cell/state/conditions.ts';
 import type { CellId, RunId } from '../../src/core/lib/ids.ts';
@@ -23,8 +22,6 @@ interface Request {
   readonly isWhole: boolean;
   /** Its place in the order in which requests were first accepted, or 0. */
   order: number;
-  /** The lowest level at which it was accepted. */
-  level: number;
   /** The cells that have accepted it. */
   readonly cells: Set<CellId>;
   /** The successes of its chain that the cell knew when it accepted the request. */
@@ -74,8 +71,7 @@ export class ChainChecker implements Checker {
       const request = this.#of(requestKey);
       this.#byRun.set(runId, request);
       // A takeover accepts the requests that the former leader could not commit.
-      if (request.order === 0 && applied.command?.type !== 'adopt')
-        this.#accept(request, cell, state.level);
+      if (request.order === 0 && applied.command?.type !== 'adopt') this.#accept(request, cell);
     }
     for (const event of events) {
       if (event.type !== 'runSubmitted' && event.type !== 'module') continue;
@@ -84,7 +80,7 @@ export class ChainChecker implements Checker {
       const request = this.#of(run.requestKey);
       this.#byRun.set(run.runId, request);
       if (event.type === 'runSubmitted') {
-        if (!inherited.includes(run)) this.#accept(request, cell, state.level);
+        if (!inherited.includes(run)) this.#accept(request, cell);
         continue;
       }
       const module = run.modules[event.module];
@@ -131,9 +127,8 @@ export class ChainChecker implements Checker {
     return this.#confirmations.excusesRepeat(cell, { ...position, at: success.record.endedAt });
   }
 
-  #accept(request: Request, cell: CellId, level: number): void {
+  #accept(request: Request, cell: CellId): void {
     request.order ||= ++this.#accepted;
-    request.level = Math.min(request.level, level);
     request.cells.add(cell);
     for (const { recorded } of request.chain)
       for (const position of recorded.values())
@@ -149,7 +144,6 @@ export class ChainChecker implements Checker {
       chain,
       isWhole,
       order: 0,
-      level: Infinity,
       cells: new Set(),
       known: new Set(),
       recorded: new Map(),
@@ -181,7 +175,7 @@ function exemptionOf(
   if (position === undefined) return 'lost-result';
   const isKnown = request.cells.size === 1 && request.known.has(position);
   if (!isKnown && cells.add(position.cell).size > 1) return 'partition';
-  return supports(request.level, 'repeats') ? undefined : 'old-level';
+  return undefined;
 }
 
 function inputsOf({ needs, needEnds = {}, inputs }: Execution): string | undefined {

@@ -101,7 +101,6 @@ export const exemptions = {
     rebuilt: 'The module had to run again, because its files or those of a dependency were lost.',
   },
   S51: {
-    'older-node': 'A node of an older version computes the key in the old way.',
     'edited-trigger':
       'One side of a partition changed the parameters of a trigger, so its run is other work.',
   },
@@ -150,8 +149,6 @@ export const exemptions = {
   S193: {
     'restarted-node': 'The node or its supervisor was stopped before the result was recorded.',
     'changed-inputs': 'The earlier execution had other inputs, so it was different work.',
-    'lost-mark':
-      'A cell below level 8 failed the module, because its result is invalid without a byte order mark.',
   },
   S194: {
     explicit: 'The user asked for a rerun of the whole run.',
@@ -161,7 +158,6 @@ export const exemptions = {
     partition:
       'The two runs were accepted, or the module succeeded, on different sides of a partition.',
     'confirmed-off': 'A node was confirmed to be off, and the success has not reached the cell.',
-    'old-level': 'Below level 6, a rerun repeats every module whose dependency runs again.',
   },
   S221: {
     'unmarked-commit':
@@ -205,7 +201,7 @@ export const exemptions = {
   },
   L12: {
     'old-source':
-      'A merge that began below level 6 was interrupted. It does not record what the source may have, so all triggered runs wait.',
+      'A merge in stored data was interrupted, and does not record what the source may have, so all triggered runs wait.',
   },
   L13: {
     'damaged-copy': 'A fault deleted or corrupted the second copy, and its node has not noticed.',

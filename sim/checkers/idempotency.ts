@@ -1,18 +1,16 @@
 /**
- * Checks idempotency keys across runs and cells. A run submitted before an upgrade keeps its
- * old-style keys.
+ * Checks idempotency keys across runs and cells. A stored run with `legacyKeyPrefix` keeps the
+ * keys that contain its ID.
  *
  * @invariant S51 Each module of a request has one idempotency key, which no other module shares.
  *   That the key stays the same is not checked for `foreach` items that are files.
  */
-import { supports } from '../../src/core/cell/spec/level.ts';
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import { originsOf } from '../../src/core/cell/state/lineage/lineage.ts';
-import type { NodeId } from '../../src/core/lib/ids.ts';
 import { jsonText } from '../../src/core/lib/json-text.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import type { Ledger } from '../ledger.ts';
-import type { Applied, Checker, NodeView, Report } from './checker.ts';
+import type { Applied, Checker, Report } from './checker.ts';
 
 interface TrackedRun {
   readonly requestKey: string;
@@ -31,9 +29,9 @@ export class IdempotencyChecker implements Checker {
   readonly #keyOfVariant = new Map<string, string>();
   readonly #moduleOfKey = new Map<string, string>();
 
-  constructor(report: Report, ledger: Ledger, nodeOf: (id: NodeId) => NodeView | undefined) {
+  constructor(report: Report, ledger: Ledger) {
     this.#report = report;
-    ledger.onExecution = (execution, node) => this.#started(execution, nodeOf(node)?.level ?? 0);
+    ledger.onExecution = (execution) => this.#started(execution);
   }
 
   applied({ node, events, first, inherited = [] }: Applied): void {
@@ -46,7 +44,7 @@ export class IdempotencyChecker implements Checker {
       ...submitted,
       ...inherited,
     ]) {
-      const isLegacy = !supports(state.level, 'requestIdempotency') || legacyKeyPrefix !== '';
+      const isLegacy = legacyKeyPrefix !== '';
       const triggerParams = spec.trigger === undefined ? '' : jsonText(spec.params);
       if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy, triggerParams });
       const ids = this.#ids.get(runId) ?? new Set<string>([runId]);
@@ -55,7 +53,7 @@ export class IdempotencyChecker implements Checker {
     }
   }
 
-  #started({ runId, spec, item, idempotencyKey: key }: Execution, nodeLevel: number): void {
+  #started({ runId, spec, item, idempotencyKey: key }: Execution): void {
     const run = this.#runs.get(runId);
     if (run === undefined) return;
     // The sides of a partition may list a node at different positions, so its name identifies it.
@@ -67,11 +65,6 @@ export class IdempotencyChecker implements Checker {
     const work = `${module} ${JSON.stringify(item?.value)}`;
     const { key: before, run: earlier } = this.#keyOfWork.get(work) ?? { key, run };
     const change = `the idempotency key of ${work} changed from ${before} to ${key}`;
-    // The key of an older node that joins in the middle of a run is not remembered.
-    if (!run.isLegacy && !supports(nodeLevel, 'requestIdempotency')) {
-      if (before !== key) this.#report('S51', change, 'older-node');
-      return;
-    }
     const other = this.#moduleOfKey.get(key) ?? module;
     if (other !== module) this.#report('S51', `${module} got the same idempotency key as ${other}`);
     this.#moduleOfKey.set(key, module);

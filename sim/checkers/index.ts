@@ -211,7 +211,7 @@ export class Checkers {
       new WriteChecker(report),
       new AuditChecker(report),
       new WaitChecker(report),
-      new IdempotencyChecker(report, ledger, nodeOf),
+      new IdempotencyChecker(report, ledger),
       this.retries,
       this.reservations,
       new SuspectChecker(report),

@@ -7,7 +7,6 @@
  *   continues after a newer one.
  * @invariant S50 No run continues once its duplicate has succeeded.
  */
-import { supports } from '../../src/core/cell/spec/level.ts';
 import {
   cancelledFor,
   findRun,
@@ -81,11 +80,7 @@ export class MergeChecker implements Checker {
         });
       if (event.phase === 'claimed' && command?.type === 'claimBatch') claimed.add(run);
     }
-    if (
-      !supports(state.level, 'tables') ||
-      state.lineage.origins.size + state.lineage.former.length === 0
-    )
-      return;
+    if (state.lineage.origins.size + state.lineage.former.length === 0) return;
     for (const run of claimed) if (cancelledFor(run) === undefined) this.#claimed(state, run);
   }
 

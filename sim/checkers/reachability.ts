@@ -1,9 +1,8 @@
 /**
  * @invariant L50 Two members that have been connected, and still list each other, connect again
- *   within 30 s of being able to reach each other, whichever other node is gone. It applies to
- *   versions with an address book, until a disk is lost.
+ *   within 30 s of being able to reach each other, whichever other node is gone. It applies
+ *   until a disk is lost.
  */
-import { supports } from '../../src/core/cell/spec/level.ts';
 import { membersOf } from '../../src/core/raft/config.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { Network } from '../ports/network.ts';
@@ -41,10 +40,7 @@ export class ReachabilityChecker implements Checker {
     const { kernel, nodes } = this.#machines;
     if (kernel.now < this.#sampleAt) return;
     this.#sampleAt = kernel.now + SAMPLE_MS;
-    const members = nodes.filter(
-      ({ state, replica, level }) =>
-        state === 'up' && replica !== undefined && supports(level, 'addressBook'),
-    );
+    const members = nodes.filter(({ state, replica }) => state === 'up' && replica !== undefined);
     for (const [at, a] of members.entries())
       for (const b of members.slice(at + 1)) this.#sample(a, b);
   }

@@ -2,21 +2,17 @@
  * Follows the awkward output values of simulated modules through the cluster.
  *
  * @invariant S215 Every replica records, and every dependent module receives, exactly the values
- *   that a module reported. This applies to runs that are submitted once all nodes and cells
- *   are upgraded.
+ *   that a module reported.
  */
-import { supports } from '../../src/core/cell/spec/level.ts';
 import type { Json, Outcome, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { plainValues } from '../../src/core/lib/values/output-values.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import { awkwardOutputs, SEED_OUTPUT } from '../awkward/runs.ts';
 import type { ExecutionRecord, LedgerWatcher } from '../ledger.ts';
-import type { Applied, Checker, NodeView, Report } from './checker.ts';
-import { LiveCells } from './live-cells.ts';
+import type { Applied, Checker, Report } from './checker.ts';
 
 export class ValueChecker implements Checker, LedgerWatcher {
   readonly #report: Report;
-  readonly #cells = new LiveCells();
   /** The outputs of each awkward module, by its seed. */
   readonly #expected = new Map<unknown, Readonly<Record<string, Json>>>();
 
@@ -25,20 +21,11 @@ export class ValueChecker implements Checker, LedgerWatcher {
   }
 
   expect({ modules }: RunSpec): void {
-    // A cell whose upgraded members are all down returns at its old level.
-    const levels = this.#cells.list().map((cell) => this.#cells.states.get(cell)!.level);
-    if (!levels.every((level) => supports(level, 'oneForm'))) return;
     for (const outputs of modules.map(awkwardOutputs))
       this.#expected.set(outputs[SEED_OUTPUT], outputs);
   }
 
-  dropping(node: NodeView): void {
-    this.#cells.dropping(node);
-  }
-
-  applied(applied: Applied): void {
-    const { node, command } = applied;
-    this.#cells.applied(applied);
+  applied({ node, command }: Applied): void {
     if (command?.type !== 'results') return;
     for (const { run, module } of command.items) {
       const outcome = node.replica?.state.runs.get(run)?.modules[module]?.outcome;

@@ -90,7 +90,7 @@ export interface FaultMix {
   readonly lateNodes: number;
   readonly joinEveryMs: number;
   /**
-   * Mean interval between node upgrades. If it is not 0, all nodes start on an earlier version.
+   * Mean interval between node upgrades. If it is not 0, all nodes start on the previous release.
    */
   readonly upgradeEveryMs: number;
 }

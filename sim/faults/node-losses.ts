@@ -4,7 +4,6 @@
  * demand everything that was acknowledged.
  */
 import { absentNodes } from '../../src/core/cell/rules/partitions/diverged-cells.ts';
-import { supports } from '../../src/core/cell/spec/level.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -97,8 +96,7 @@ export function attendToLosses(cluster: Cluster): void {
         if (off.isGone && absent.includes(off.id)) confirmOff(cluster, node, off);
     }
     const stuck = cluster.up().find((node) => hasLostQuorum(cluster, node));
-    if (stuck !== undefined && (cluster.leader() === undefined || cannotTakeOver(cluster, stuck)))
-      recoverCluster(cluster, stuck);
+    if (stuck !== undefined && cluster.leader() === undefined) recoverCluster(cluster, stuck);
     attendToLosses(cluster);
   });
 }
@@ -109,26 +107,4 @@ function hasLostQuorum({ nodes }: Cluster, { runtime, replica }: SimNode): boole
     const lost = voters.filter((voter) => nodes.some(({ lostMembers }) => lostMembers.has(voter)));
     return lost.length > 0 && 2 * lost.length >= voters.length;
   });
-}
-
-/**
- * Whether a log from before takeovers has no successor, and its node cannot tell that the quorum is
- * lost. A wiped voter shows up in another cell, unless it has rejoined this one. A voter that is gone
- * might only be partitioned.
- */
-function cannotTakeOver(cluster: Cluster, { replica }: SimNode): boolean {
-  const { cell, config, levelInLog } = replica!;
-  const isLossVisible = [config.voters, config.outgoing].some((voters) => {
-    const wiped = voters.filter((voter) =>
-      cluster.nodes.some(
-        ({ isGone, lostMembers, runtime }) =>
-          !isGone && lostMembers.has(voter) && runtime?.cell !== cell,
-      ),
-    );
-    return wiped.length > 0 && 2 * wiped.length >= voters.length;
-  });
-  const hasSuccessor = cluster
-    .up()
-    .some((node) => node.replica?.state.lineage.former.some(({ id }) => id === cell));
-  return !supports(levelInLog, 'merges') && !isLossVisible && !hasSuccessor;
 }

@@ -2,7 +2,6 @@
  * A fault that puts commands of every kind into the log a second time, immediately or some seconds
  * later.
  */
-import { supports } from '../../src/core/cell/spec/level.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { writeIdOf } from '../../src/core/cell/state/requests/writes.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
@@ -34,11 +33,9 @@ export function startResending(bench: ResendingContext): void {
     leader.incarnation?.process.run(() => leader.replica?.propose(command));
   };
   cluster.checkers.watch({
-    applied({ node, cell, command, reply, first }) {
-      if (!first || command === undefined || !supports(node.replica?.state.level ?? 0, 'writeIds'))
-        return;
-      // A command that was proposed just before the cell's feature level rose has no write ID, so
-      // resending it would not be safe.
+    applied({ cell, command, reply, first }) {
+      if (!first || command === undefined) return;
+      // Without a write ID, these commands are not safe to resend.
       if (needsWriteId.has(command.type) && writeIdOf(command) === undefined) return;
       const isCommon = command.type === 'claimBatch' || command.type === 'results';
       if (!random.chance(mix.resendRate * (isCommon ? 1 : RARE_FACTOR))) return;

@@ -25,10 +25,7 @@ function hasFinishedRuns({ runtime, replica }: SimNode): boolean {
 }
 
 function deleteRun({ cluster }: FaultContext, random: Prng): Injection {
-  // The first release cannot delete runs.
-  const node = random
-    .shuffle(cluster.up())
-    .find((one) => hasFinishedRuns(one) && one.replica!.state.level > 0);
+  const node = random.shuffle(cluster.up()).find(hasFinishedRuns);
   if (node === undefined) return 'nothing';
   const run = random.pick([...node.replica!.state.finished.values()].slice(-DELETE_AMONG));
   cluster.line(node.name, `a user deletes run ${run.shortId}`);

@@ -3,7 +3,6 @@
  * continue on its own (see src/core/cell/merge/DESIGN.md). These seeds add some faults and disable
  * others.
  */
-import { featureLevels, LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Takeover } from '../../src/runtime/init.ts';
 import type { FaultMix } from './faults.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -24,8 +23,6 @@ const RESTORE_SHARE = 0.15;
 
 /** What happens to a cluster besides partitions and outages. */
 export interface PartingExtras extends LaptopMix, LossMix, RemovalMix, RestoreMix {
-  /** The level at which the nodes start if the seed has upgrades. */
-  readonly oldLevel: number;
   readonly clients: PartitionedClientMix;
 }
 
@@ -93,8 +90,6 @@ function drawExtras(
     expireEveryMs: sometimes(random, 0.25, 10_000, 30_000),
     wipeEveryMs: sometimes(random, 0.15, 15_000, 50_000),
     departureAfterMs: sometimes(random, nodes === 2 ? 0.08 : 0.2, 30_000, 90_000),
-    // These are the first release, the last with the earlier merge rules, and the last of all.
-    oldLevel: random.pick([0, featureLevels.mergeFacts - 1, LEVEL - 1]),
     clients: { minorityRate: random.pick([0, 0.5, 1]), hangUpRate: random.pick([0, 0.3, 0.9]) },
     // A node refuses `--roaming` together with `--takeover always`.
     isRoaming: random.chance(0.25) && takeover !== 'always',

@@ -1,7 +1,6 @@
 /** Extracts from a run's view the facts that later views must never contradict. */
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
-import { jsonText } from '../../src/core/lib/json-text.ts';
 import type { ObservedRun } from './events.ts';
 
 /**
@@ -27,18 +26,12 @@ const duplicateReasons = [
   'replacedByRerun',
 ] as const;
 
-/** Whether the order of a map's keys is part of a value. Below level 7, it is not fixed. */
-export type KeyOrder = 'compared' | 'ignored';
-
-export function observeRun(
-  { phase, reason = '', moduleList }: ObservableRun,
-  keyOrder: KeyOrder = 'compared',
-): ObservedRun {
+export function observeRun({ phase, reason = '', moduleList }: ObservableRun): ObservedRun {
   const isTwin = duplicateReasons.some((code) => beginsAs(reason, code, 'shown'));
   return {
     type: 'run',
     phase,
-    modules: moduleList.map((module) => moduleResult(module, keyOrder)),
+    modules: moduleList.map((module) => moduleResult(module)),
     ...(isTwin && { twin: true }),
   };
 }
@@ -48,21 +41,17 @@ export function observeRun(
  * execution, and a hash of its values if the view includes them. Generations after the first add
  * the prefix `#N`.
  */
-function moduleResult(module: ObservableRun['moduleList'][number], keyOrder: KeyOrder): string {
+function moduleResult(module: ObservableRun['moduleList'][number]): string {
   const { generation = 1 } = module;
-  const result = resultOf(module, keyOrder);
+  const result = resultOf(module);
   return generation === 1 ? result : `#${generation} ${result}`;
 }
 
-function resultOf(
-  { phase, fence, values }: ObservableRun['moduleList'][number],
-  keyOrder: KeyOrder,
-): string {
+function resultOf({ phase, fence, values }: ObservableRun['moduleList'][number]): string {
   if (!['succeeded', 'cached', 'failed', 'skipped', 'cancelled'].includes(phase)) return '';
   const names = Object.keys(values).sort();
   if (names.length === 0) return `${phase} ${fence}`;
   const hasher = new Hasher();
-  const textOf = keyOrder === 'compared' ? JSON.stringify : jsonText;
-  for (const name of names) hasher.text(name).text(textOf(values[name]));
+  for (const name of names) hasher.text(name).text(JSON.stringify(values[name]));
   return `${phase} ${fence} ${hasher.digest()[0].toString(16)}`;
 }

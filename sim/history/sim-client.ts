@@ -12,7 +12,7 @@ import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Call, Reply } from './events.ts';
 import type { Pending, Recorder } from './recorder.ts';
-import { observeRun, type KeyOrder } from './run-seen.ts';
+import { observeRun } from './run-seen.ts';
 
 export interface KnownRun {
   readonly runId: RunId;
@@ -28,12 +28,10 @@ export const CANCEL_REASON = 'the client changed its mind';
 export class SimClient {
   readonly name: string;
   readonly #recorder: Recorder;
-  readonly #keyOrder: KeyOrder;
 
-  constructor(recorder: Recorder, name: string, keyOrder: KeyOrder = 'compared') {
+  constructor(recorder: Recorder, name: string) {
     this.name = name;
     this.#recorder = recorder;
-    this.#keyOrder = keyOrder;
   }
 
   submit(
@@ -107,7 +105,7 @@ export class SimClient {
       node,
       { type: 'read', run: runId, consistency, session: sessionOf(node) },
       (runtime, pending) => {
-        runtime.read('run', runId, consistency === 'strong', readInto(pending, this.#keyOrder));
+        runtime.read('run', runId, consistency === 'strong', readInto(pending));
       },
     );
   }
@@ -185,9 +183,9 @@ function sessionOf(node: SimNode): string {
   return `${node.name}.${node.boot}`;
 }
 
-function readInto(pending: Pending, keyOrder: KeyOrder): ReplyCallback<RunView> {
+function readInto(pending: Pending): ReplyCallback<RunView> {
   return (error, value) => {
-    if (value !== undefined) pending.returned(observeRun(value, keyOrder));
+    if (value !== undefined) pending.returned(observeRun(value));
     else if (error?.code === 'RUN_NOT_FOUND') pending.returned({ type: 'unknownRun' });
     else pending.lost(codeOf(error));
   };

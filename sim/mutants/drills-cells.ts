@@ -21,7 +21,6 @@ import { leftInTheOldCell } from '../scenarios/merges/left-in-the-old-cell.ts';
 import { vouchRepeated } from '../scenarios/partitions/vouch-repeated.ts';
 import { workerAtMinority } from '../scenarios/partitions/worker-at-minority.ts';
 import { minorityWaits } from '../scenarios/partitions/minority-waits.ts';
-import { levelMissed } from '../scenarios/consensus/level-missed.ts';
 import { damagedLeftBehind } from '../scenarios/storage/damaged-left-behind.ts';
 import { damageHidesVote } from '../scenarios/storage/damage-hides-vote.ts';
 import { abandonedRequests } from '../scenarios/scheduling/abandoned-requests.ts';
@@ -84,7 +83,7 @@ import { revertedLeader } from '../scenarios/restores/reverted-leader.ts';
 import { restoredFounder } from '../scenarios/restores/restored-founder.ts';
 import { restoredSendsSnapshot } from '../scenarios/restores/restored-sends-snapshot.ts';
 import { restoredRemovesStandby } from '../scenarios/restores/restored-removes-standby.ts';
-import { restoredOldVersion } from '../scenarios/restores/restored-old-version.ts';
+import { restoredUnnoticed } from '../scenarios/restores/restored-unnoticed.ts';
 import { restoredWithoutVote } from '../scenarios/restores/restored-without-vote.ts';
 import { restoredMergeTarget } from '../scenarios/restores/restored-merge-target.ts';
 import { takeoverKeepsId } from '../scenarios/partitions/takeover-keeps-id.ts';
@@ -136,7 +135,6 @@ export const cellDrills = {
   workerAtMinority,
   vouchRepeated,
   abandonedRequests,
-  levelMissed,
   damagedLeftBehind,
   damageHidesVote,
   workGoesAlong,
@@ -228,7 +226,7 @@ export const cellDrills = {
   restoredFounder,
   restoredSendsSnapshot,
   restoredRemovesStandby,
-  restoredOldVersion,
+  restoredUnnoticed,
   restoredWithoutVote,
   restoredMergeTarget,
   replacedInTurn,

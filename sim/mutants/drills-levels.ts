@@ -1,5 +1,5 @@
 /** Drills for clusters with mixed versions. See src/protocol/DESIGN.md. */
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../src/core/cell/spec/level.ts';
 import type { Drill } from './drill.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { Drill } from './drill.ts';
  * waits before raising the feature level.
  */
 const firstUpgraded: Drill = {
-  scenery: { nodes: 3, level: 0 },
+  scenery: { nodes: 3, level: LEVEL_MIN },
   play(stage) {
     const first = stage.leader;
     stage.crash(first);

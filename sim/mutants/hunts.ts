@@ -219,7 +219,6 @@ export const hunts: readonly Hunt[] = [
     drill: 'abandonedRequests',
     seed: '1',
   },
-  { mutant: 'old-log-ignores-successor', invariants: ['L4'], drill: 'levelMissed', seed: '1' },
   { mutant: 'damaged-log-has-no-heir', invariants: ['L4'], drill: 'damagedLeftBehind', seed: '1' },
   { mutant: 'new-key-trusted', invariants: ['S1'], drill: 'replacedKey', seed: '1' },
   { mutant: 'stranger-confirms-key', invariants: ['S1'], drill: 'replacedKey', seed: '1' },
@@ -487,7 +486,7 @@ export const hunts: readonly Hunt[] = [
   {
     mutant: 'committed-entries-given-up',
     invariants: ['S221', 'S222'],
-    drill: 'restoredOldVersion',
+    drill: 'restoredUnnoticed',
     seed: '1',
   },
   {
@@ -513,7 +512,7 @@ export const hunts: readonly Hunt[] = [
   {
     mutant: 'taken-id-shared',
     invariants: ['S221', 'S222'],
-    drill: 'restoredOldVersion',
+    drill: 'restoredUnnoticed',
     seed: '1',
   },
   {
@@ -547,8 +546,8 @@ export const hunts: readonly Hunt[] = [
 
 /**
  * Mutants that no simulation detects, because a second rule makes up for the rule that they
- * disable. These redundant rules are kept in case the second rule is wrong or a member runs an
- * older version. Unit tests cover each of them (test/core/raft/support).
+ * disable. These redundant rules are kept in case the second rule is wrong.
+ * Unit tests cover each of them (test/core/raft/support).
  */
 export const redundantSafeguards: readonly { readonly mutant: string; readonly why: string }[] = [
   {

@@ -30,7 +30,6 @@ import {
   textOutput,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
-import { needsMarks } from '../awkward/needed-marks.ts';
 import { hasUnstorableOutput, withAwkwardResults } from '../awkward/runs.ts';
 import type { BlobDisk } from './blob-store.ts';
 import {
@@ -604,7 +603,6 @@ export class SimExecutor implements Executor {
       startedAt: Math.round(this.#process.wall() - durationMs),
       durationMs,
     });
-    running.record.needsMarks = needsMarks(outcome);
     const waits = WAITING_VARIABLE in running.execution.spec.env;
     if (waits)
       this.#kernel.after(0, this.#process, () => running.exited?.(came.ok ? 'success' : 'failure'));

@@ -1,7 +1,6 @@
 /**
  * Draws all settings of a simulation from its seed. They are printed before the simulation starts.
  */
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
 import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
 import { CHECKPOINTED_MS } from '../workload/checkpoints.ts';
@@ -107,8 +106,6 @@ export interface SimOptions {
   readonly blobRetentionMs: number | undefined;
   readonly faults: FaultMix;
   readonly parting: PartingMix | undefined;
-  /** The level at which nodes start if there are upgrades. `parting` has its own. */
-  readonly oldLevel: number;
   readonly workload: WorkloadMix;
   /** Set with `--triggers`, which leaves `workload` unused. */
   readonly unattended?: UnattendedMix;
@@ -137,8 +134,6 @@ const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1
  */
 const OVERHEAD_MS = 300;
 const AWKWARD_RATES = [0.3, 1];
-/** Most users upgrade from the previous level. */
-const OLD_LEVELS = [0, LEVEL - 2, LEVEL - 1, LEVEL - 1];
 
 export function drawOptions(args: SimArguments): SimOptions {
   if (args.triggers !== true) return drawCommon(args);
@@ -170,11 +165,8 @@ function drawCommon(args: SimArguments): SimOptions {
   const checkpointRate = checkpoints.chance(0.3) ? checkpoints.pick([0.1, 0.4]) : 0;
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
   const compatible = parting ? withoutPartingConflicts(all, parting) : all;
-  // Older levels refuse independent rows and stored jobs.
   const hasJobs = args.storedJobs === true;
-  const drawn = args.rows === true || hasJobs ? { ...compatible, upgradeEveryMs: 0 } : compatible;
   const isBasic = args.basic === true;
-  const oldLevel = isBasic ? 0 : random.fork('old-level').pick(OLD_LEVELS);
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
   const hasLongLists = args.batches === true || args.fileLists === true || args.rows === true;
   const submitEveryMs = Math.max(
@@ -195,9 +187,8 @@ function drawCommon(args: SimArguments): SimOptions {
       ...(hasJobs && { jobWindows: drawJobWindows(random.fork('job-windows')) }),
     },
     blobRetentionMs,
-    faults: drawn,
+    faults: compatible,
     parting,
-    oldLevel,
     workload: {
       submitEveryMs,
       cancelRate: random.pick([0, parting ? 0.3 : 0.1]),
@@ -207,10 +198,6 @@ function drawCommon(args: SimArguments): SimOptions {
         ...PIPELINE_MIX,
         durationMeanMs,
         cpuMax: slots,
-        // The first release rejects these pipeline keys.
-        ...(drawn.upgradeEveryMs > 0 && (parting?.extras?.oldLevel ?? oldLevel) === 0
-          ? { conditionRate: 0, graceRate: 0, hungryRate: 0 }
-          : {}),
       },
       curiosity: CLIENT_ACTIVITY,
       checkpointRate,
@@ -298,8 +285,6 @@ export function describeOptions(options: SimOptions): string {
   );
   if (workload.checkpointRate !== 0) parts.push(`checkpointRate=${workload.checkpointRate}`);
   if (workload.awkwardRate !== undefined) parts.push(`awkwardRate=${workload.awkwardRate}`);
-  if (faults.upgradeEveryMs > 0 && options.parting === undefined)
-    parts.push(`oldLevel=${options.oldLevel}`);
   if (options.blobRetentionMs !== undefined)
     parts.push(`blobRetentionMs=${options.blobRetentionMs}`);
   if (workload.policies !== undefined) parts.push(`policies=${shortJson(workload.policies)}`);

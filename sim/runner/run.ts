@@ -31,6 +31,7 @@ import { Workload } from '../workload/workload.ts';
 import { randomSleeping } from '../workload/sleeping.ts';
 import { playUnattended } from '../workload/unattended/mishaps.ts';
 import { changeFenceTimeouts } from '../workload/fence-timeouts.ts';
+import { LEVEL_MIN } from '../../src/core/cell/spec/level.ts';
 
 /**
  * A fault phase of this length is enough for every enabled fault to happen. Disk losses take the
@@ -161,9 +162,7 @@ export class Simulation {
       ...(mutants === undefined ? {} : { mutants }),
       ...(print === undefined ? {} : { print }),
     });
-    if (faults.upgradeEveryMs > 0)
-      for (const node of this.#cluster.nodes)
-        node.level = options.parting?.extras?.oldLevel ?? options.oldLevel;
+    if (faults.upgradeEveryMs > 0) for (const node of this.#cluster.nodes) node.level = LEVEL_MIN;
     if (workload.gpus !== undefined) {
       const random = this.#cluster.random.fork('devices');
       for (const node of this.#cluster.nodes) node.capabilities = drawNodeGpus(random, slots);
@@ -173,8 +172,7 @@ export class Simulation {
         node.capabilities = { ...node.capabilities, tools: ownTools };
     if (workload.everyNode === true) this.#prepareEveryNode();
     const { extras } = options.parting ?? {};
-    // Earlier versions have no `--roaming`.
-    if (extras?.isRoaming === true && faults.upgradeEveryMs === 0) {
+    if (extras?.isRoaming === true) {
       const laptop = this.#cluster.nodes[extras.laptop]!;
       laptop.capabilities = { ...laptop.capabilities, roaming: true };
     }

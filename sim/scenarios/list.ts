@@ -15,8 +15,6 @@ import { minorityWorks } from './partitions/minority-works.ts';
 import { vouchRepeated } from './partitions/vouch-repeated.ts';
 import { workerAtMinority } from './partitions/worker-at-minority.ts';
 import { minorityWaits } from './partitions/minority-waits.ts';
-import { levelMissed } from './consensus/level-missed.ts';
-import { oldLogLeftAlone } from './storage/old-log-left-alone.ts';
 import { damagedLeftBehind } from './storage/damaged-left-behind.ts';
 import { abandonedRequests } from './scheduling/abandoned-requests.ts';
 import { twoApart } from './partitions/two-apart.ts';
@@ -148,8 +146,8 @@ import { restoredVoter } from './restores/restored-voter.ts';
 import { restoredFounder } from './restores/restored-founder.ts';
 import { restoredSendsSnapshot } from './restores/restored-sends-snapshot.ts';
 import { restoredRemovesStandby } from './restores/restored-removes-standby.ts';
-import { restoredOldWithoutRuns } from './restores/restored-old-without-runs.ts';
-import { restoredOldVersion } from './restores/restored-old-version.ts';
+import { restoredUnnoticedCancels } from './restores/restored-unnoticed-cancels.ts';
+import { restoredUnnoticed } from './restores/restored-unnoticed.ts';
 import { restoredWithoutVote } from './restores/restored-without-vote.ts';
 import { restoredMidMerge } from './restores/restored-mid-merge.ts';
 import { restoredWhileJoining } from './restores/restored-while-joining.ts';
@@ -407,8 +405,8 @@ export const scenarios: readonly Scenario[] = [
   restoredFounder,
   restoredSendsSnapshot,
   restoredRemovesStandby,
-  restoredOldVersion,
-  restoredOldWithoutRuns,
+  restoredUnnoticed,
+  restoredUnnoticedCancels,
   restoredWithoutVote,
   restoredMergeTarget,
   restoredMidMerge,
@@ -419,8 +417,6 @@ export const scenarios: readonly Scenario[] = [
   workerAtMinority,
   vouchRepeated,
   abandonedRequests,
-  levelMissed,
-  oldLogLeftAlone,
   damagedLeftBehind,
   damageHidesVote,
   lostIdentity,

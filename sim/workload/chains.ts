@@ -6,7 +6,6 @@ import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { producersOf } from '../../src/core/cell/state/foreach.ts';
 import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
-import { supports } from '../../src/core/cell/spec/level.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
 import type { KnownRun, ReplyCallback, SimClient } from '../history/sim-client.ts';
@@ -143,7 +142,7 @@ export class ChainUser {
 
 /** Returns what `skein run --resume` would submit, if the node knows that the run has finished. */
 function resumeOf({ replica }: SimNode, { runId }: KnownRun): RunSpec | undefined {
-  if (replica === undefined || !supports(replica.state.level, 'repeats')) return undefined;
+  if (replica === undefined) return undefined;
   const run = findRun(replica.state, runId);
   if (run === undefined || !isRunFinal(run.phase)) return undefined;
   return { ...INVOICES, resumes: { run: run.runId, modules: reusedModules(run) } };

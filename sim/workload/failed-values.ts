@@ -5,7 +5,6 @@ import type { Prng } from '../kernel/prng.ts';
 /** Probability that a module sets `failed-values`, in a run whose modules may fail. */
 const MODULE_RATE = 0.3;
 
-/** A cell below level 6 refuses such a run. */
 export function withFailedValues(random: Prng, spec: RunSpec): RunSpec {
   if (!spec.modules.some(({ continueOnError }) => continueOnError === true)) return spec;
   const modules = spec.modules.map((module) =>

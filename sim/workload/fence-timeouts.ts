@@ -3,7 +3,6 @@ import { encodeValue } from '../../src/core/cell/tables/values.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import { FENCE_TIMEOUT_KEY } from '../../src/records/fence-timeout.ts';
 import type { Cluster } from '../cluster.ts';
-import { supports } from '../../src/core/cell/spec/level.ts';
 
 /** The share of seeds in which the timeout changes. */
 const SEED_SHARE = 0.25;
@@ -25,7 +24,7 @@ export function changeFenceTimeouts(cluster: Cluster, forMs: number): void {
     const ms = random.pick(TIMEOUTS_MS);
     cluster.kernel.after(atMs, undefined, () => {
       const { incarnation } = node;
-      if (incarnation === undefined || !supports(node.level, 'fenceTimeout')) return;
+      if (incarnation === undefined) return;
       cluster.line(node.name, `is asked to set the fence timeout to ${ms} ms`);
       cluster.longestFenceMs = Math.max(cluster.longestFenceMs, ms);
       const request = fenceTimeoutWrite(ms, `fence timeout ${atMs}`);

@@ -37,7 +37,7 @@ export function drawNodeGpus(random: Prng, slots: number): Partial<Capabilities>
   return gpusOfSizes([LARGE_GPU, ...others], random.chance(0.5));
 }
 
-/** Makes some modules request GPUs. A cell below level 5 refuses such a run. */
+/** Makes some modules request GPUs. */
 export function withGpus(random: Prng, { moduleRate }: GpuMix, spec: RunSpec): RunSpec {
   const requesting = (module: ModuleSpec): ModuleSpec => {
     if (!random.chance(moduleRate)) return module;

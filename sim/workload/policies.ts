@@ -61,7 +61,7 @@ export function withGroup(random: Prng, { groupRate }: PolicyMix, spec: RunSpec)
     queue: 'single' as const,
     ...random.pick([{}, { cancelInProgress: true }, { queue: 'max' as const }]),
   };
-  // One group also records a checkout, which older nodes drop.
+  // One group also records a checkout.
   const git = { branch: 'main', tag: '', commit: 'c0ffee', dirty: false };
   return { ...spec, concurrency, ...(concurrency.group === 'test' && { git }) };
 }

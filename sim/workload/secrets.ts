@@ -1,5 +1,4 @@
 /** Clients that set and remove secrets, name them in modules, and rotate the cluster key. */
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../src/core/cell/tables/values.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
@@ -92,7 +91,7 @@ export class Secrets {
 
   /** Gives some runs modules with secrets. Such a run is refused if one of them is missing. */
   name(spec: RunSpec): RunSpec {
-    if (!this.#isUpgraded() || !this.#random.chance(RUN_RATE)) return spec;
+    if (!this.#random.chance(RUN_RATE)) return spec;
     const names = NAMES.slice(this.#random.int(0, NAMES.length - 1)).slice(0, 2);
     // As a variable, B may be missing.
     const variables = names[0] === 'B' && { variableSecrets: ['B'] };
@@ -117,18 +116,11 @@ export class Secrets {
   }
 
   #send(request: (node: SimNode, serial: number) => WriteRequest): void {
-    if (!this.#isUpgraded()) return;
     const serial = ++this.#serial;
     for (let copies = this.#random.chance(TWICE_RATE) ? 2 : 1; copies > 0; copies--) {
       const node = this.#random.pick(this.#cluster.nodes);
       const { incarnation } = node;
       incarnation?.process.run(() => incarnation.runtime.write(request(node, serial), () => {}));
     }
-  }
-
-  #isUpgraded(): boolean {
-    return this.#cluster
-      .remaining()
-      .every(({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL);
   }
 }

@@ -7,7 +7,7 @@ const RUN_RATE = 0.15;
 /** Probability that a command of such a run becomes a step. */
 const MODULE_RATE = 0.6;
 
-/** Gives some runs modules with steps. A cell below level 5 refuses such a run. */
+/** Gives some runs modules with steps. */
 export function withSteps(random: Prng, spec: RunSpec): RunSpec {
   if (!random.chance(RUN_RATE)) return spec;
   const modules = spec.modules.map((each) => (random.chance(MODULE_RATE) ? stepsOf(each) : each));

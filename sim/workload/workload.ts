@@ -4,7 +4,6 @@
  * checked at the end (S23).
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
-import { LEVEL, supports } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import { isSkeinError, type SkeinError } from '../../src/errors.ts';
@@ -12,13 +11,12 @@ import { answerQuery } from '../../src/runtime/client/queries.ts';
 import { withAffinities } from './affinity.ts';
 import { uploadRunFiles, reuploadBundles } from './bundles.ts';
 import { withCheckpoints } from './checkpoints.ts';
-import { withItemFields } from '../awkward/item-fields.ts';
 import { withAwkwardData } from '../awkward/runs.ts';
 import { ValueChecker } from '../checkers/values.ts';
 import type { Cluster } from '../cluster.ts';
 import { checkHistory, type HistoryVerdict } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
-import { observeRun, type KeyOrder, type ObservableRun } from '../history/run-seen.ts';
+import { observeRun, type ObservableRun } from '../history/run-seen.ts';
 import { SimClient, type KnownRun, type ReplyCallback } from '../history/sim-client.ts';
 import { Fleet, type HttpWorkerMix } from '../http-workers/fleet.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
@@ -157,9 +155,6 @@ export class Workload {
   readonly #random: Prng;
   readonly #curious: Prng;
   readonly #recorder: Recorder;
-  /** The lowest level at which a node starts. */
-  readonly #firstLevel: number;
-  readonly #keyOrder: KeyOrder;
   readonly #clients: readonly SimClient[];
   readonly #prober: SimClient;
   readonly #open = new Set<Request>();
@@ -196,7 +191,7 @@ export class Workload {
   }>();
   /** Runs that a client has tried to cancel. */
   readonly unwanted = new Set<RunId>();
-  /** Changes each new run, once all nodes support the current level. */
+  /** Changes each new run. */
   adapt: (spec: RunSpec) => RunSpec = (spec) => spec;
   #stopped = false;
   submitted = 0;
@@ -247,13 +242,11 @@ export class Workload {
       now: () => cluster.kernel.now,
       onEvent: (event) => cluster.onClient?.(event),
     });
-    this.#firstLevel = Math.min(...cluster.nodes.map(({ level }) => level));
-    this.#keyOrder = supports(this.#firstLevel, 'keyOrder') ? 'compared' : 'ignored';
     this.#clients = Array.from(
       { length: CLIENTS },
-      (_, index) => new SimClient(this.#recorder, `c${index + 1}`, this.#keyOrder),
+      (_, index) => new SimClient(this.#recorder, `c${index + 1}`),
     );
-    this.#prober = new SimClient(this.#recorder, 'prober', this.#keyOrder);
+    this.#prober = new SimClient(this.#recorder, 'prober');
   }
 
   get open(): number {
@@ -363,35 +356,28 @@ export class Workload {
     const drawn = batches === undefined ? small : withBatch(this.#batches, batches, small);
     const checkpointed =
       checkpointRate === 0 ? drawn : withCheckpoints(this.#checkpoints, checkpointRate, drawn);
-    const isUpgraded = this.#cluster
-      .remaining()
-      .every(({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL);
     const listed =
       this.#mix.fileLists === true
         ? withFileList(this.#fileLists, this.#cluster.nodes, checkpointed)
         : checkpointed;
     const chosen = withFailedValues(this.#failedValues, listed);
-    const kept = isUpgraded
-      ? this.adapt(withSteps(this.#steps, withAffinities(this.#affinities, chosen)))
-      : checkpointed;
+    const kept = this.adapt(withSteps(this.#steps, withAffinities(this.#affinities, chosen)));
     const spec =
       policies === undefined
         ? kept
         : withGroup(this.#groups, policies, withPolicies(this.#policies, policies, kept));
     const { gpus } = this.#mix;
-    const placed = isUpgraded && gpus !== undefined ? withGpus(this.#gpus, gpus, spec) : spec;
+    const placed = gpus !== undefined ? withGpus(this.#gpus, gpus, spec) : spec;
     const named = this.#secrets?.name(placed) ?? placed;
-    const enclosed = (isUpgraded ? this.#containers?.enclose(named) : undefined) ?? named;
+    const enclosed = this.#containers?.enclose(named) ?? named;
     const isAwkward = this.#awkward.chance(this.#mix.awkwardRate ?? 0);
-    const filled = isAwkward
-      ? withItemFields(withAwkwardData(this.#awkward, enclosed), this.#firstLevel)
-      : enclosed;
-    if (isAwkward && isUpgraded) this.#values.expect(filled);
+    const filled = isAwkward ? withAwkwardData(this.#awkward, enclosed) : enclosed;
+    if (isAwkward) this.#values.expect(filled);
     const whole = this.#repeating?.instead(filled) ?? filled;
-    const shared = (isUpgraded ? this.#fleet?.assign(whole) : undefined) ?? whole;
-    const gated = isUpgraded ? this.#answering.withWaits(shared) : whole;
-    const staged = isUpgraded && this.#mix.rows === true ? withRows(this.#rows, gated) : gated;
-    const hasLists = isUpgraded && this.#mix.everyNode === true;
+    const shared = this.#fleet?.assign(whole) ?? whole;
+    const gated = this.#answering.withWaits(shared);
+    const staged = this.#mix.rows === true ? withRows(this.#rows, gated) : gated;
+    const hasLists = this.#mix.everyNode === true;
     const key = this.#newKey();
     const request: Request = {
       client: this.#curious.pick(this.#clients),
@@ -566,7 +552,7 @@ export class Workload {
       pending.returned(
         isSkeinError(answer)
           ? { type: 'unknownRun' }
-          : observeRun(answer as unknown as ObservableRun, this.#keyOrder),
+          : observeRun(answer as unknown as ObservableRun),
       );
     }
   }

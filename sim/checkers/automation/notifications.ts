@@ -134,7 +134,7 @@ export class NotificationChecker implements Checker {
     if (run.phase !== 'cancelled' || run.cancelCode !== 'replaced' || trigger === undefined) return;
     const { kind, time } = trigger;
     const row = triggerIdOf(run);
-    // A run that was created below level 6 does not name its occasion.
+    // A stored run may not name its occasion.
     const id = (
       occasion ??
       progressOf(state, row).history.find(

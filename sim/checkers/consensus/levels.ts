@@ -1,13 +1,13 @@
 /**
- * Checks clusters with mixed versions. A message counts as readable at level 0 if level 0 would
- * encode it to the same bytes.
+ * Checks clusters with mixed versions. A message counts as readable at a level if that level
+ * would encode it to the same bytes.
  *
  * @invariant S36 No node receives data that its version cannot read. A cell's level never
  *   decreases.
  */
 import type { CellId, NodeId } from '../../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../../src/core/lib/ids.ts';
-import type { Command, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Channel } from '../../../src/ports/transport.ts';
 import { decodeBlob, encodeBlob } from '../../../src/protocol/blobs/blob-codec.ts';
 import { decodeBulk, encodeBulk } from '../../../src/protocol/bulk-codec.ts';
@@ -18,11 +18,10 @@ import { decodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
 import { specAtLevel } from '../../../src/records/run.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 
-/** Commands added after the first release, with the level that introduced them. */
-const COMMAND_LEVELS: Partial<Readonly<Record<Command['type'], number>>> = { level: 1 };
-/** The snapshot format that level 0 reads. */
-const FIRST_FORMAT = 9;
+/** The position of the cell's level in the header of a snapshot. */
+const LEVEL_POSITION = 20;
 
 export class LevelChecker implements Checker {
   readonly #report: Report;
@@ -35,8 +34,8 @@ export class LevelChecker implements Checker {
   }
 
   sent(from: NodeView, to: NodeView, channel: Channel, bytes: Uint8Array): void {
-    if (to.level > 0) return;
-    const why = unreadable(channel, bytes);
+    if (to.level === LEVEL) return;
+    const why = unreadable(channel, bytes, to.level);
     if (why !== undefined)
       this.#report(
         'S36',
@@ -47,11 +46,8 @@ export class LevelChecker implements Checker {
   applied({ node, cell, command, reply, first }: Applied): void {
     if (!first || command?.type !== 'level' || reply?.type !== 'ok') return;
     const { level } = command;
-    if (level <= (this.#levels.get(cell) ?? 0))
-      this.#report(
-        'S36',
-        `the feature level of cell ${cell.slice(0, 8)} was set to ${level}, which is not an increase`,
-      );
+    if (level < (this.#levels.get(cell) ?? 0))
+      this.#report('S36', `the feature level of cell ${cell.slice(0, 8)} was lowered to ${level}`);
     this.#levels.set(cell, level);
     const { voters, outgoing, standbys } = node.replica!.raft.config;
     for (const member of [...voters, ...outgoing, ...standbys]) {
@@ -66,16 +62,16 @@ export class LevelChecker implements Checker {
 }
 
 /**
- * Describes the part of the message that level 0 would reject, or returns undefined if it is
+ * Describes the part of the message that `level` would reject, or returns undefined if it is
  * readable.
  */
-function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
+function unreadable(channel: Channel, bytes: Uint8Array, level: number): string | undefined {
   switch (channel) {
     case 'work': {
       const message = decodeWork(bytes);
-      if (!equal(encodeWork(message, 0), bytes)) return `a ${message.type} message`;
+      if (!equal(encodeWork(message, level), bytes)) return `a ${message.type} message`;
       const isWhole = message.type === 'runSpec' && message.bytes.length === message.total;
-      return isWhole ? unknownWords(decodeSpec(message.bytes)) : undefined;
+      return isWhole ? unknownWords(decodeSpec(message.bytes), level) : undefined;
     }
     case 'blob': {
       const message = decodeBlob(bytes);
@@ -84,13 +80,12 @@ function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
     case 'raft': {
       const envelope = decodeRaft(bytes);
       if (!equal(encodeRaft(envelope), bytes)) return 'a Raft message';
-      if (envelope.from.startsWith('/')) return 'a member ID without a node ID';
       if (envelope.message.type !== 'append') return undefined;
       for (const { kind, data } of envelope.message.entries) {
         if (kind !== 'command') continue;
         const command = decodeCommand(data);
-        if ((COMMAND_LEVELS[command.type] ?? 0) > 0) return `the log entry ${command.type}`;
-        const words = command.type === 'submit' ? unknownWords(command.spec) : undefined;
+        if (command.type === 'level' && command.level > level) return 'the log entry level';
+        const words = command.type === 'submit' ? unknownWords(command.spec, level) : undefined;
         if (words !== undefined) return words;
       }
       return undefined;
@@ -101,16 +96,16 @@ function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
       if (message.type !== 'snapshot' || message.offset > 0) return undefined;
       const header = message.bytes.subarray(0, message.sections[0]);
       // Skip a snapshot header that continues in the next message, because it cannot be decoded
-      // here. Such a header has the same format as a short one.
+      // here. Such a header has the same level as a short one.
       if (header.length < message.sections[0]!) return undefined;
-      const [format] = decodeSnapshotValue(header) as readonly unknown[];
-      return format === FIRST_FORMAT ? undefined : `a snapshot of format ${String(format)}`;
+      const own = (decodeSnapshotValue(header) as readonly number[])[LEVEL_POSITION]!;
+      return own <= level ? undefined : `a snapshot of level ${own}`;
     }
   }
 }
 
-function unknownWords(spec: RunSpec): string | undefined {
-  return specAtLevel(spec, 0) === spec
+function unknownWords(spec: RunSpec, level: number): string | undefined {
+  return specAtLevel(spec, level) === spec
     ? undefined
     : `the spec of ${spec.name} with newer pipeline keys`;
 }

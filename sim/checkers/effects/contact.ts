@@ -2,7 +2,6 @@
  * Records when each node was last out of contact with its cell, so that another node could have been
  * given its modules. It judges by the simulated machines and network, not by what the node believed.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import { nodeOfMember, type CellId, type MemberId } from '../../../src/core/lib/ids.ts';
 import type { Config } from '../../../src/core/raft/types.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
@@ -97,9 +96,9 @@ export class ContactRecord {
     return replicas.toSorted((a, b) => b.raft.configIndex - a.raft.configIndex)[0]?.config;
   }
 
-  /** Whether a node has run at full speed since the last sample, and answers polls. */
-  #isResponsive({ state, turnCostMs, incarnation, level }: SimNode): boolean {
-    if (state !== 'up' || turnCostMs > 0 || !supports(level, 'voterPolls')) return false;
+  /** Whether a node has run at full speed since the last sample. */
+  #isResponsive({ state, turnCostMs, incarnation }: SimNode): boolean {
+    if (state !== 'up' || turnCostMs > 0) return false;
     const { busy, resumedAt } = incarnation!.process;
     return !busy && resumedAt < this.#sampledAt;
   }

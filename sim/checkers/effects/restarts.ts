@@ -6,14 +6,13 @@
  *   quorum or with a working leader. The only voter does so only if another node has started, and
  *   it has hung for the quorum timeout.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import type { Timing } from '../../../src/runtime/init.ts';
 import type { ExecutionRecord, Ledger, LedgerWatcher } from '../../ledger.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { inputsSumOf } from '../../workload/behaviour.ts';
-import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+import type { Checker, NodeView, Report } from '../checker.ts';
 import type { ClockRecord } from '../clocks.ts';
 import { firstThatApplies } from '../exemptions.ts';
 import { ContactRecord, type Machines } from './contact.ts';
@@ -39,8 +38,6 @@ export class RestartChecker implements Checker, LedgerWatcher {
   readonly #contact: ContactRecord;
   /** The last execution of each effectful module. */
   readonly #last = new Map<string, Earlier>();
-  /** The executions whose results needed their byte order marks, and were logged without them. */
-  readonly #lostMarks = new Set<ExecutionRecord>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -49,17 +46,6 @@ export class RestartChecker implements Checker, LedgerWatcher {
 
   stepped(node: NodeView): void {
     this.#contact.stepped(node as SimNode);
-  }
-
-  applied({ node, command }: Applied): void {
-    const state = node.replica?.state;
-    if (command?.type !== 'results' || !state || supports(state.level, 'oneForm')) return;
-    for (const { run, fence } of command.items) {
-      const runId = state.runs.get(run)?.runId;
-      if (runId === undefined) continue;
-      for (const record of this.#cluster.ledger.under(runId, fence))
-        if (record.needsMarks === true) this.#lostMarks.add(record);
-    }
   }
 
   opened(record: ExecutionRecord, execution: Execution): void {
@@ -90,7 +76,6 @@ export class RestartChecker implements Checker, LedgerWatcher {
       firstThatApplies({
         'restarted-node': isRestarted,
         'changed-inputs': inputs !== again.inputs,
-        'lost-mark': this.#lostMarks.has(record),
       }),
     );
   }

@@ -5,7 +5,6 @@
  *   one if the cell has a single voter.
  * @invariant S136 A run expires only after a recorded segment has its summary.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Cid, RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from '../checker.ts';
 import { hasDurably, isMissing } from './copies.ts';
@@ -30,7 +29,7 @@ export class HistoryChecker implements Checker {
   applied({ node, command, reply, events, first }: Applied): void {
     this.#nodes.add(node);
     const { replica } = node;
-    if (!first || replica === undefined || !supports(replica.state.level, 'history')) return;
+    if (!first || replica === undefined) return;
     if (command?.type === 'archive' && reply?.type === 'ok')
       for (const { cid } of command.added)
         this.#recorded(cid, Math.min(2, replica.raft.config.voters.length));

@@ -4,7 +4,6 @@
  * - After packing, unpacking, a takeover or a merge, a module has the values and the short log that
  *   an execution reported, either in the state or in a pack on some disk.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Outcome, PackRef, ResultItem } from '../../../src/core/cell/spec/types.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../../../src/core/cell/state/state.ts';
@@ -32,7 +31,7 @@ export class PackChecker implements Checker {
   applied({ node, command, reply, first, inherited = [] }: Applied): void {
     this.#nodes.add(node);
     const { replica } = node;
-    if (!first || replica === undefined || !supports(replica.state.level, 'packs')) return;
+    if (!first || replica === undefined) return;
     const { state, raft } = replica;
     if (command?.type === 'results' && reply?.type === 'results')
       for (const [at, item] of command.items.entries())

@@ -2,12 +2,11 @@
  * Checks that lost copies are replaced. This covers artifacts, module logs, result packs and
  * submitted files.
  *
- * @invariant L13 From level 5, every retained artifact and log that still exists is on two disks
+ * @invariant L13 Every retained artifact and log that still exists is on two disks
  *   within 120 s of healing. This is not checked if the retention is short, or only one node is
  *   healthy.
  */
 import { filesOfParam, submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import { STRIPES } from '../../../src/core/cell/spec/limits.ts';
 import { SOURCE_PREFIX } from '../../../src/core/cell/spec/files/source.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
@@ -46,8 +45,6 @@ export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broke
   let excused = '';
   const isRepaired = (): boolean => {
     const state = cluster.leader(alive)?.replica?.state;
-    // Repair starts only after all members are upgraded, and some seeds end before that.
-    if (state !== undefined && !supports(state.level, 'inventory')) return true;
     problem =
       state === undefined
         ? 'there is no leader'
@@ -100,8 +97,7 @@ function countsAsCopy(node: SimNode, cid: Cid): boolean {
 }
 
 /** Only a parameter with a long list of stored files may have its copies on several nodes. */
-function mayBeSpread({ level }: CellState, { spec }: RunRecord, cid: Cid): boolean {
-  if (!supports(level, 'stripes')) return false;
+function mayBeSpread({ spec }: RunRecord, cid: Cid): boolean {
   return Object.keys(spec.params).some((name) => {
     const list = filesOfParam(spec.params, name);
     if (list?.cid !== cid || name.startsWith(SOURCE_PREFIX)) return false;
@@ -119,7 +115,7 @@ function* retainedIn(state: CellState): Generator<Retained> {
         owner: `run ${shortId}`,
       };
       // Each stripe needs two copies, even if no node is left that has the whole list.
-      if (mayBeSpread(state, run, cid))
+      if (mayBeSpread(run, cid))
         for (let stripe = 0; stripe < STRIPES; stripe++) yield { ...root, stripe };
       else yield root;
     }

@@ -3,9 +3,8 @@
  * been aborted.
  *
  * @invariant S102 No run of a request continues in a cell that an acknowledged cancel has reached,
- *   and no failure hides the cancel. This applies from level 6.
+ *   and no failure hides the cancel.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 import { continues } from '../observed.ts';
@@ -33,11 +32,11 @@ export class CancelChecker implements Checker {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     if (command?.type === 'cancel' && reply?.type === 'ok') {
-      // A resent write gets its first reply, which may be from a lower level.
+      // A resent write gets its first reply again.
       const isResent = command.write !== undefined && this.#writes.has(command.write);
       if (command.write) this.#writes.add(command.write);
       const run = state.runs.get(command.run);
-      if (run !== undefined && !isResent && supports(state.level, 'mergeFacts')) {
+      if (run !== undefined && !isResent) {
         const { requestKey: key, runId } = run;
         this.#cancels.set(key, [
           ...(this.#cancels.get(key) ?? []),

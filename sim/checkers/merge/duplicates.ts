@@ -3,11 +3,10 @@
  * only in cells that do not have each other's result. S41, S49 and S62 rely on S106.
  *
  * @invariant S106 Within a cell, at most one duplicate runs modules. A run is held only for a live
- *   duplicate that is not held. This applies from level 6.
+ *   duplicate that is not held.
  * @invariant S107 No request is lost: a run is cancelled as a duplicate only after another run of
- *   its request has ended for a different reason. This applies from level 6.
+ *   its request has ended for a different reason.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import {
   countOf,
   isRunFinal,
@@ -24,7 +23,7 @@ export class DuplicateChecker implements Checker {
   readonly #knowledge: Knowledge;
   /** The runs of each request, by cell and request key. */
   readonly #numbers = new Map<string, Set<RunNumber>>();
-  /** The requests of which a run has ended by itself, or by the rules of a lower level. */
+  /** The requests of which a run has ended by itself. */
   readonly #ended = new Set<string>();
 
   constructor(report: Report, knowledge: Knowledge) {
@@ -36,13 +35,11 @@ export class DuplicateChecker implements Checker {
     const { node, cell, reply, first } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    const isCurrent = supports(state.level, 'mergeFacts');
     for (const run of this.#knowledge.affected) {
       const key = `${cell} ${run.requestKey}`;
       this.#numbers.set(key, (this.#numbers.get(key) ?? new Set<RunNumber>()).add(run.number));
-      if (!continues(run) && !(isCurrent && gaveWay(run))) this.#ended.add(run.requestKey);
+      if (!continues(run) && !gaveWay(run)) this.#ended.add(run.requestKey);
     }
-    if (!isCurrent) return;
     for (const run of this.#knowledge.affected) {
       const { runId, requestKey, number } = run;
       if (gaveWay(run) && !this.#ended.has(requestKey))

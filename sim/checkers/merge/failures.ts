@@ -3,9 +3,8 @@
  *
  * @invariant S104 A merge does not fail a run because of modules that one side is still running, or
  *   has completed, with the same inputs, unless an effectful clean-up has started or the failed run
- *   was rerun. This applies from level 6.
+ *   was rerun.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import { cancelledFor, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import { FAILURE } from '../../../src/core/cell/state/conditions.ts';
 import { producersOf } from '../../../src/core/cell/state/foreach.ts';
@@ -57,7 +56,6 @@ export class FailureChecker implements Checker {
       const before = state.runs.get(rerunOf);
       if (before?.phase === 'failed') this.#rerun.add(before.requestKey);
     }
-    if (!supports(state.level, 'mergeFacts')) return;
     if (command?.type === 'close' && reply?.type === 'ok')
       for (const run of state.runs.values()) {
         const failure = this.#imported.get(`${command.senior} ${cell} ${this.#idOf(run)}`);

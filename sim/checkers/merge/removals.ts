@@ -3,9 +3,8 @@
  *
  * @invariant S103 A deleted run does not exist in a cell that its removal has reached, unless a
  *   user has kept it. If a deleted or expired run had succeeded, no copy or duplicate repeats its
- *   effects there. This applies from level 6.
+ *   effects there.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { findRun, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
@@ -24,7 +23,6 @@ interface SeenRun {
 }
 
 interface Removal extends SeenRun, Position {
-  readonly level: number;
   readonly isDeleted: boolean;
 }
 
@@ -87,7 +85,6 @@ export class RemovalChecker implements Checker, LogListener {
         this.#removed({
           ...run,
           ...positionOf(applied),
-          level: state.level,
           isDeleted: event.asked,
         });
       else if (!run.ids.some((id) => this.has(id)))
@@ -135,8 +132,8 @@ export class RemovalChecker implements Checker, LogListener {
   }
 
   #knownTo(cell: CellId, { requestKey }: RunRecord): Removal[] {
-    return (this.#removals.get(requestKey) ?? []).filter(
-      (removal) => supports(removal.level, 'mergeFacts') && this.#knowledge.knows(cell, removal),
+    return (this.#removals.get(requestKey) ?? []).filter((removal) =>
+      this.#knowledge.knows(cell, removal),
     );
   }
 }

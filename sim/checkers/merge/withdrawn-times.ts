@@ -2,12 +2,10 @@
  * Checks triggers that one side of a partition has removed or paused.
  *
  * @invariant S105 A scheduled time after a trigger's removal, or during its pause, starts no module
- *   in a cell that the change has reached. This applies from level 6.
+ *   in a cell that the change has reached.
  */
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { CommandOf } from '../../../src/core/cell/spec/commands.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';
-import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { isFired, triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
@@ -71,7 +69,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
       if (reply?.type === 'run') this.#redateResumes(command, positionOf(applied));
     }
     if (command?.type === 'trigger' && reply?.type === 'ok')
-      this.#written(state, command, positionOf(applied));
+      this.#written(command, positionOf(applied));
     if (this.#withdrawals.length === 0) return;
     for (const module of newClaims(state, applied)) {
       const { run } = module;
@@ -104,7 +102,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
         resume.from = Number(occasion);
   }
 
-  #written({ level }: CellState, write: Write, position: Position): void {
+  #written(write: Write, position: Position): void {
     const { action, row, wall } = write;
     if (action === 'resume') this.#appliedResumes.add(keyOf(write));
     if (action !== 'pause' && action !== 'remove') return;
@@ -112,7 +110,6 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     const id = action === 'remove' ? row : (write.write ?? keyOf(write));
     if (this.#writes.has(id)) return;
     this.#writes.add(id);
-    if (!supports(level, 'mergeFacts')) return;
     const after = Math.max(wall, this.#fired.get(row) ?? 0);
     this.#withdrawals.push({ ...position, write, after, earlier: new Set(this.#appliedResumes) });
   }

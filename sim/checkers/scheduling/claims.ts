@@ -16,7 +16,6 @@
  *   (except as S39 allows), or from a list after a `fail-fast` failure.
  */
 import { filesOfParam } from '../../../src/core/cell/spec/files/files.ts';
-import { supports } from '../../../src/core/cell/spec/level.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { isRejected, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import {
@@ -181,26 +180,21 @@ export class ClaimChecker implements Checker {
     const { cell } = applied;
     const key = `${cell} ${run.number}`;
     this.#cells.add(cell);
-    const mayReopen = supports(applied.node.replica?.state.level ?? 0, 'mergeFacts');
     if (isRunFinal(run.phase)) this.#finalRuns.set(key, run.phase);
     else this.#specs.set(key, run.spec);
-    if (mayReopen && !isRunFinal(run.phase)) this.#continued(key, run);
+    if (!isRunFinal(run.phase)) this.#continued(key, run);
     const known = new Map<string, Followed>();
     for (const index of run.modules.keys()) {
       const followed = this.#modules.get(`${key}/${index}`);
       if (followed !== undefined) known.set(followed.name, followed);
     }
-    if (mayReopen) this.#forgetDiscardedItems(key, run);
+    this.#forgetDiscardedItems(key, run);
     for (const module of run.modules) {
       const { index, phase, fence, session, hedge, generation, outcome } = module;
       const name = moduleName(module);
       const before = known.get(name);
-      // Below level 6, only a success replaces another outcome. From then on a failure may be taken
-      // back with all that followed from it, except the success of an effect.
-      const mayChange =
-        before?.phase === 'succeeded'
-          ? mayReopen && (!before.effectful || isDeferred(module))
-          : mayReopen || phase === 'succeeded' || run.phase === 'succeeded';
+      // A failure may be taken back with all that followed from it, except the success of an effect.
+      const mayChange = before?.phase !== 'succeeded' || !before.effectful || isDeferred(module);
       const isCorrected = mayChange && generation > (before?.generation ?? 0);
       if (before !== undefined && isFinal(before.phase) && before.phase !== phase && !isCorrected)
         this.#report(

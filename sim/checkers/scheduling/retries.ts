@@ -75,8 +75,8 @@ export class RetryChecker implements Checker {
  * Claims that await copies use no CPU, but a suspect cannot share a node with them. Such a node is
  * unavailable if the claim is a suspect's, or if it may be being emptied for one.
  */
-function isKeptForSuspect({ level, runs }: CellState, node: SessionRecord): boolean {
-  if (level < 8 || node.claims.size === 0) return false;
+function isKeptForSuspect({ runs }: CellState, node: SessionRecord): boolean {
+  if (node.claims.size === 0) return false;
   if ([...node.claims.values()].some(({ losses }) => losses >= 2)) return true;
   return [...runs.values()].some(({ modules }) =>
     modules.some((one) => one.losses >= 2 && one.phase === 'ready' && suits(node, one, node)),

@@ -961,11 +961,6 @@ export const reducerMutants = [
     breaks: 'An expired run that a merge brings back cancels a newer run of its group.',
   },
   {
-    name: 'keys-not-migrated',
-    rule: 'merges: duplicate runs',
-    breaks: 'After an upgrade, a request key still resolves to the failed one of two duplicates.',
-  },
-  {
     name: 'further-result-dropped',
     rule: 'merges: fate',
     breaks: 'A cancelled run keeps the result with which it cannot complete.',
@@ -1030,31 +1025,6 @@ export const reducerMutants = [
     name: 'live-fact-evicted',
     rule: 'merges: cancels and pauses',
     breaks: 'A full table drops the pause of a live run.',
-  },
-  {
-    name: 'removals-not-migrated',
-    rule: 'merges: migration',
-    breaks: 'A run that was removed before an upgrade returns.',
-  },
-  {
-    name: 'key-reuse-not-migrated',
-    rule: 'merges: migration',
-    breaks: 'An upgrade takes two uses of a key for duplicates.',
-  },
-  {
-    name: 'pauses-not-migrated',
-    rule: 'merges: migration',
-    breaks: 'An upgrade resumes a paused run.',
-  },
-  {
-    name: 'cancels-not-migrated',
-    rule: 'merges: migration',
-    breaks: 'A cancel from before an upgrade is lost with its run.',
-  },
-  {
-    name: 'reruns-not-migrated',
-    rule: 'merges: migration',
-    breaks: 'A run continues although it was rerun before an upgrade.',
   },
   {
     name: 'last-runs-expire',

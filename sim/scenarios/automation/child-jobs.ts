@@ -69,7 +69,6 @@ export const childJobs: Scenario = {
   scenery: { nodes: 3, takeover: 'always' },
   play(scene) {
     const first = scene.newLeader();
-    scene.until('protocol level 9', () => scene.replica(first).state.level >= 9, 60_000, 10);
     new TriggerClient().put(first, 'child', { overlap: 'allow' }, runOf('child', chain(50)));
     scene.run(500);
     let attemptMax = 0;

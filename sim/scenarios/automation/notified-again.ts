@@ -28,7 +28,6 @@ export const notifiedAgain: Scenario = {
   },
   scenery: { nodes: 3 },
   play(scene) {
-    scene.until('protocol level 5', () => scene.replica(scene.leader).state.level >= 5, 60_000, 10);
     send(scene, scene.leader, addReceiver(scene.leader, 'ops', ['success', 'offline', 'stalled']));
     killWhileSending(scene);
     breakReceivers(scene);

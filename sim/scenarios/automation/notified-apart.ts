@@ -22,7 +22,6 @@ export const notifiedApart: Scenario = {
   play(scene) {
     const { receivers, checkers } = scene.cluster;
     const [source, target] = pairOf(scene);
-    scene.until('protocol level 5', () => scene.replica(source).state.level >= 5, 60_000, 10);
     send(scene, source, addReceiver(source, 'ops', ['success', 'failure']));
     const cancelled = scene.submit(chain(5000));
     const shared = scene.submit(chain(3000));

@@ -53,7 +53,6 @@ export const replacedVoter: Scenario = {
 };
 
 function addTriggers(scene: Scene, leader: SimNode): void {
-  scene.until('protocol level 6', () => scene.replica(leader).state.level >= 6, 60_000, 10);
   for (const [at, name] of ['TOKEN', 'DEPLOY'].entries())
     send(scene, leader, setSecret(leader, name, at));
   send(scene, leader, addReceiver(leader, 'ops', ['failure'], 'report'));

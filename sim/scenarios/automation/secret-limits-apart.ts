@@ -57,7 +57,6 @@ export const secretLimitsApart: Scenario = {
   scenery: { ...TWO_NODES, capabilities: { tools: ownTools } },
   play(scene) {
     const [first, second] = pairOf(scene);
-    scene.until('protocol level 6', () => scene.replica(first).state.level >= 6, 60_000, 10);
     const client = new TriggerClient();
     let serial = 0;
     const succeeds = (trigger: string): boolean => {

@@ -3,8 +3,7 @@
  * limits, and one name gets two owners. The merge widens no token, and the shared name approves
  * nothing until one of its tokens is revoked. Every write is sent twice.
  *
- * @invariant S160 A merge never widens the limits of a token, and an older node cannot look up a
- *   limited token.
+ * @invariant S160 A merge never widens the limits of a token.
  * @invariant S161 A token answers as a named approver only while it exists and no other token has
  *   its name.
  */

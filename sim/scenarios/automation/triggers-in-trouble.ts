@@ -29,7 +29,6 @@ export const triggersInTrouble: Scenario = {
   scenery: TWO_NODES,
   play(scene) {
     const [first, second] = pairOf(scene);
-    scene.until('protocol level 6', () => scene.replica(first).state.level >= 6, 60_000, 10);
     send(scene, first, addReceiver(first, 'ops', ['failure']));
     const client = new TriggerClient();
     addTriggers(scene, client, first);

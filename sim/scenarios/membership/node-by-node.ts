@@ -1,10 +1,10 @@
 /**
- * A cluster on the first release is upgraded node by node under load. One node is downgraded again,
+ * A cluster on the previous release is upgraded node by node under load. One node is downgraded again,
  * which works while another node is still old. No node receives data that it cannot read (S36), and
  * the feature level rises after the last upgrade. Finally an old node joins, as a worker but not as
  * a member.
  */
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
@@ -27,7 +27,7 @@ export const nodeByNode: Scenario = {
   name: 'node-by-node',
   description: 'three nodes are upgraded in turn, and one is temporarily downgraded',
   proof: { mutants: ['level-raised-early'], invariants: ['S36'] },
-  scenery: { nodes: 4, absent: 1, level: 0 },
+  scenery: { nodes: 4, absent: 1, level: LEVEL_MIN },
   play(scene) {
     const workload = scene.clients();
     const levelOf = (node: SimNode): number => scene.replica(node).state.level;
@@ -40,12 +40,12 @@ export const nodeByNode: Scenario = {
     if (scene.leader === c) scene.call(c, (replica) => replica.transfer(scene.member(b)));
     scene.until('a leader with the new version', () => scene.cluster.leader()?.level === LEVEL);
     scene.run(2 * scene.cluster.init.timing.voterDeadMs);
-    install(scene, a, 0, 'stopped');
+    install(scene, a, LEVEL_MIN, 'stopped');
     install(scene, c, LEVEL, 'killed');
     install(scene, a, LEVEL, 'stopped');
     scene.demand(
       'S36',
-      levelOf(scene.leader) === 0,
+      levelOf(scene.leader) === LEVEL_MIN,
       'the feature level was raised before all members were known to be upgraded',
     );
     const all = [a, b, c];

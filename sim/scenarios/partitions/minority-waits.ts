@@ -20,7 +20,6 @@ export const minorityWaits: Scenario = {
     const [leader, , laptop] = scene.three();
     const runtime = laptop.runtime!;
     const { cell } = runtime;
-    scene.until('protocol level 6', () => scene.replica(leader).state.level >= 6, 60_000, 10);
     send(scene, leader, addReceiver(leader, 'ops', ['offline', 'stalled']));
     const earlier = scene.submit(chain(3000));
     scene.run(500);

@@ -16,7 +16,6 @@ export const vouchRepeated: Scenario = {
   play(scene) {
     const leader = scene.newLeader();
     const standby = scene.others(leader)[0]!;
-    scene.until('protocol level 6', () => scene.replica(standby).state.level >= 6, 60_000, 10);
     scene.demandSuccess(scene.submit(modulesOf(1, { kind: 'ok', durationMs: 0 })), 5000);
     scene.crash(leader, 'power');
     scene.demandTakeover(standby);

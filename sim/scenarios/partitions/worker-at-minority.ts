@@ -25,7 +25,6 @@ export const workerAtMinority: Scenario = {
   scenery: { nodes: 3, takeover: 'two' },
   play(scene) {
     const [laptop, server] = scene.three();
-    scene.until('protocol level 6', () => scene.replica(laptop).state.level >= 6, 60_000, 10);
     const worker = new ScriptedWorker(scene, server, {
       id: 'worker',
       slots: 2,

@@ -146,3 +146,9 @@ export function runAlone(scene: Scene, node: SimNode, count: number): string[] {
 export function dropConnection(scene: Scene, one: SimNode, other: SimNode): void {
   scene.cluster.network.reset(one.id, other.id);
 }
+
+/** Switches the comparison of terms on or off, from each node's next start. */
+export function compareTerms({ cluster }: Scene, on: boolean): void {
+  const blind = new Set([...(cluster.init.mutants ?? []), 'terms-not-compared']);
+  for (const node of cluster.nodes) node.mutants = on ? undefined : blind;
+}

@@ -22,7 +22,6 @@ export const abandonedRequests: Scenario = {
   play(scene) {
     const [leader] = scene.three();
     const { process, runtime } = leader.incarnation!;
-    scene.until('protocol level 6', () => scene.replica(leader).state.level >= 6, 60_000, 10);
     const finished = [false, true].map((effectful) => {
       const key = scene.submit(modulesOf(1, { kind: 'ok', durationMs: 10 }, { effectful }));
       const requestKey = effectful ? 'rerun in doubt' : 'harmless rerun';

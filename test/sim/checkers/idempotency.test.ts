@@ -4,22 +4,17 @@ import test from 'node:test';
 import type { Applied, NodeView } from '../../../sim/checkers/checker.ts';
 import { IdempotencyChecker } from '../../../sim/checkers/idempotency.ts';
 import type { Ledger } from '../../../sim/ledger.ts';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 
 test('S51 finds a changed key although a run with other parameters started in between', () => {
   const violations: string[] = [];
   const ledger = {} as Ledger;
-  const state = { level: LEVEL, lineage: { origins: new Map([[1, []]]) } };
-  const node = { level: LEVEL, replica: { state } } as unknown as NodeView;
-  const checker = new IdempotencyChecker(
-    (_invariant, message, exemption) => {
-      if (exemption === undefined) violations.push(message);
-    },
-    ledger,
-    () => node,
-  );
+  const state = { lineage: { origins: new Map([[1, []]]) } };
+  const node = { replica: { state } } as unknown as NodeView;
+  const checker = new IdempotencyChecker((_invariant, message, exemption) => {
+    if (exemption === undefined) violations.push(message);
+  }, ledger);
   const inherited = ['original', 'edited'].map((runId) => ({
     number: 1,
     runId,

@@ -16,7 +16,6 @@ const ALLOWED = {
     cancelOf findStoredJob`,
   files: 'blobsOf blobsOfLog bundleBlobs filesOfParam packsOf submittedBlobs',
   configurations: 'isVoter membersOf votersOf',
-  levels: 'supports',
 };
 const allowed = new Set(Object.values(ALLOWED).flatMap((names) => names.split(/\s+/)));
 

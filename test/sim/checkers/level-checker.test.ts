@@ -1,14 +1,13 @@
 /**
- * Goal: the checker reports data that a first-release node cannot read, and a level that rose too
+ * Goal: the checker reports data that a node of the previous release cannot read, and a level that rose too
  * early.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { encodeCommand } from '../../../src/protocol/command-codec.ts';
 import { encodeRaft } from '../../../src/protocol/raft-codec.ts';
-import { encodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { encodeWork } from '../../../src/protocol/work-codec.ts';
 import { LevelChecker } from '../../../sim/checkers/consensus/levels.ts';
 import type { NodeView } from '../../../sim/checkers/checker.ts';
@@ -26,7 +25,7 @@ class Story {
   );
 
   constructor() {
-    this.older.level = 0;
+    this.older.level = LEVEL_MIN;
   }
 
   /** The last report, of which there is one more than at the last call. */
@@ -52,38 +51,26 @@ class Story {
   }
 }
 
-const described = spec([{ ...module('m'), description: 'says what it is for' }]);
-
-test('the level checker reports messages and log entries that use features of a later level', () => {
+test('the level checker reports log entries of a later level', () => {
   const story = new Story();
   for (const message of workMessages.filter(({ type }) => type !== 'runSpec'))
-    story.checker.sent(story.newer, story.older, 'work', encodeWork(message, 0));
+    story.checker.sent(story.newer, story.older, 'work', encodeWork(message, LEVEL_MIN));
   story.append({ type: 'submit', now: 1, requestKey: 'k', spec: spec([module('m')]) });
-  story.append({ type: 'level', now: 1, level: 1 }, story.newer);
+  story.append({ type: 'level', now: 1, level: LEVEL_MIN });
+  story.append({ type: 'level', now: 1, level: LEVEL }, story.newer);
   story.reports.none();
-  const reply = workMessages.find(({ type }) => type === 'sessionReply')!;
-  story.checker.sent(story.newer, story.older, 'work', encodeWork(reply, LEVEL));
-  story.says(/a sessionReply message/);
-  story.append({ type: 'level', now: 1, level: 1 });
+  story.append({ type: 'level', now: 1, level: LEVEL });
   story.says(/the log entry level/);
-  story.append({ type: 'submit', now: 1, requestKey: 'k', spec: described });
-  story.says(/newer pipeline keys/);
-  const bytes = encodeSpec(described);
-  const runSpec = workMessages.find((message) => message.type === 'runSpec')!;
-  const whole = { ...runSpec, offset: 0, total: bytes.length, bytes };
-  story.checker.sent(story.newer, story.older, 'work', encodeWork(whole, 0));
-  story.says(/newer pipeline keys/);
 });
 
-test('the level checker reports a cluster level that is raised too early or not at all', () => {
+test('the level checker reports a cluster level that is raised too early, or lowered', () => {
   const story = new Story();
   story.newer.raft.log = [entry(1, 1, 'config', '', config(['new']))];
-  story.raised(1, 7);
+  story.raised(LEVEL, 7);
   story.reports.none();
-  story.raised(1, 8);
-  story.says(/not an increase/);
+  story.raised(LEVEL_MIN, 8);
+  story.says(/was lowered/);
   story.newer.raft.log = [entry(1, 1, 'config', '', config(['new', 'old']))];
-  story.newer.level = 2;
-  story.raised(2, 9);
-  story.says(/member old supports only level 0/);
+  story.raised(LEVEL, 9);
+  story.says(new RegExp(`member old supports only level ${LEVEL_MIN}`));
 });

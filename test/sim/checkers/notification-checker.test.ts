@@ -36,7 +36,7 @@ function notifiedAfter(cancelCode: string): string[] {
   return reports.all;
 }
 
-test('S70: a run from below level 6 may be reported as replaced, but only if it was', () => {
+test('S70: a run without an occasion may be reported as replaced, but only if it was', () => {
   assert.deepEqual(notifiedAfter('replaced'), []);
   assert.match(notifiedAfter('').join(), /^S70: .* which never happened$/);
 });

@@ -1,7 +1,6 @@
 /** Shows the pack checker results that are lost or have too few copies (S24). */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { featureLevels } from '../../../src/core/cell/spec/level.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
@@ -25,7 +24,6 @@ function violations({ copies = 2, merged = packed, isDeleted = false }): string 
   const nodes = [new FakeNode('a'), new FakeNode('b')] as const;
   const [{ state, raft }] = nodes;
   const run = { spec: spec([module('m', [])]), requestKey: 'k', runId: 'r' } as RunRecord;
-  state.level = featureLevels.packs;
   state.runs.set(1, run);
   raft.log = [entry(1, 1, 'config', '', config(['a', 'b']))];
   const apply = (outcome: Outcome, rest: Partial<Applied>): void => {

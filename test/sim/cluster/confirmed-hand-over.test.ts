@@ -11,10 +11,8 @@ class Site extends Scene {
   readonly temporary = this.cluster.nodes.at(-1)!;
   readonly permanent = this.cluster.nodes.slice(0, -1);
 
-  constructor(permanentLevel?: number) {
+  constructor() {
     super({ seed: 'hand-over', mutants: new Set() }, { nodes: 3, absent: 1, takeover: 'two' });
-    if (permanentLevel !== undefined)
-      for (const node of this.permanent) node.level = permanentLevel;
     this.form();
     this.temporary.exitWhenIdleMs = 600_000;
     this.temporary.capabilities = { labels: { batch: '' } };
@@ -140,10 +138,6 @@ test('ignores a confirmation after the node has changed sides in a partition [fu
   site.until('the node follows a takeover', hasMoved, 60_000, 100);
   site.run(10_000);
   assert.equal(site.handsOver(), false);
-});
-
-test('a leader of level 7 confirms nothing [full]', () => {
-  assert.equal(new Site(7).handsOver(), false);
 });
 
 test('hands over the last checkpoint without delay when the permanent nodes stop too [full]', () => {

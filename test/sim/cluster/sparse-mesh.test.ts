@@ -1,7 +1,6 @@
 /** In a large cluster, workers keep few connections, and still reach every node when they must. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { featureLevels, LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { ResolvedImage } from '../../../src/ports/images.ts';
 import { nodeViews } from '../../../src/runtime/client/views/node-views.ts';
 import { run } from '../../../src/runtime/flow.ts';
@@ -180,35 +179,6 @@ test('the sides of a long partition find each other and merge [full]', () => {
   assert.equal(new Set(cluster.nodes.map(({ runtime }) => runtime!.cell)).size, 2);
   scene.healAll();
   scene.until('one cell', () => isFormed(cluster, cluster.nodes), 60_000, 100);
-});
-
-test('the mesh is full while an older node is a member, and keeps older workers [full]', () => {
-  const scene = newScene({ absent: 1 });
-  const { nodes } = scene.cluster;
-  const old = nodes.at(-1)!;
-  const oldMembers = nodes.slice(0, 3);
-  for (const node of [old, ...oldMembers]) node.level = featureLevels.sparseMesh - 1;
-  for (const node of oldMembers) scene.boot(node);
-  scene.run(5000);
-  for (const node of scene.others(...oldMembers)) scene.boot(node);
-  scene.run(20_000);
-  assert.ok(nodes.every((node) => peersOf(node) === NODES - 1));
-
-  for (const node of oldMembers) {
-    scene.crash(node);
-    node.level = LEVEL;
-    scene.boot(node);
-    scene.run(3000);
-  }
-  scene.run(20_000);
-  assert.ok(workersOf(scene).every((node) => node === old || peersOf(node) < NODES - 1));
-  for (let second = 0; second < 20; second++) {
-    scene.run(1000);
-    assert.equal(peersOf(old), NODES - 1);
-  }
-  const key = scene.submit(modulesOf(4 * NODES, { kind: 'ok', durationMs: 300 }));
-  scene.demandSuccess(key, 5000);
-  assert.ok(scene.executionsOf(key).some(({ node }) => node === old.id));
 });
 
 test('a sparse mesh keeps every invariant under random faults [full]', () => {

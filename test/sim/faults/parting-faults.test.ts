@@ -21,7 +21,6 @@ const NO_EXTRAS: PartingExtras = {
   restoreEveryMs: 0,
   wipeEveryMs: 0,
   departureAfterMs: 0,
-  oldLevel: 0,
   clients: { minorityRate: 0, hangUpRate: 0 },
 };
 

@@ -6,8 +6,7 @@ function runWith(map: object): ObservableRun {
   return { phase: 'succeeded', moduleList: [{ phase: 'succeeded', fence: 1, values: { map } }] };
 }
 
-test('views whose maps have another key order differ, unless the order is ignored', () => {
+test('views whose maps have another key order differ', () => {
   const [sorted, reversed] = [runWith({ a: 1, b: 2 }), runWith({ b: 2, a: 1 })];
   assert.notDeepEqual(observeRun(sorted), observeRun(reversed));
-  assert.deepEqual(observeRun(sorted, 'ignored'), observeRun(reversed, 'ignored'));
 });

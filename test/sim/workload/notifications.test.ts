@@ -146,11 +146,6 @@ test('a node that stores no log also reports failed notifications [full]', async
   assert.equal(api(worker).status().undelivered?.[0]?.error, 'HTTP 404');
 });
 
-test('a level 4 cluster rejects notification receivers', async () => {
-  const { api, wait } = stage({ nodes: 1, level: 4 });
-  await assert.rejects(wait(api().notifications.add(ops)), { code: 'VERSION_MISMATCH' });
-});
-
 test('a laptop is reported as offline each time it disconnects, even if the server restarts [full]', async () => {
   const { scene, api, wait, heard } = stage(TWO_NODES);
   const [server, laptop] = pairOf(scene);

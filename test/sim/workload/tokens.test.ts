@@ -93,12 +93,3 @@ test("the audit log and each run's submitter survive a merge, snapshots and a re
   }
   assert.equal(scene.cluster.violation, undefined);
 });
-
-test('a level 4 cluster rejects tokens, and accepts runs without recording the submitter', async () => {
-  const { scene, create, submit, startedBy } = stage({ nodes: 2, level: 4 });
-  for (const node of pairOf(scene)) {
-    await assert.rejects(create(node, 'ci', '1'), { code: 'VERSION_MISMATCH' });
-    assert.equal(await startedBy(node, (await submit(node)).runId), undefined);
-  }
-  assert.equal(scene.cluster.violation, undefined);
-});

@@ -162,15 +162,6 @@ test('a retried conditional trigger update does not conflict with its first atte
   await assert.rejects(put(2, edited.version), { code: 'TRIGGER_CHANGED', message: /removed/ });
 });
 
-test('a level 4 cluster rejects triggers', async () => {
-  const { scene, on } = stage({ nodes: 2, level: 4 });
-  for (const node of pairOf(scene))
-    await assert.rejects(
-      on(node, (triggers) => triggers.put('t', definition)),
-      { code: 'VERSION_MISMATCH' },
-    );
-});
-
 test('a trigger that was resumed under a clock far ahead fires once the clock is corrected', async () => {
   const { scene, on, runTo, effects } = stage({ nodes: 1 });
   const { leader, cluster } = scene;

@@ -1,6 +1,6 @@
 /**
  * Images move between nodes while tags are rebuilt and rolled back, a holder dies during a transfer,
- * the network is partitioned, and one node runs an older version.
+ * and the network is partitioned.
  *
  * @invariant S90 A name resolves to the most recently built image, and no other image is used in
  *   its place.
@@ -64,8 +64,7 @@ function pullOnce(scene: Scene, nodes: readonly SimNode[]): void {
 
 export const imagesApart: Scenario = {
   name: 'images-apart',
-  description:
-    'the newest image reaches each node once, despite a crash, a partition and an old node',
+  description: 'the newest image reaches each node once, despite a crash and a partition',
   proof: {
     mutants: [
       'own-image-preferred',
@@ -75,15 +74,9 @@ export const imagesApart: Scenario = {
     ],
     invariants: ['S90', 'S91'],
   },
-  scenery: { nodes: 4, level: 4 },
+  scenery: { nodes: 4 },
   play(scene) {
-    const [a, b, c, old] = scene.cluster.nodes as readonly [SimNode, SimNode, SimNode, SimNode];
-    for (const node of [a, b, c]) {
-      scene.crash(node);
-      node.level = 5;
-      scene.boot(node);
-      scene.run(3000);
-    }
+    const [a, b, c] = scene.three();
     pullOnce(scene, [a, b, c]);
 
     const first = build(scene, b, 'first');
@@ -126,6 +119,5 @@ export const imagesApart: Scenario = {
     demandResolved(scene, resolve(scene, c, APP), fourth);
     a.images.tag(APP, second);
     demandResolved(scene, resolve(scene, c, APP), second);
-    scene.demand('S90', old.images.calls.find === 0, 'an older node was asked about an image');
   },
 };

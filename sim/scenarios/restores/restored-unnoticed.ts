@@ -1,26 +1,23 @@
-/** The image has the previous version of Skein too, which does not compare terms. */
-import { featureLevels, LEVEL } from '../../../src/core/cell/spec/level.ts';
+/** The nodes do not compare terms at first, so the rules behind that comparison must keep the runs. */
 import { chain, pairOf, TWO_NODES } from '../apart.ts';
 import { putBack } from '../../faults/restores.ts';
 import type { Scenario } from '../scenario.ts';
-import { demandReconciled, demandReported, imageAndMoveOn, runOn } from './script.ts';
+import { demandReconciled, demandReported, imageAndMoveOn, runOn, compareTerms } from './script.ts';
 
-const OLD_LEVEL = featureLevels.termHistory - 1;
-
-export const restoredOldVersion: Scenario = {
-  name: 'restored-old-version',
+export const restoredUnnoticed: Scenario = {
+  name: 'restored-unnoticed',
   description: 'no run is lost when a restored leader cannot notice the restore itself',
   proof: {
     mutants: ['taken-id-shared', 'committed-entries-given-up'],
     invariants: ['S221', 'S222'],
   },
-  scenery: { ...TWO_NODES, level: OLD_LEVEL },
+  scenery: TWO_NODES,
   play(scene) {
     const [first, second] = pairOf(scene);
     const story = imageAndMoveOn(scene, first);
     scene.blackout();
+    compareTerms(scene, false);
     putBack(scene.cluster, story.image);
-    second.level = LEVEL;
     scene.isolate(first);
     scene.boot(first);
     for (let count = 0; count < 40; count += 1) scene.submit(chain(1), { node: first });
@@ -29,7 +26,7 @@ export const restoredOldVersion: Scenario = {
     scene.boot(second);
     scene.run(20_000);
     scene.crash(first);
-    first.level = LEVEL;
+    compareTerms(scene, true);
     demandReconciled(scene, story);
     demandReported(scene, first);
   },
