@@ -8,7 +8,9 @@ import test from 'node:test';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { encodeSpec } from '../../../src/protocol/spec-codec.ts';
-import { succeeded, TestCell } from './support/cells.ts';
+import { TestCell } from './support/cells.ts';
+import { platformText } from '../../../src/core/cell/rules/reuse/cache.ts';
+import { legacyKeyOn } from '../../../src/upgrade/state/cache/legacy-key.ts';
 
 const services = {
   db: { run: 'serve ${{ params.n }}', port: 'DB_PORT', timeout: '9s' },
@@ -49,8 +51,14 @@ for (const [what, written, expected] of released)
     });
     const spec = await compileRun(await loadPipeline({ text, file: 'pipeline.json' }));
     const cell = new TestCell();
+    const session = cell.open('a');
     const run = cell.submit(spec.modules);
-    cell.result(run, 0, cell.claim(run, 0, cell.open('a')), succeeded());
+    const record = cell.module(run, 0);
+    const platform = platformText(
+      cell.state.sessions.get(session)!.capabilities,
+      record.requirement,
+    );
+    const key = legacyKeyOn(cell.state, record, platform);
     const request = createHash('sha256').update(encodeSpec(spec)).digest('hex').slice(0, 16);
-    assert.equal(`${[...cell.state.cache.keys()].join()} ${request}`, expected);
+    assert.equal(`${key} ${request}`, expected);
   });

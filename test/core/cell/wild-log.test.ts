@@ -4,7 +4,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
 import { withLookups } from '../../../src/core/cell/lookups/lookups.ts';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import {
@@ -136,16 +136,16 @@ function follow(
 }
 
 for (const [conditions, level, title] of [
-  [false, 0, ''],
-  [true, 0, ', with conditions'],
-  [true, LEVEL, ', with conditions and per-item cache keys'],
+  [false, LEVEL_MIN, ''],
+  [true, LEVEL_MIN, ', with conditions'],
+  [true, LEVEL, ', with conditions at the newest level'],
 ] as const)
   test(`S15: a restored cell matches the original through reuse, rebuilds and reruns${title} [full]`, () => {
     const seen = new Map<string, number>();
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(
       fc.property(steps(200), (list) => follow(list, count, conditions, level)),
-      { numRuns: 120, seed: level === 0 ? 3 : 5 },
+      { numRuns: 120, seed: level === LEVEL_MIN ? 3 : 5 },
     );
     const rare = [
       'taken over by rerun',

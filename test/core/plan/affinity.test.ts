@@ -21,7 +21,6 @@ class Bed extends PlannedCell {
 
   constructor(modules: readonly ModuleSpec[], slots = 1) {
     super();
-    this.apply({ type: 'level', level: 5 });
     for (const name of 'abc')
       this.sessions.set(name, this.open(name, { capabilities: { slots, labels: { [name]: '' } } }));
     this.run = this.submit(modules);

@@ -23,9 +23,9 @@ class Batch extends PlannedCell {
   readonly session;
   readonly run;
 
-  constructor(durationMs = 200, sketch: ModuleSketch = {}, level = LEVEL, slots = 2) {
+  constructor(durationMs = 200, sketch: ModuleSketch = {}, slots = 2) {
     super();
-    this.apply({ type: 'level', level });
+    this.apply({ type: 'level', level: LEVEL });
     this.session = this.open('a', { capabilities: { slots } });
     this.run = this.submit([module('each', [], { ...shortList(60), ...sketch })]);
     const [first] = this.claimAll();
@@ -82,20 +82,19 @@ test('a queue is sized for the modules that the memory of the node lets run at o
   assert.equal(filled(200, { requires: { memory: 5000 } }).queued.length, 2);
 });
 
-test('nothing is claimed ahead for an older node or cell, or from an old measurement', () => {
-  const older = new Batch();
-  older.ahead(false);
+test('nothing is claimed ahead for a node that cannot queue, or from an old measurement', () => {
+  const unable = new Batch();
+  unable.ahead(false);
   const stale = new Batch();
   stale.now += 10_001;
   stale.apply({ type: 'release', reason: 'declined', claims: [] });
   stale.ahead();
-  assert.deepEqual([older.queued, stale.queued], [[], []]);
-  assert.equal(new Batch(200, {}, 5).fenceAhead(10), 0);
+  assert.deepEqual([unable.queued, stale.queued], [[], []]);
 });
 
 test('a node with more than 512 slots gets no queue', () => {
   const queuedOn = (slots: number) => {
-    const cell = new Batch(200, shortList(600), LEVEL, slots);
+    const cell = new Batch(200, shortList(600), slots);
     cell.ahead();
     return cell.queued.length;
   };

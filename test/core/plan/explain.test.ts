@@ -21,6 +21,7 @@ import type { SessionStatus } from '../../../src/core/plan/explain/nodes.ts';
 import type { ModulePolicy, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
 import { formatSpan } from '../../../src/core/text/duration.ts';
 import { TestCell, failed, module, succeeded } from '../cell/support/cells.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 
 const policy = (more: Partial<ModulePolicy>): { readonly policy: ModulePolicy } => ({
   policy: { priority: 0, limits: [], hedgeFactor: 0, ...more },
@@ -562,7 +563,7 @@ test('`skein explain` suggests rejoining if an offline node rejects the handshak
       agreed: 0,
       absent: [nodeId('a')],
       yields,
-      level: 3,
+      level: LEVEL,
     });
     const advice = mail.why(0, { isRejectedBy: (node) => node === nodeId('a') });
     assert.match(advice, /node-a is rejecting connections.*skein join/);
@@ -580,7 +581,7 @@ test('`skein explain` quotes node names in the commands that it suggests', () =>
     agreed: 0,
     absent: [nodeId('a')],
     yields: false,
-    level: 3,
+    level: LEVEL,
   });
   assert.match(test.why(0), /if that node is off, confirm it with: skein node vouch node-a$/);
   cell.state.nodeNames.set(nodeId('a'), "anna's pc");
@@ -592,7 +593,6 @@ test('`skein explain` quotes node names in the commands that it suggests', () =>
 
 test('`skein explain` lists the offline nodes that could run a module', () => {
   const { cell, run } = new Case([module('a', [], { requires: { labels: ['gpu'] } })]);
-  cell.apply({ type: 'level', level: 5 });
   const { capabilities } = cell.state.sessions.get(cell.open('x'))!;
   cell.apply({ type: 'sessionExpire', session: cell.open('b'), reason: 'silent' });
   const why = (labels?: Record<string, string>): string =>

@@ -7,11 +7,12 @@ import { Explainer } from '../../../src/core/plan/explain/explain.ts';
 import type { PlacementPolicy } from '../../../src/records/placement.ts';
 import { module } from '../cell/support/cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 
 class Bed extends PlannedCell {
-  constructor(level = 6) {
+  constructor() {
     super();
-    this.apply({ type: 'level', level });
+    this.apply({ type: 'level', level: LEVEL });
     for (const [name, slots] of Object.entries({ a: 2, b: 8, c: 3 }))
       this.open(name, { capabilities: { slots } });
   }
@@ -54,7 +55,6 @@ test('the `packed` placement policy prefers busy nodes and is shown by `skein ex
   assert.match(placement!.why, /packed placement/);
 });
 
-test('rejects a placement policy that is set below level 6 or under the wrong key', () => {
-  assert.match(JSON.stringify(new Bed(5).choose('packed')), /there is no table.*backlogs"/);
+test('rejects a placement policy that is set under the wrong key', () => {
   assert.match(JSON.stringify(new Bed().choose('packed', 'other')), /must be the word/);
 });

@@ -21,6 +21,7 @@ import {
 } from '../cell/support/cells.ts';
 import { RandomLog, steps } from '../cell/support/random-log.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
+import { isSuspect } from '../../../src/core/cell/state/scheduling/suspects.ts';
 
 test('the planner orders modules by longest remaining path, then run age, then file order', () => {
   const cell = new PlannedCell();
@@ -229,6 +230,11 @@ test('incremental planning gives valid, maximal plans and finishes every run, fo
           }
           planner.settled(state, items);
           if (lost || planner.busy) return items;
+          // A node that is being probed takes one module in each round.
+          if (items.length > 0 && planner.nextWakeAt(state.now) <= state.now) return round(false);
+          // A node is emptied for a module that must run alone: suspects.test.ts.
+          const modules = [...state.runs.values()].flatMap((run) => run.modules);
+          if (modules.some((one) => one.phase === 'ready' && isSuspect(one))) return items;
           for (const run of state.runs.values()) {
             for (const record of run.modules)
               for (const session of state.sessions.values())

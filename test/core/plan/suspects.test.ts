@@ -13,9 +13,9 @@ import { names, offers, PlannedCell } from './planned-cell.ts';
 class Cell extends PlannedCell {
   readonly session;
 
-  constructor(level = LEVEL) {
+  constructor() {
     super();
-    this.apply({ type: 'level', level });
+    this.apply({ type: 'level', level: LEVEL });
     this.session = this.open('a', { capabilities: { slots: 4 } });
   }
 
@@ -93,13 +93,6 @@ test('claims that are only proposed keep a suspect and other modules apart too',
     });
     assert.deepEqual(counts, [1, 0]);
   }
-});
-
-test('below level 8, a suspect shares its node', () => {
-  const cell = new Cell(7);
-  cell.suspect();
-  cell.submit([module('other')]);
-  assert.deepEqual(cell.next(), ['suspect', 'other']);
 });
 
 test('a module that never ends does not keep its node idle for a suspect', () => {

@@ -29,9 +29,9 @@ class SharedCell extends PlannedCell {
   readonly session;
   #keys = 0;
 
-  constructor(slots: number, level = LEVEL) {
+  constructor(slots: number) {
     super();
-    this.apply({ type: 'level', level });
+    this.apply({ type: 'level', level: LEVEL });
     this.session = this.open('a', { capabilities: { slots } });
   }
 
@@ -290,11 +290,6 @@ test('a run with a module that is larger than the slot limit is refused, also as
       JSON.stringify(reply),
       /REQUEST_INVALID.*module m0 requires 2.5 slots, but token ci is limited to 2/,
     );
-});
-
-test('a cell below level 6 refuses a run whose slot limit it cannot store', () => {
-  const cell = new SharedCell(8, 5);
-  assert.equal(cell.apply(cell.request(actor('ci', 2), 1)).type, 'error');
 });
 
 test('two tokens of one name have a slot limit each', () => {

@@ -51,7 +51,7 @@ test('a step that covers every date of its months is no reason to warn', () => {
   assert.deepEqual(warningsOf('@daily'), []);
 });
 
-test('full names of days and months are shortened to the form that older versions read', () => {
+test('full names of days and months are shortened to their stored form', () => {
   const cron = '0 4 * January,may-JUNE monday-Wednesday,Sunday#2';
   assert.equal(cronProblem(cron), undefined);
   assert.equal(withShortNames(cron), '0 4 * Jan,may-JUN mon-Wed,Sun#2');

@@ -1,7 +1,6 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { usageBlock } from '../../../src/cli/output/render.ts';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import {
   encodeOutcome,
   readOutcome,
@@ -99,21 +98,18 @@ test('judges a foreach by all of its items', () => {
   ]);
 });
 
-test('a cell stores the CPU time and the exactness of a peak from level 6 on', () => {
-  for (const level of [5, LEVEL]) {
-    const cell = new TestCell();
-    cell.apply({ type: 'level', level });
-    cell.open('node', { capabilities: capabilities({ memory: 8 * GIB }) });
-    const run = cell.submit([module('a', [], { requires: { cpu: 0.5, memory: 8 * GIB } })]);
-    const fence = cell.claim(run, 0, [...cell.state.sessions.keys()][0]!);
-    cell.result(run, 0, fence, { ...succeeded(), memoryUsed: GIB, memoryExact: true, cpuMs: 0 });
-    const record = cell.module(run, 0);
-    const { memoryExact, cpuMs, cpuAsked } = usageFields(record);
-    assert.deepEqual(
-      [memoryExact, cpuMs, cpuAsked, adviceField(record).requiresAdvice?.length],
-      level === 5 ? [undefined, undefined, undefined, undefined] : [true, 0, 0.5, 1],
-    );
-    const encoded = encodeOutcome(record.outcome!) as EncodedValue[];
-    assert.deepEqual(readOutcome(new EncodedReader(encoded, 'outcome')), record.outcome);
-  }
+test('a cell stores the CPU time and the exactness of a peak', () => {
+  const cell = new TestCell();
+  cell.open('node', { capabilities: capabilities({ memory: 8 * GIB }) });
+  const run = cell.submit([module('a', [], { requires: { cpu: 0.5, memory: 8 * GIB } })]);
+  const fence = cell.claim(run, 0, [...cell.state.sessions.keys()][0]!);
+  cell.result(run, 0, fence, { ...succeeded(), memoryUsed: GIB, memoryExact: true, cpuMs: 0 });
+  const record = cell.module(run, 0);
+  const { memoryExact, cpuMs, cpuAsked } = usageFields(record);
+  assert.deepEqual(
+    [memoryExact, cpuMs, cpuAsked, adviceField(record).requiresAdvice?.length],
+    [true, 0, 0.5, 1],
+  );
+  const encoded = encodeOutcome(record.outcome!) as EncodedValue[];
+  assert.deepEqual(readOutcome(new EncodedReader(encoded, 'outcome')), record.outcome);
 });

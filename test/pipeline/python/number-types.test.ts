@@ -22,6 +22,7 @@ import { folderWith, load } from '../helpers.ts';
 import { withOrigin } from '../../../src/pipeline/compile/origin.ts';
 import { usePath } from '../../executor/drivers/python/support.ts';
 import { shownValues } from '../../../src/core/lib/values/shown-values.ts';
+import { OlderCell } from '../../upgrade/state/older-cell.ts';
 
 const USES = 'uses: "./f.py#f", cache: true';
 const over = (list: string): string => `modules: { m: { ${USES}, foreach: ${list} } }`;
@@ -44,6 +45,18 @@ function run(bed: Bed, spec: RunSpec, execute?: Parameters<Bed['run']>[2]): stri
     requires: { ...each.requires, tools: {} },
   }));
   return bed.run(modules, { ...spec, modules }, execute);
+}
+
+/** Level 5 had no types of numbers. */
+function asCompiledAt(level: number, spec: RunSpec): RunSpec {
+  if (level > 5) return spec;
+  const { keepsTypes: _keepsTypes, typedParams: _typedParams, ...rest } = spec;
+  const modules = spec.modules.map((module) => {
+    if (module.foreach?.source.type !== 'list') return module;
+    const { types: _types, ...source } = module.foreach.source;
+    return { ...module, foreach: { ...module.foreach, source } };
+  });
+  return { ...rest, modules };
 }
 
 /** Returns the parameters and the item of each execution as JSON, or what it warns about. */
@@ -132,10 +145,11 @@ test("a cached or resumed result is not reused if a number's type has changed", 
     [5, float, float, false],
     [5, items, items, false],
   ] as const) {
-    const bed = new Bed(level);
-    const spec = reducedTo(level, earlier);
+    const cell = new OlderCell(level);
+    const bed = new Bed(cell);
+    const spec = asCompiledAt(level, earlier);
     run(bed, spec);
-    bed.cell.apply({ type: 'level', level: 6 });
+    cell.upgrade();
     assert.equal(run(bed, later).length === 0, isReused);
     const [verdict] = planResume(
       { spec: later, files: new Map() },
@@ -212,9 +226,10 @@ test('warns whenever a run reuses an integer that an older version stored', asyn
     [5, 0.5, false],
     [6, 1, false],
   ] as const) {
-    const bed = new Bed(level);
-    run(bed, reducedTo(level, spec), () => ({ values: { x: [x] } }));
-    bed.cell.apply({ type: 'level', level: 6 });
+    const cell = new OlderCell(level);
+    const bed = new Bed(cell);
+    run(bed, asCompiledAt(level, spec), () => ({ values: { x: [x] } }));
+    cell.upgrade();
     for (let round = 0; round < 2; round++) {
       assert.deepEqual(run(bed, spec), []);
       assert.equal(warningIn(bed.cell.module(bed.last, 0).note) !== undefined, warns);

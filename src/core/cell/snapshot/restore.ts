@@ -1,6 +1,7 @@
 /**
  * Rebuilds a cell from the sections of a snapshot, and validates everything. An inconsistent
  * snapshot raises LOG_DAMAGED, and one in an unknown newer format raises LOG_NEWER.
+ * `src/upgrade/replay` converts snapshots below `LEVEL_MIN` before they get here.
  */
 import { storedLength, withoutTail } from '../state/files/execution-log.ts';
 import { readCheckpoint } from '../rules/executions/checkpoints.ts';
@@ -24,13 +25,8 @@ import { valuesBytes } from '../rules/summary.ts';
 import { isHedgeable } from '../rules/executions/hedges.ts';
 import { fenceAt, originOf, publicIdOf, readLineage } from '../state/lineage/lineage.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
-import { LEVEL } from '../spec/level.ts';
-import {
-  FOREACH_ITEMS_MAX,
-  SNAPSHOT_FORMAT,
-  SNAPSHOT_FORMAT_MIN,
-  ALL_STATUSES_MASK,
-} from '../spec/limits.ts';
+import { LEVEL, LEVEL_MIN } from '../spec/level.ts';
+import { FOREACH_ITEMS_MAX, SNAPSHOT_FORMAT, ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { indexWorkerClaim, tailsOf, initPhase } from '../state/mutate.ts';
 import { worksInRounds } from '../streams/receivers.ts';
 import { readMergeFields } from './merge-fields.ts';
@@ -269,7 +265,7 @@ function* readHeader(
   slice: Slice,
   of: 'whole' | 'pieces' = 'whole',
 ): Generator<undefined, { readonly runs: number; readonly requests: readonly EncodedValue[] }> {
-  const format = readFormat(reader);
+  readFormat(reader);
   state.cellId = reader.text() as CellId;
   state.clusterName = reader.text();
   state.createdAt = reader.count();
@@ -299,7 +295,8 @@ function* readHeader(
       averages.set(pair.text(), pair.number());
   }
   const runs = reader.count();
-  state.level = format > SNAPSHOT_FORMAT_MIN ? reader.count() : 0;
+  state.level = reader.count();
+  if (state.level < LEVEL_MIN) throw damaged(`level ${state.level} must be converted first`);
   if (state.level > LEVEL)
     throw newer(`has level ${state.level}, but this version supports levels up to ${LEVEL}`);
   const lineage = reader.remaining > 0 ? reader.listOrNull() : null;
@@ -340,15 +337,11 @@ function* readRequests(
   }
 }
 
-function readFormat(reader: EncodedReader): number {
+function readFormat(reader: EncodedReader): void {
   const format = reader.count();
   if (format > SNAPSHOT_FORMAT)
     throw newer(`has format ${format}, but this version reads formats up to ${SNAPSHOT_FORMAT}`);
-  if (format < SNAPSHOT_FORMAT_MIN)
-    throw damaged(
-      `format ${format} is older than the oldest supported format, ${SNAPSHOT_FORMAT_MIN}`,
-    );
-  return format;
+  if (format < SNAPSHOT_FORMAT) throw damaged(`format ${format} must be converted first`);
 }
 
 /**

@@ -14,7 +14,7 @@ import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { encodeCheckpoint } from '../rules/executions/checkpoints.ts';
 import { encodeLogRef } from '../spec/files/files.ts';
 import { encodeLineage } from '../state/lineage/lineage.ts';
-import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../spec/limits.ts';
+import { SNAPSHOT_FORMAT } from '../spec/limits.ts';
 import { encodeMergeFields } from './merge-fields.ts';
 import {
   encodeBeginning,
@@ -99,7 +99,7 @@ export function sectionOf(run: RunRecord): RunSection {
 
 function encodeHeader(state: CellState): EncodedValue {
   return [
-    state.level === 0 ? SNAPSHOT_FORMAT_MIN : SNAPSHOT_FORMAT,
+    SNAPSHOT_FORMAT,
     state.cellId,
     state.clusterName,
     state.createdAt,
@@ -141,15 +141,12 @@ function encodeHeader(state: CellState): EncodedValue {
       [...averages].map(([module, average]) => [module, average]),
     ]),
     state.runs.size,
-    ...(state.level === 0 ? [] : [state.level]),
+    state.level,
     ...optionalPlain(state),
   ];
 }
 
-/**
- * Encodes the header fields that were added after the first release. A cell that uses none of them
- * is encoded exactly as in older versions.
- */
+/** Encodes the trailing fields of the header, which are omitted while they are empty. */
 function optionalPlain(state: CellState): EncodedValue[] {
   const lineage = encodeLineage(state);
   if (state.sharedRevision === 0 && state.writes.size === 0) return lineage;
@@ -296,9 +293,7 @@ export function encodeModule(
 }
 
 /**
- * Appends the optional fields of a module. They are all absent below level 2, and `memoryRaised` is
- * absent below level 3, so that older versions can read the snapshot. Add a new one last, and
- * restore it in `restore.ts`.
+ * Appends the optional fields of a module. Add a new one last, and restore it in `restore.ts`.
  */
 function withTrailingFields(fields: EncodedValue[], module: ModuleRecord): EncodedValue[] {
   const { readyAt, past, memoryRaised, workerClaim, noteCodes } = module;

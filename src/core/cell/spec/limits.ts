@@ -191,12 +191,7 @@ export const LEARNED_WEIGHT = 0.25;
 export const NOW_MAX_MS = 2 ** 48;
 
 // ── Snapshot ─────────────────────────────────────────────────────────────────────────────────────────────────────
-/** The snapshot format of a cell at level 0, which the first release writes and reads. */
-export const SNAPSHOT_FORMAT_MIN = 9;
-/**
- * The snapshot format of cells above level 0. The level in the header determines which optional
- * fields follow. Every format from `SNAPSHOT_FORMAT_MIN` to this one can be read.
- */
+/** The format of snapshots. The level in the header determines which optional fields follow. */
 export const SNAPSHOT_FORMAT = 10;
 
 /**

@@ -85,8 +85,7 @@ test('the runs of an interrupted merge take no place in the window', () => {
   cell.apply({ type: 'rival', cell: old.state.cellId as CellId, to: 'gone' });
   const source = cell.split(cellId('0123456789abcdef0123456789abcdef'), { yields: true });
   times(4, () => source.start({ storeFrom: 100 }));
-  for (const chunk of chunksOf(source.state, cell))
-    cell.adopt(source.state.cellId as CellId, chunk);
+  for (const chunk of chunksOf(source.state)) cell.adopt(source.state.cellId as CellId, chunk);
   assert.deepEqual(cell.fillWindows(4), [own]);
 });
 

@@ -8,7 +8,6 @@ import {
   unhashedRunFields,
   visibleParams,
 } from '../../../../src/core/cell/cache/scope.ts';
-import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/files/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { specOf } from '../../../../src/core/cell/state/accessors.ts';
 import { itemSource, valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
@@ -21,8 +20,9 @@ import type { StructShape, UnionShape } from '../../../../src/records/shape.ts';
 import { byTier } from '../../../support/tiers.ts';
 import { module, spec, type ModuleSketch } from '../support/cells.ts';
 import { cids, list, over, valueOf } from '../support/foreach-cells.ts';
-import { PARAMS_FILE, PIPELINE_FILE } from '../../../../src/upgrade/state/cache/scope.ts';
 import { Bed, cached, command, hints, tree } from '../support/cache-bed.ts';
+import { forgetResult } from '../../../../src/core/cell/rules/reuse/cache.ts';
+import { OlderCell } from '../../../upgrade/state/older-cell.ts';
 
 test('every module and run field is either part of the cache key or explicitly excluded', () => {
   // A new field is hashed by default. Add it here after deciding that it can affect a result.
@@ -79,65 +79,10 @@ test('the cache key accounts for every field of a `foreach` source', () => {
   assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
 });
 
-test('at level 5, a parameter affects the cache key if the module may have read it', () => {
-  const uses = (text: string): ModuleSketch => ({ env: { A: `\${{ ${text} }}` } });
-  const code = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
-  const table: readonly (readonly [ModuleSketch, number, boolean])[] = [
-    [{}, PARAMS_FILE, false],
-    [{}, 0, true],
-    [uses('params.other'), PARAMS_FILE, false],
-    [uses('params.Rate'), PARAMS_FILE, true],
-    [uses("params['rate']"), PARAMS_FILE, true],
-    [uses('toJSON(params)'), PARAMS_FILE, true],
-    [command('cp "$SKEIN_PARAMS_FILE" .'), PARAMS_FILE, true],
-    [hints({ reads: ['params'] }), PARAMS_FILE, true],
-    [hints({ listParams: [] }), PARAMS_FILE, true],
-    [{ action: code, ...hints({ listParams: [] }) }, 0, true],
-    [{ action: code }, 0, true],
-    [{ action: code, ...hints({ reads: ['params'] }) }, 0, true],
-    [{ action: code, ...hints({}) }, 0, false],
-  ];
-  for (const [sketch, unread, runsAgain] of table) {
-    const bed = new Bed(5);
-    const run = (rate: number): string[] =>
-      bed.run(
-        [cached('a', [], { ...(sketch.action !== code && hints({})), ...sketch })],
-        { params: { rate, other: 0 } },
-        () => ({ unread }),
-      );
-    run(1);
-    assert.deepEqual(run(2), runsAgain ? ['a'] : [], JSON.stringify(sketch));
-    assert.deepEqual(bed.explain(0), runsAgain ? ['changed', 'parameter rate changed'] : ['hit']);
-  }
-});
-
 test('adding a parameter causes a cache miss for a module that read an empty parameters file', () => {
   const bed = new Bed();
   bed.run([cached('a')]);
   assert.deepEqual(bed.run([cached('a')], { params: { rate: 1 } }), ['a']);
-});
-
-test('at level 5, the pipeline file counts as a source file only if the module may have read it', () => {
-  const table = [
-    ['sh train.sh', PIPELINE_FILE, 'same', []],
-    ['sh train.sh', PIPELINE_FILE, 'other', ['source files changed']],
-    ['sh train.sh', 0, 'same', ['source file p.yaml changed']],
-    ['wc -c p.yaml', PIPELINE_FILE, 'same', ['source file p.yaml changed']],
-    ['docker run -v "$PWD":/src:ro lint', PIPELINE_FILE, 'same', ['source file p.yaml changed']],
-  ] as const;
-  const files = { inputs: [{ variable: SOURCE_VARIABLE, param: 'source/' }], outputs: [] };
-  for (const [text, unread, digest, changes] of table) {
-    const bed = new Bed(5);
-    const run = (cid: string, sourceDigest: string): string[] => {
-      const own = { ...command(text), files, ...hints({ pipelineFile: 'p.yaml', sourceDigest }) };
-      return bed.run([cached('a', [], own)], { params: { 'source/': tree(cid) } }, () => ({
-        unread,
-      }));
-    };
-    run(cids[0]!, 'same');
-    assert.equal(run(cids[1]!, digest).length, changes.length, text);
-    assert.deepEqual(bed.explain(0).slice(1), changes);
-  }
 });
 
 test('the item index and module name affect the cache key only if the module uses them', () => {
@@ -199,40 +144,38 @@ test('the cache lookup time for an item does not grow with the length of its lis
 });
 
 test('results cached at earlier levels are reused unless their key omitted an input', () => {
-  const bed = new Bed(4);
+  const cell = new OlderCell(4);
+  const bed = new Bed(cell);
   const named = (name: string): ModuleSpec => cached(name, [], command('echo $SKEIN_MODULE'));
   const modules = [cached('a', [], over(list(1, 2))), cached('b', [0]), named('c')];
   bed.run(modules, { params: { rate: 1 } });
   assert.ok([...bed.cell.state.cache.keys()].every((key) => key.length === 32));
   assert.deepEqual(bed.run([named('d')], { params: { rate: 1 } }), [], 'as level 4 did');
-  bed.cell.apply({ type: 'level', level: 5 });
+  cell.upgrade();
   assert.deepEqual(bed.run([named('e')], { params: { rate: 1 } }), ['e']);
-  assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), []);
-  // The reused results outlive the run that had the legacy keys.
-  bed.cell.apply({ type: 'retire', runs: [...bed.cell.state.runs.keys()].slice(0, -1) });
-  assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), []);
+  // The old key of `b` left out the work of its dependency, which has no outputs.
+  assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), ['b']);
 });
 
 test('cache miss explanations distinguish disabled caching, evicted results and new work', () => {
-  const bed = new Bed(5);
+  const bed = new Bed();
   bed.run([module('a')]);
   assert.deepEqual(bed.explain(0), ['off']);
-  // A finished run keeps 256 KiB of values, which is 65 of these.
-  const values = { a: 'x'.repeat(4000) };
-  const wide = [cached('a', [], over(list(...Array.from({ length: 66 }, (_, at) => at))))];
-  bed.run(wide, {}, () => ({ values }));
-  assert.deepEqual(bed.explain(1), ['first']);
-  assert.deepEqual(bed.run(wide), ['a[65]']);
-  assert.deepEqual(bed.explain(66), ['evicted']);
+  const modules = [cached('a')];
+  bed.run(modules);
+  assert.deepEqual(bed.explain(0), ['first']);
+  forgetResult(bed.cell.state, bed.cell.module(bed.last, 0));
+  assert.deepEqual(bed.run(modules), ['a']);
+  assert.deepEqual(bed.explain(0), ['evicted']);
 });
 
-test('at level 5, a cached module runs exactly once for each distinct set of inputs that it reads [both]', () => {
+test('a cached module runs exactly once for each distinct set of inputs that it reads [both]', () => {
   const round = fc.record({
     values: fc.uniqueArray(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 4 }),
     tool: fc.integer({ min: 0, max: 1 }),
     unused: fc.integer({ min: 0, max: 1 }),
   });
-  const habits = fc.record({ index: fc.boolean(), count: fc.boolean(), file: fc.boolean() });
+  const habits = fc.record({ index: fc.boolean(), count: fc.boolean() });
   const property = fc.property(habits, fc.array(round, { maxLength: 6 }), (uses, rounds) => {
     const env = {
       ...(uses.index && { INDEX: '${{ item.index }}' }),
@@ -245,13 +188,13 @@ test('at level 5, a cached module runs exactly once for each distinct set of inp
       cached('second', [0, 2], { ...over(valueOf(2, 'made')), ...hints({}) }),
       cached('gather', [3], hints({})),
     ];
-    const bed = new Bed(5);
+    const bed = new Bed();
     const seen = new Set<string>();
     for (const { values, tool, unused } of rounds) {
       // The slow oracle: each result spells out everything that its execution looked at.
       const first = values.map(
         (value, at) =>
-          `first ${value} ${tool} ${uses.index && at} ${uses.count && values.length} ${uses.file && unused}`,
+          `first ${value} ${tool} ${uses.index && at} ${uses.count && values.length} ${unused}`,
       );
       const second = first.map((made) => `second (${made})`);
       const all = [...first, ...second, `gather (${second.join()})`];
@@ -270,7 +213,7 @@ test('at level 5, a cached module runs exactly once for each distinct set of inp
               : `gather (${(valuesOfNeed(record.run, 3)['made'] as string[]).join()})`;
         if (name === 'second') assert.deepEqual(valuesForItem(record, 2), {});
         executed.push(made);
-        return { values: { made }, unread: name === 'first' && uses.file ? 0 : PARAMS_FILE };
+        return { values: { made } };
       });
       assert.deepEqual(executed.toSorted(), all.filter((made) => !seen.has(made)).toSorted());
       assert.equal(bed.cell.module(bed.last, 4).outcome?.values['made'], all.at(-1));

@@ -15,12 +15,13 @@ import {
 } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/files/source.ts';
 import type { Command, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
-import { runToCompletion } from '../../../../src/core/lib/slice.ts';
-import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
 import { decodeCommand, encodeCommand } from '../../../../src/protocol/command-codec.ts';
 import { Bed, cached, command, hints, tree } from '../support/cache-bed.ts';
 import { failed, hooks, module, spec, succeeded, type ModuleSketch } from '../support/cells.ts';
 import { cids, list, over, valueOf } from '../support/foreach-cells.ts';
+import { OlderCell } from '../../../upgrade/state/older-cell.ts';
+import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
+import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 
 const code = { bundle: 'f'.repeat(64), export: 'f', sourceName: 'f' };
 const script: ModuleSketch = { action: { type: 'bundle', ...code } };
@@ -156,10 +157,11 @@ test('a result cached at an earlier level is reused only if its cache key covere
     [4, setup, 0, 'the work of dependency setup'],
   ];
   for (const [level, edit, unread, gap] of table) {
-    const bed = new Bed(level);
+    const cell = new OlderCell(level);
+    const bed = new Bed(cell);
     const [modules, more] = edit(0);
     bed.run(modules, more, () => ({ unread }));
-    bed.cell.apply({ type: 'level', level: 6 });
+    cell.upgrade();
     assert.equal(bed.run(modules, more).includes('a'), gap !== '', gap);
     const record = bed.cell.module(bed.last, modules.length - 1);
     const { text } = runToCompletion((slice) => explainCache(bed.cell.state, record, slice))!;
@@ -176,11 +178,12 @@ test('a result that was cached before an upgrade is not reused if its module req
   ];
   for (const [level, action, resources] of table)
     for (const isPassedOn of [false, true]) {
-      const bed = new Bed(level);
+      const cell = new OlderCell(level);
+      const bed = new Bed(cell);
       const modules = [...one(action), cached('plain')];
       bed.run([...one({ ...action, ...resources }), cached('plain')]);
       if (isPassedOn) assert.deepEqual(bed.run(modules), []);
-      bed.cell.apply({ type: 'level', level: 6 });
+      cell.upgrade();
       assert.deepEqual([bed.run(modules), bed.run(modules)], [['a'], []]);
     }
 });
@@ -202,7 +205,7 @@ test('changing the installed packages causes a cache miss', () => {
     return record.reusedFrom !== 0;
   };
   const [old, upgraded] = ['1'.repeat(16), '2'.repeat(16)];
-  // A node of level 5 reports no packages.
+  // A result without packages is never reused.
   assert.deepEqual(['', '', old, old, upgraded].map(run), [false, false, false, true, false]);
   assert.deepEqual(bed.explain(0), ['changed', 'the packages that uv installed changed']);
 });
@@ -217,25 +220,22 @@ test("a claim is rejected if the module's dependency finished after the cache lo
   assert.notEqual(cell.claim(run, 1, session), 0);
 });
 
-test('from level 6, log replay does not depend on the cache key function', () => {
-  const replays = (level: number): boolean => {
-    const [leader, replica] = [new Bed(level), new Bed(level).cell];
-    const { cell } = leader;
-    // With this mutant, all items of a module have the same key.
-    Object.assign(replica.state, {
-      hooks: { ...replica.state.hooks, mutants: new Set(['cache-ignores-inputs']) },
-    });
-    const applyOnLeader = cell.apply.bind(cell);
-    cell.apply = (given) => {
-      const entry = encodeCommand(withLookups(cell.state, { now: cell.now, ...given } as Command));
-      apply(replica.state, ++replica.index, decodeCommand(entry));
-      return applyOnLeader(decodeCommand(entry));
-    };
-    leader.run(one(over(list(1, 2))));
-    assert.deepEqual(leader.run(one(over(list(1, 2, 3)))), ['a[2]']);
-    return stateHash(replica.state) === stateHash(cell.state);
+test('log replay does not depend on the cache key function', () => {
+  const [leader, replica] = [new Bed(), new Bed().cell];
+  const { cell } = leader;
+  // With this mutant, all items of a module have the same key.
+  Object.assign(replica.state, {
+    hooks: { ...replica.state.hooks, mutants: new Set(['cache-ignores-inputs']) },
+  });
+  const applyOnLeader = cell.apply.bind(cell);
+  cell.apply = (given) => {
+    const entry = encodeCommand(withLookups(cell.state, { now: cell.now, ...given } as Command));
+    apply(replica.state, ++replica.index, decodeCommand(entry));
+    return applyOnLeader(decodeCommand(entry));
   };
-  assert.deepEqual([5, 6].map(replays), [false, true]);
+  leader.run(one(over(list(1, 2))));
+  assert.deepEqual(leader.run(one(over(list(1, 2, 3)))), ['a[2]']);
+  assert.equal(stateHash(replica.state), stateHash(cell.state));
 });
 
 test('resuming reruns a module when a dependency without outputs has changed', () => {
@@ -348,7 +348,7 @@ test('the reducer does not import the code that computes cache keys', () => {
   for (const file of files)
     for (const [, path] of readFileSync(new URL(file), 'utf8').matchAll(/ from '(\.[^']+)';/g))
       files.add(new URL(path!, file).href);
-  const isKeyCode = /\/cell\/(lookups\/|cache\/(?!released\/|legacy-key|bypass))/;
+  const isKeyCode = /\/cell\/(lookups\/|cache\/(?!bypass))/;
   assert.ok([...files].some((file) => file.endsWith('/rules/reuse/reuse.ts')));
   assert.deepEqual(
     [...files].filter((file) => isKeyCode.test(file)),

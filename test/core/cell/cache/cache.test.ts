@@ -538,19 +538,13 @@ test('the specifications of the oldest finished runs are evicted when a size lim
   assert.equal(cell.state.sourceBytes, 4 * 10 * 1024 * 1024);
 });
 
-test('from level 6, musl and glibc nodes do not share cached results', () => {
-  for (const level of [4, 5]) {
-    const cell = new TestCell();
-    cell.apply({ type: 'level', level });
-    const glibc = cell.open('debian');
-    const musl = cell.open('alpine', { capabilities: { tools: { [MUSL_TOOL]: '' } } });
-    const isHit = (session: number, seed: string): boolean =>
-      chain(cell, session, seed).fence === 0;
-    done(cell, glibc, 'old');
-    assert.ok(isHit(musl, 'old'), 'an older log replays as it was applied');
-    cell.apply({ type: 'level', level: 6 });
-    assert.deepEqual([isHit(glibc, 'old'), isHit(musl, 'old')], [true, false]);
-    done(cell, musl, 'new');
-    assert.deepEqual([isHit(musl, 'new'), isHit(glibc, 'new')], [true, false]);
-  }
+test('musl and glibc nodes do not share cached results', () => {
+  const cell = new TestCell();
+  const glibc = cell.open('debian');
+  const musl = cell.open('alpine', { capabilities: { tools: { [MUSL_TOOL]: '' } } });
+  const isHit = (session: number, seed: string): boolean => chain(cell, session, seed).fence === 0;
+  done(cell, glibc, 'old');
+  assert.deepEqual([isHit(glibc, 'old'), isHit(musl, 'old')], [true, false]);
+  done(cell, musl, 'new');
+  assert.deepEqual([isHit(musl, 'new'), isHit(glibc, 'new')], [true, false]);
 });

@@ -27,7 +27,6 @@ class Bed {
 
   constructor(cell = new TestCell(), node = 'a') {
     this.cell = cell;
-    if (cell.state.level < 5) cell.apply({ type: 'level', level: 5 });
     this.session = cell.open(node);
   }
 
@@ -220,7 +219,6 @@ test('a run keeps the container images from the side of the partition where it s
 test('package locks survive snapshots and reruns, and explain a cache miss', () => {
   const bed = new Bed();
   const { cell } = bed;
-  cell.apply({ type: 'level', level: 6 });
   const packages = { specs: ['r-base'], channels: [] };
   const modules = [module('a', [], { packages, cache: true }), module('b', [0])];
   const runWith = (id: string): number => {

@@ -35,7 +35,7 @@ function merged({ state: from }: TestCell, target: TestCell): TestCell {
     upTo: index,
   });
   const terms = termsChunk(senderOf(from, from.now), from, term);
-  importChunks(to, from.cellId as CellId, [...chunksOf(from, to), terms]);
+  importChunks(to, from.cellId as CellId, [...chunksOf(from), terms]);
   isWhole(to);
   return to;
 }

@@ -51,11 +51,6 @@ test('the only voter has the later branch if it lacks a term that it began itsel
   assert.deepEqual(fork, { cell: CELL, common: 2, later: ONE, restored: ONE });
 });
 
-test('an only voter of an older version is not expected to notice that', () => {
-  const older = { node: ONE, level: 9, history: historyOf([2, 2, 2, 2]) };
-  assert.equal(findFork(older, { node: TWO, history: historyOf([2, 2, 90]) })?.later, TWO);
-});
-
 test('a branch that a restored node has left behind on a peer is still the later one', () => {
   const merged = [...historyOf([2, 2, 2, 2]), ...historyOf([3], 1, 'successor' as CellId)];
   assert.equal(forkOf(merged, historyOf([2, 2, 90]))?.later, TWO);

@@ -20,9 +20,9 @@ import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 const chain = [module('build'), module('test', [0]), module('pack', [1])];
 const concurrency = { group: 'production', cancelInProgress: false, queue: 'max' } as const;
 
-function founded(level = LEVEL): TestCell {
+function founded(): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
+  cell.apply({ type: 'level', level: LEVEL });
   cell.open('a');
   return cell;
 }
@@ -60,15 +60,15 @@ function queueOf({ state }: TestCell): string[] {
 
 /** @param chunks The number of chunks that arrive. The header and the tables are the first two. */
 function merge({ state }: TestCell, to: TestCell, chunks = Infinity): void {
-  importChunks(to, cellId(state.cellId), chunksOf(state, to).slice(0, chunks));
+  importChunks(to, cellId(state.cellId), chunksOf(state).slice(0, chunks));
   to.apply({ type: 'rival', cell: cellId(state.cellId), to: 'gone' });
   const restored = copyOf(to);
   assert.deepEqual([restored.state.held, queueOf(restored)], [to.state.held, queueOf(to)]);
 }
 
 /** Returns three sides, of which two have accepted the same request. */
-function sides(level = LEVEL, modules = chain) {
-  const here = founded(level);
+function sides(modules = chain) {
+  const here = founded();
   const [there, third] = [split(here, '1'), split(here, '2')];
   return {
     here,
@@ -100,10 +100,7 @@ test('a suspended run is cancelled when its duplicate succeeds', () => {
 
 test('a suspended run continues when its duplicate fails, unless a side effect would be repeated', () => {
   for (const effectful of [false, true]) {
-    const { here, there, ours, theirs } = sides(
-      LEVEL,
-      chain.with(0, module('pay', [], { effectful })),
-    );
+    const { here, there, ours, theirs } = sides(chain.with(0, module('pay', [], { effectful })));
     does(there, theirs, 'succeed 0');
     merge(there, here);
     does(here, theirs, 'fail 1');
@@ -114,60 +111,53 @@ test('a suspended run continues when its duplicate fails, unless a side effect w
 });
 
 test('a suspended run does not restart its side effect when its duplicate fails at the same module', () => {
-  for (const level of [8, LEVEL]) {
-    const modules = [module('pay', [], { effectful: true }), module('log'), module('pack', [1])];
-    const { here, there, ours, theirs } = sides(level, modules);
-    does(here, ours, 'start 0');
-    does(there, theirs, 'succeed 1', 'start 0');
-    merge(there, here);
-    assert.equal(runOf(here, ours).modules[0]!.phase, 'ready');
-    const { number, modules: held } = runOf(here, ours);
-    const claims = [{ run: number, module: 0, fence: held[0]!.fence }];
-    here.apply({ type: 'release', claims, reason: 'released' });
-    here.now += 600_000;
-    does(here, theirs, 'succeed 2', 'fail 0');
-    assert.equal(runOf(here, theirs).phase, 'failed');
-    assert.equal(runOf(here, ours).phase === 'cancelled', level === LEVEL);
-  }
+  const modules = [module('pay', [], { effectful: true }), module('log'), module('pack', [1])];
+  const { here, there, ours, theirs } = sides(modules);
+  does(here, ours, 'start 0');
+  does(there, theirs, 'succeed 1', 'start 0');
+  merge(there, here);
+  assert.equal(runOf(here, ours).modules[0]!.phase, 'ready');
+  const { number, modules: held } = runOf(here, ours);
+  const claims = [{ run: number, module: 0, fence: held[0]!.fence }];
+  here.apply({ type: 'release', claims, reason: 'released' });
+  here.now += 600_000;
+  does(here, theirs, 'succeed 2', 'fail 0');
+  assert.equal(runOf(here, theirs).phase, 'failed');
+  assert.equal(runOf(here, ours).phase, 'cancelled');
 });
 
 test('an imported run does not restart its side effect when its duplicate fails at the same module', () => {
-  for (const level of [8, LEVEL]) {
-    const modules = [module('pay', [], { effectful: true }), module('log'), module('pack', [1])];
-    const { here, there, ours, theirs } = sides(level, modules);
-    does(here, ours, 'succeed 1', 'start 0');
-    does(there, theirs, 'start 0');
-    merge(there, here);
-    does(here, ours, 'succeed 2');
-    const holder = runOf(here, ours);
-    here.result(holder.number, 0, holder.modules[0]!.fence, failed());
-    assert.equal(holder.phase, 'failed');
-    assert.equal(runOf(here, theirs).phase === 'cancelled', level === LEVEL);
-  }
+  const modules = [module('pay', [], { effectful: true }), module('log'), module('pack', [1])];
+  const { here, there, ours, theirs } = sides(modules);
+  does(here, ours, 'succeed 1', 'start 0');
+  does(there, theirs, 'start 0');
+  merge(there, here);
+  does(here, ours, 'succeed 2');
+  const holder = runOf(here, ours);
+  here.result(holder.number, 0, holder.modules[0]!.fence, failed());
+  assert.equal(holder.phase, 'failed');
+  assert.equal(runOf(here, theirs).phase, 'cancelled');
 });
 
 test('a late success does not release a run whose side effect was stopped', () => {
-  for (const level of [8, LEVEL]) {
-    const pay = module('pay', [], { effectful: true });
-    const modules = [pay, module('a'), module('b'), module('c')];
-    const { here, there, ours, theirs } = sides(level, modules);
-    does(here, ours, 'start 0', 'start 1', 'start 2');
-    does(there, theirs, 'succeed 3', 'start 0');
-    merge(there, here);
-    const held = runOf(here, ours);
-    assert.ok(here.state.held.has(held.number));
-    for (const index of [1, 2])
-      here.result(held.number, index, held.modules[index]!.fence, succeeded());
-    assert.equal(held.modules[2]!.phase, 'succeeded');
-    assert.equal(here.state.held.has(held.number), level === LEVEL);
-    here.apply({ type: 'level', level: LEVEL });
-    assert.deepEqual(here.state.held, copyOf(here).state.held);
-  }
+  const pay = module('pay', [], { effectful: true });
+  const modules = [pay, module('a'), module('b'), module('c')];
+  const { here, there, ours, theirs } = sides(modules);
+  does(here, ours, 'start 0', 'start 1', 'start 2');
+  does(there, theirs, 'succeed 3', 'start 0');
+  merge(there, here);
+  const held = runOf(here, ours);
+  assert.ok(here.state.held.has(held.number));
+  for (const index of [1, 2])
+    here.result(held.number, index, held.modules[index]!.fence, succeeded());
+  assert.equal(held.modules[2]!.phase, 'succeeded');
+  assert.ok(here.state.held.has(held.number));
+  assert.deepEqual(here.state.held, copyOf(here).state.held);
 });
 
 test('a late success does not release an imported run whose side effect was refused', () => {
   const modules = [module('pay', [], { effectful: true }), module('a'), module('b'), module('c')];
-  const { here, there, ours, theirs } = sides(LEVEL, modules);
+  const { here, there, ours, theirs } = sides(modules);
   does(here, ours, 'succeed 3', 'start 0');
   does(there, theirs, 'start 0', 'start 1', 'start 2');
   merge(there, here);
@@ -192,24 +182,21 @@ test('a takeover that renames one of two unstarted duplicates ranks them again',
 });
 
 test('one run survives when two cells that kept different duplicate runs merge into a third cell', () => {
-  for (const level of [5, LEVEL]) {
-    const { here, there, third, ours, theirs } = sides(level);
-    const [earlyHere, earlyThere] = [copyOf(here), copyOf(there)];
-    does(here, ours, 'succeed 0');
-    does(there, theirs, 'succeed 0', 'succeed 1');
-    merge(earlyThere, here);
-    merge(earlyHere, there);
-    third.apply({ type: 'level', level: LEVEL });
-    // Both records of the runs that gave way arrive first.
-    for (const { state } of [here, there])
-      importChunks(third, cellId(state.cellId), chunksOf(state, third).toSpliced(-2, 1));
-    for (const cell of [here, there]) merge(cell, third);
-    does(third, theirs, 'succeed 2');
-    assert.deepEqual(
-      [ours, theirs].map((id) => runOf(third, id).phase),
-      ['cancelled', 'succeeded'],
-    );
-  }
+  const { here, there, third, ours, theirs } = sides();
+  const [earlyHere, earlyThere] = [copyOf(here), copyOf(there)];
+  does(here, ours, 'succeed 0');
+  does(there, theirs, 'succeed 0', 'succeed 1');
+  merge(earlyThere, here);
+  merge(earlyHere, there);
+  // Both records of the runs that gave way arrive first.
+  for (const { state } of [here, there])
+    importChunks(third, cellId(state.cellId), chunksOf(state).toSpliced(-2, 1));
+  for (const cell of [here, there]) merge(cell, third);
+  does(third, theirs, 'succeed 2');
+  assert.deepEqual(
+    [ours, theirs].map((id) => runOf(third, id).phase),
+    ['cancelled', 'succeeded'],
+  );
 });
 
 test('resuming a run also resumes its duplicate after a merge, even if the run has since failed', () => {
@@ -222,21 +209,14 @@ test('resuming a run also resumes its duplicate after a merge, even if the run h
   assert.equal(runOf(here, ours).phase, 'queued');
 });
 
-testRule(
-  "a cancellation propagates to a duplicate run via a third cell, even after an upgrade and the run's removal",
-  ['cancels-not-migrated'],
-  () => {
-    for (const level of [4, 5, LEVEL]) {
-      const { here, there, third, ours, theirs } = sides(level);
-      does(there, theirs, 'cancel');
-      for (const cell of [here, there, third]) cell.apply({ type: 'level', level: LEVEL });
-      does(there, theirs, 'remove');
-      merge(there, third);
-      merge(third, here, 2);
-      assert.equal(runOf(here, ours).reason, 'its duplicate was cancelled: unwanted');
-    }
-  },
-);
+test("a cancellation propagates to a duplicate run via a third cell, even after the run's removal", () => {
+  const { here, there, third, ours, theirs } = sides();
+  does(there, theirs, 'cancel');
+  does(there, theirs, 'remove');
+  merge(there, third);
+  merge(third, here, 2);
+  assert.equal(runOf(here, ours).reason, 'its duplicate was cancelled: unwanted');
+});
 
 test("a user's cancellation applies to the duplicate run even if its reason resembles a deduplication message", () => {
   const { here, there, ours, theirs } = sides();
@@ -245,24 +225,6 @@ test("a user's cancellation applies to the duplicate run even if its reason rese
   merge(there, here);
   assert.equal(runOf(here, ours).phase, 'cancelled');
 });
-
-testRule(
-  'a paused run survives an upgrade and can be resumed from either side of a partition',
-  ['pauses-not-migrated'],
-  () => {
-    for (const isResumedHere of [false, true]) {
-      const here = founded(5);
-      const id = submit(here);
-      does(here, id, 'pause');
-      const there = split(here, '1');
-      here.apply({ type: 'level', level: LEVEL });
-      assert.equal(runOf(here, id).phase, 'paused');
-      does(isResumedHere ? here : there, id, 'resume');
-      merge(there, here);
-      assert.equal(runOf(here, id).phase, 'queued');
-    }
-  },
-);
 
 test('cancelling or pausing the original run does not affect its rerun', () => {
   const cell = founded();
@@ -285,23 +247,10 @@ function rerun(cell: TestCell, id: string): string {
 }
 
 testRule(
-  'a rerun created before an upgrade still cancels a duplicate run',
-  ['reruns-not-migrated'],
-  () => {
-    const { here, there, ours, theirs } = sides(5);
-    does(there, theirs, 'fail 0');
-    rerun(there, theirs);
-    for (const cell of [here, there]) cell.apply({ type: 'level', level: LEVEL });
-    merge(there, here);
-    assert.equal(runOf(here, ours).phase, 'cancelled');
-  },
-);
-
-testRule(
   'a rerun lets a duplicate run finish its running effectful module',
   ['live-effect-known'],
   () => {
-    const { here, there, ours, theirs } = sides(LEVEL, [
+    const { here, there, ours, theirs } = sides([
       chain[0]!,
       module('pay', [0], { effectful: true }),
     ]);
@@ -325,36 +274,31 @@ function fillKeys({ state }: TestCell, at: number): void {
   rememberForeignKeys(state, keys, 0);
 }
 
-testRule(
-  'reusing an evicted request key starts a new run, even after merging with a cell that still has the key',
-  ['key-reuse-not-migrated'],
-  () => {
-    for (const [level, before, after] of [
-      [LEVEL, ['pause', 'cancel'], []],
-      [LEVEL, ['pause', 'cancel', 'remove'], []],
-      [LEVEL, ['succeed 0'], ['remove']],
-      [5, ['cancel'], []],
-      [5, ['succeed 0'], []],
-    ] as const) {
-      const here = founded(level);
-      const first = submit(here, 'k', [module('build')]);
-      does(here, first, ...before);
-      const there = split(here, '1');
-      here.state.requests.delete('k');
-      const id = submit(here);
-      does(here, first, ...after);
-      const [target, source] = [copyOf(there), copyOf(here)];
-      for (const cell of [here, target]) cell.apply({ type: 'level', level: LEVEL });
-      merge(there, here);
-      merge(source, target);
-      assert.equal(here.state.requests.get('k')?.runId, id);
-      for (const cell of [here, target]) {
-        assert.equal(runOf(cell, id).phase, 'queued');
-        does(cell, id, 'pause', 'resume', 'start 0');
-      }
+test('reusing an evicted request key starts a new run, even after merging with a cell that still has the key', () => {
+  for (const [before, after] of [
+    [['pause', 'cancel'], []],
+    [['pause', 'cancel', 'remove'], []],
+    [['succeed 0'], ['remove']],
+    [['cancel'], []],
+    [['succeed 0'], []],
+  ] as const) {
+    const here = founded();
+    const first = submit(here, 'k', [module('build')]);
+    does(here, first, ...before);
+    const there = split(here, '1');
+    here.state.requests.delete('k');
+    const id = submit(here);
+    does(here, first, ...after);
+    const [target, source] = [copyOf(there), copyOf(here)];
+    merge(there, here);
+    merge(source, target);
+    assert.equal(here.state.requests.get('k')?.runId, id);
+    for (const cell of [here, target]) {
+      assert.equal(runOf(cell, id).phase, 'queued');
+      does(cell, id, 'pause', 'resume', 'start 0');
     }
-  },
-);
+  }
+});
 
 test('a cell with a full request key table still recognises a duplicate run', () => {
   for (const step of ['cancel', 'succeed 0']) {
@@ -400,7 +344,7 @@ test('a run in a stalled merge stops blocking its concurrency group', () => {
       const theirs = submit(there, 'theirs');
       does(there, theirs, 'succeed 0');
       const cell = cellId(there.state.cellId);
-      importChunks(here, cell, chunksOf(there.state, here).with(0, household(['laptop'])));
+      importChunks(here, cell, chunksOf(there.state).with(0, household(['laptop'])));
       here.now += 5000;
       const ours = submit(here);
       assert.ok(!tries(here, ours, 'start 0'));
@@ -417,7 +361,7 @@ test('a run in a stalled merge stops blocking its concurrency group', () => {
 
 test('a worker without fence support cannot claim the same module again in a duplicate run', () => {
   const action = { type: 'worker', workerType: 'mail', with: 'null' } as const;
-  const { here, there, ours, theirs } = sides(LEVEL, [module('mail', [], { action }), chain[0]!]);
+  const { here, there, ours, theirs } = sides([module('mail', [], { action }), chain[0]!]);
   const settings = { types: [], labels: {}, slots: 1, cpu: 0, memory: 0, silenceMs: 5000 };
   const rest = { sendsNoFence: true, metadata: 'null', owner: '', registeredAt: 0 };
   const value = encodeValue('workers', { ...settings, ...rest });
@@ -433,16 +377,3 @@ test('a worker without fence support cannot claim the same module again in a dup
   merge(there, here);
   assert.deepEqual([claims(theirs, 'first'), claims(theirs, 'second')], [false, true]);
 });
-
-testRule(
-  'after an upgrade, a request key resolves to whichever duplicate run succeeded',
-  ['keys-not-migrated'],
-  () => {
-    const { here, there, ours, theirs } = sides(5, [module('build')]);
-    does(here, ours, 'fail 0');
-    does(there, theirs, 'succeed 0');
-    merge(there, here);
-    here.apply({ type: 'level', level: LEVEL });
-    assert.equal(here.state.requests.get('k')?.runId, theirs);
-  },
-);

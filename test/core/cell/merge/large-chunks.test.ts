@@ -13,18 +13,12 @@ import { encodeSnapshotValue } from '../../../../src/protocol/snapshot-value-cod
 import { cellName, module, TestCell } from '../support/cells.ts';
 import { goOn, isWhole, successor } from '../support/halves.ts';
 
-function cellAt(level: number): TestCell {
-  const cell = new TestCell();
-  cell.state.level = level;
-  return cell;
-}
-
 function add(cell: TestCell, key: string, part: number, parts: number, bytes: Uint8Array): string {
   const reply = cell.apply({ type: 'adopt', cell: successor, key, part, parts, bytes });
   return reply.type === 'error' ? reply.code : reply.type;
 }
 
-test('a merge accepts a run that exceeds the multipart submission limit at level 5, but not at level 4', () => {
+test('a merge accepts a run that exceeds the multipart submission limit', () => {
   const source = new TestCell();
   goOn(source, []);
   const run = source.submit([module('one', [], { env: { BALLAST: 'x'.repeat(200) } })]);
@@ -33,21 +27,16 @@ test('a merge accepts a run that exceeds the multipart submission limit at level
   const bytes = encodeSnapshotValue(
     runChunk(senderOf(state, state.now), originsOf(state, run), plain),
   );
-  for (const [level, reply, runs] of [
-    [4, 'REQUEST_TOO_LARGE', 0],
-    [5, 'ok', 1],
-  ] as const) {
-    const cell = cellAt(level);
-    for (const [part, byte] of bytes.entries()) {
-      assert.equal(add(cell, 'run', part, bytes.length, Uint8Array.of(byte)), reply);
-      if (part === 170) isWhole(cell);
-    }
-    assert.deepEqual([cell.state.runs.size, cell.state.unfinishedBytes], [runs, 0]);
+  const cell = new TestCell();
+  for (const [part, byte] of bytes.entries()) {
+    assert.equal(add(cell, 'run', part, bytes.length, Uint8Array.of(byte)), 'ok');
+    if (part === 170) isWhole(cell);
   }
+  assert.deepEqual([cell.state.runs.size, cell.state.unfinishedBytes], [1, 0]);
 });
 
 test('a cell buffers one large merge message at a time, up to a size limit, without blocking submissions', () => {
-  const cell = cellAt(5);
+  const cell = new TestCell();
   const bytes = new Uint8Array(PART_BYTES_MAX);
   const parts = PARTS_PER_MERGE_CHUNK_MAX;
   add(cell, 'abandoned', 0, parts, bytes);

@@ -225,7 +225,6 @@ test('a cell prunes its list of ancestor cells once no run refers to them', () =
 
 test('cells that diverge at the same log entry issue distinct fences, even after an aborted merge', () => {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: 4 });
   const a = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
   const parts = ['1234567890abcdef1234567890abcdef', 'abcdefabcdefabcdefabcdefabcdefab'].map(

@@ -69,7 +69,7 @@ const families: Record<string, Family> = {
 /** @param chunks The number of chunks that arrive before the merge is interrupted. */
 function merge(target: TestCell, from: TestCell, chunks = Infinity): TestCell {
   const cell = copyOf(target);
-  importChunks(cell, cellId(from.state.cellId), chunksOf(from.state, cell).slice(0, chunks));
+  importChunks(cell, cellId(from.state.cellId), chunksOf(from.state).slice(0, chunks));
   return cell;
 }
 
@@ -132,7 +132,7 @@ function* mergesOfTwo([a, b]: readonly TestCell[]): Generator<[string, TestCell]
     ['b', 'a', b!, a!],
   ] as const) {
     yield [x + y, merge(one, other)];
-    for (let sent = 1; sent <= chunksOf(other.state, one).length; sent++) {
+    for (let sent = 1; sent <= chunksOf(other.state).length; sent++) {
       const interrupted = merge(one, other, sent);
       yield [`(${x}${y}:${sent})${y}`, merge(interrupted, other)];
       yield [`${y}(${x}${y}:${sent})`, merge(other, interrupted)];
@@ -149,7 +149,7 @@ function* mergesOfThree(cells: readonly TestCell[]): Generator<[string, TestCell
     yield [`${z}(${x}${y})`, merge(third!, both)];
     // The source of an interrupted merge joins the third side instead.
     const rest = merge(third!, second!);
-    for (let sent = 1; sent <= chunksOf(second!.state, first!).length; sent++)
+    for (let sent = 1; sent <= chunksOf(second!.state).length; sent++)
       yield [`(${x}${y}:${sent})(${z}${y})`, merge(merge(first!, second!, sent), rest)];
   }
 }

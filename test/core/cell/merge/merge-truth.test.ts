@@ -4,17 +4,13 @@ import test from 'node:test';
 import { orderWarning } from '../../../../src/core/cell/rules/requests/group-order.ts';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
 import { idempotencyKeyOf } from '../../../../src/core/cell/state/requests/idempotency.ts';
-import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
-import {
-  ALL_STATUSES_MASK,
-  SUMMARY_VALUES_BYTES_MAX,
-} from '../../../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../../../src/core/cell/spec/limits.ts';
 import { executionsOf } from '../../../../src/core/cell/state/history/execution-history.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { shownNote, warningIn } from '../../../../src/core/cell/spec/sentences.ts';
-import { cellId, nodeId, type Cid } from '../../../../src/core/lib/ids.ts';
+import { cellId, type Cid } from '../../../../src/core/lib/ids.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';
 
@@ -24,9 +20,9 @@ const log = { cid: 'log' as Cid, size: 5, cut: 0, cutAt: 0 };
 const release = [module('build'), module('test', [0]), module('publish', [1], effectful)];
 
 /** `there` is the original cell. `here` has taken over, may run anything, and is the merge target. */
-function parted(before: (cell: TestCell) => void = () => undefined, level = LEVEL) {
+function parted(before: (cell: TestCell) => void = () => undefined) {
   const there = new TestCell();
-  there.apply({ type: 'level', level });
+  there.apply({ type: 'level', level: LEVEL });
   there.open('a');
   before(there);
   const successor = copyOf(there);
@@ -143,24 +139,6 @@ test('a result computed from different inputs still does not complete its module
   assert.equal(phases(runOf(third, 'again')), 'queued: succeeded ready waiting succeeded');
 });
 
-test('a merged run fails if the other cell discarded required output values at level 5', () => {
-  const value = 'x'.repeat(4000);
-  const count = Math.ceil(SUMMARY_VALUES_BYTES_MAX / value.length) + 1;
-  const uploads = Array.from({ length: count }, (_, at) => module(`upload${at}`, [], effectful));
-  for (const [need, phase, reason] of [
-    [0, 'running', /^$/],
-    [count - 1, 'failed', /^OUTPUT_LOST: report depends on upload\d+, /],
-  ] as const) {
-    const modules = [...uploads, module('report', [need])];
-    const { there, here } = parted((cell) => cell.submit(modules, 'k'), 5);
-    for (const at of uploads.keys()) execute(there, at, succeeded({ value }));
-    execute(there, count, failed());
-    merge(there, here);
-    assert.equal(runOf(here).phase, phase);
-    assert.match(runOf(here).reason, reason);
-  }
-});
-
 test('importing a successful result does not make a failed run succeed if some modules never ran', () => {
   const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
   execute(there, 0);
@@ -273,31 +251,6 @@ test('idempotency keys match across duplicate runs, but differ between modules, 
   assert.equal(new Set(all).size, all.length);
 });
 
-test('idempotency keys survive an upgrade, a run ID change and a merge', () => {
-  const old = new TestCell();
-  old.apply({ type: 'level', level: 4 });
-  const run = old.submit(release, 'k');
-  const key = `${runOf(old).runId}/build/${inputsHashOf(old.state, run, 0)}`;
-  const upgraded = copyOf(old);
-  upgraded.apply({ type: 'level', level: LEVEL });
-  assert.equal(keyOf(copyOf(upgraded), 0), key);
-  goOn(upgraded, [], { agreed: 0 });
-  assert.notEqual(runOf(copyOf(upgraded)).runId, runOf(old).runId);
-  assert.equal(keyOf(copyOf(upgraded), 0), key);
-  const stranger = new TestCell(false);
-  const founder = nodeId('z');
-  stranger.apply({
-    type: 'genesis',
-    cellId: successor,
-    clusterName: 'test',
-    createdAt: 1,
-    founder,
-  });
-  stranger.apply({ type: 'level', level: LEVEL });
-  handOver(old.state, stranger);
-  assert.equal(keyOf(stranger, 0), key);
-});
-
 const foreach = {
   source: { type: 'value', module: 0, output: 'list' },
   failFast: true,
@@ -328,19 +281,18 @@ test('an imported result does not complete a module if it was computed from a di
 test('a run shows a warning when a merge discards its foreach items', () => {
   const warning =
     'each had another list on one side of a partition; the results of its items are not recorded (1 of 3 had started)';
-  for (const level of [5, LEVEL])
-    for (const endsFirst of [false, true]) {
-      const modules = [module('list'), module('each', [0], { foreach })];
-      const { there, here } = parted((cell) => cell.submit(modules, 'k'), level);
-      execute(there, 0, succeeded({ list: [1, 2, 3] }));
-      execute(there, 2);
-      execute(here, 0, succeeded({ list: [7] }));
-      if (endsFirst) execute(here, 2);
-      merge(there, here);
-      if (!endsFirst) execute(here, 2);
-      const warnings = runOf(here).modules.flatMap(({ note }) => warningIn(shownNote(note)) ?? []);
-      assert.deepEqual(warnings, level === 5 ? [] : [warning]);
-    }
+  for (const endsFirst of [false, true]) {
+    const modules = [module('list'), module('each', [0], { foreach })];
+    const { there, here } = parted((cell) => cell.submit(modules, 'k'));
+    execute(there, 0, succeeded({ list: [1, 2, 3] }));
+    execute(there, 2);
+    execute(here, 0, succeeded({ list: [7] }));
+    if (endsFirst) execute(here, 2);
+    merge(there, here);
+    if (!endsFirst) execute(here, 2);
+    const warnings = runOf(here).modules.flatMap(({ note }) => warningIn(shownNote(note)) ?? []);
+    assert.deepEqual(warnings, [warning]);
+  }
 });
 
 /** An effect has used the list on each side, so the target keeps its own. */

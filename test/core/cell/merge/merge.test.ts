@@ -22,7 +22,6 @@ function elsewhere(): TestCell {
   const cell = new TestCell(false);
   const founder = nodeId('z');
   cell.apply({ type: 'genesis', cellId: successor, clusterName: 'test', createdAt: 1, founder });
-  cell.apply({ type: 'level', level: 3 });
   return cell;
 }
 
@@ -198,7 +197,7 @@ test('a merge does not repeat an exclusive module that had different inputs, fai
   removed.there.result(removed.run, 0, removed.there.claim(removed.run, 0, removed.a), succeeded());
   removed.there.apply({ type: 'remove', run: removed.run });
   meet(removed);
-  assert.equal(removed.here.phase(removed.run), 'cancelled');
+  assert.equal(removed.here.phase(removed.run), 'none');
 });
 
 test("a cell that disappears during a merge does not block the target cell's runs", () => {
@@ -290,8 +289,19 @@ test('imported effectful items are not repeated when their foreach list is expan
   meet(open);
   assert.equal(phases(open), 'succeeded expanded succeeded ready');
 
-  const other = begun();
-  other.here.result(other.run, 0, other.here.claim(other.run, 0, other.b), hosts('x', 'y', 'z'));
+  const withOtherList = (): Halves => {
+    const made = begun();
+    made.here.result(made.run, 0, made.here.claim(made.run, 0, made.b), hosts('x', 'y', 'z'));
+    return made;
+  };
+  const unused = withOtherList();
+  meet(unused);
+  assert.equal(phases(unused), 'succeeded expanded succeeded ready');
+
+  const other = withOtherList();
+  for (const to of ['over', 'gone'] as const)
+    other.here.apply({ type: 'rival', cell: cellName, to });
+  assert.notEqual(other.here.claim(other.run, 4, other.b), 0);
   meet(other);
   assert.equal(phases(other), 'succeeded failed cancelled cancelled cancelled');
   assert.match(other.here.module(other.run, 1).note, /has 3 items, and had 2/);

@@ -14,9 +14,9 @@ import { failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';
 import { testRule } from '../support/mutation.ts';
 
-function officeAt(level = LEVEL): TestCell {
+function officeAt(): TestCell {
   const office = new TestCell();
-  office.apply({ type: 'level', level });
+  office.apply({ type: 'level', level: LEVEL });
   return office;
 }
 
@@ -208,23 +208,6 @@ test('a merge keeps a new run that reuses the request key of an expired successf
   submit(office);
   assertBothWays(office, laptop, ['queued']);
 });
-
-testRule(
-  'a run removed at level 5 stays removed in merges before and after an upgrade',
-  ['removals-not-migrated'],
-  () => {
-    const office = officeAt(5);
-    const run = submit(office);
-    const laptop = laptopOf(office);
-    finishAndExpire(office, run);
-    assert.equal(office.state.tables.removedRuns.rows.size, 0);
-    laptop.apply({ type: 'level', level: LEVEL });
-    assert.deepEqual(phases(merged(laptop, office)), ['cancelled']);
-    outliveRetention(office, laptop);
-    office.apply({ type: 'level', level: LEVEL });
-    assertBothWays(office, laptop, []);
-  },
-);
 
 test('a merge pauses a run, at most once, if the other cell lacks it and has no removal records that old', () => {
   const office = officeAt();

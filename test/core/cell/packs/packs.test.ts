@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { runChunk, senderOf, WITH_VALUES } from '../../../../src/core/cell/merge/chunks.ts';
 import { draftPack } from '../../../../src/core/cell/packs/drafts.ts';
 import { sectionOf } from '../../../../src/core/cell/snapshot/snapshot.ts';
-import { featureLevels } from '../../../../src/core/cell/spec/level.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { VALUE_BYTES_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import { blobRefs } from '../../../../src/core/cell/state/files/blob-refs.ts';
 import { originsOf } from '../../../../src/core/cell/state/lineage/lineage.ts';
@@ -32,9 +32,9 @@ const held = heldValues(values);
 const cid = 'values' as Cid;
 
 /** Starts a run in which `fit` succeeds at its second attempt, and `report` can then fail. */
-function started(level = featureLevels.packs) {
+function started() {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
+  cell.apply({ type: 'level', level: LEVEL });
   const session = cell.open('a');
   const modules = [
     module('fit', [], { retry: { attempts: 2 } }),
@@ -65,19 +65,16 @@ function started(level = featureLevels.packs) {
   return { cell, run, record, packs, end, fit, pack, finishAndPack };
 }
 
-test('limits an output value to 1 MiB, or to 4 KiB at older levels', () => {
-  for (const [level, max] of [
-    [featureLevels.packs, VALUE_BYTES_MAX],
-    [featureLevels.packs - 1, 4096],
-  ] as const)
-    for (const bytes of [max, max + 1]) {
-      const { cell, run, end } = started(level);
-      end(0, succeeded({ list: 'x'.repeat(bytes - 2) }));
-      assert.equal(
-        cell.module(run, 0).outcome?.error?.code,
-        bytes > max ? 'MODULE_OUTPUT' : undefined,
-      );
-    }
+test('limits an output value to 1 MiB', () => {
+  const max = VALUE_BYTES_MAX;
+  for (const bytes of [max, max + 1]) {
+    const { cell, run, end } = started();
+    end(0, succeeded({ list: 'x'.repeat(bytes - 2) }));
+    assert.equal(
+      cell.module(run, 0).outcome?.error?.code,
+      bytes > max ? 'MODULE_OUTPUT' : undefined,
+    );
+  }
 });
 
 test('moving run data to blobs and restarting does not change query results, unless the blobs are missing', () => {
@@ -150,12 +147,11 @@ test("a rerun is rejected until the original run's output values are loaded from
 });
 
 test("unpacked outputs have the order that every member's snapshot keeps", () => {
-  for (const [level, marks, names] of [
-    [7, { keepsOrder: true }, ['best', 'curve']],
-    [8, {}, ['best', 'curve']],
-    [8, { keepsOrder: true }, ['curve', 'best']],
+  for (const [marks, names] of [
+    [{}, ['best', 'curve']],
+    [{ keepsOrder: true }, ['curve', 'best']],
   ] as const) {
-    const { cell, run, packs, end, pack } = started(level);
+    const { cell, run, packs, end, pack } = started();
     end(0, { ...succeeded(values), ...marks });
     end(1);
     pack('values');

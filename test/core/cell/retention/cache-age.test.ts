@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { withExpiredResults } from '../../../../src/core/cell/retention/cached-results.ts';
 import { retirable } from '../../../../src/core/cell/retention/due.ts';
-import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { RETENTION_KEY, type RetentionSettings } from '../../../../src/records/retention.ts';
@@ -101,16 +100,6 @@ test('a result that one side of a partition retains survives its expiry on the o
     passDays(merged, 60);
     assert.match(predictedReason(merged), /expired after 90d/);
   }
-});
-
-test('a cell of level 6 refuses `cache-age`, and records no expiry', () => {
-  const bed = new Bed(6);
-  const retention = { cacheAgeMs: DAY_MS };
-  assert.equal(set(bed.cell, retention).type, 'error');
-  assert.match(unknownAt(6, { ...spec(cached), retention })!, /cache-age/);
-  bed.run(cached);
-  passDays(bed.cell, 8);
-  assert.equal(bed.cell.state.tables.expiredResults.rows.size, 0);
 });
 
 test('a trigger refuses a run from which an older node has dropped `cache-age`', () => {

@@ -199,16 +199,14 @@ test('a bound spares the failures of a series while they are less than half of i
   }
 });
 
-test('from level 9, a failed run keeps its spec for a rerun longer than other runs', () => {
-  for (const level of [8, 9]) {
-    const cell = new TestCell();
-    cell.apply({ type: 'level', level });
-    const [failure, other] = [finish(cell, 'job'), finish(cell, 'job')];
-    markFailed(cell, failure);
-    cell.state.sourceBytes = limits.SOURCES_BYTES_MAX;
-    const newest = finish(cell, 'job');
-    assert.deepEqual([...cell.state.sources.keys()], [level === 9 ? failure : other, newest]);
-  }
+test('a failed run keeps its spec for a rerun longer than other runs', () => {
+  const cell = new TestCell();
+  const failure = finish(cell, 'job');
+  finish(cell, 'job');
+  markFailed(cell, failure);
+  cell.state.sourceBytes = limits.SOURCES_BYTES_MAX;
+  const newest = finish(cell, 'job');
+  assert.deepEqual([...cell.state.sources.keys()], [failure, newest]);
 });
 
 test('a bound takes last runs only after all others, from the largest trigger, and reports it', () => {

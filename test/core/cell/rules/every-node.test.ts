@@ -26,6 +26,7 @@ import {
   type ModuleSketch,
 } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
+import { OlderCell } from '../../../upgrade/state/older-cell.ts';
 
 const GPU = { labels: { gpu: '' } };
 /** The cell does not keep this many labels of an offline node. */
@@ -43,7 +44,6 @@ function everywhere(offline: OfflinePolicy, more: ModuleSketch = {}, needs: numb
 
 function cellOf(...nodes: readonly string[]): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: 6 });
   for (const node of nodes) cell.open(node);
   return cell;
 }
@@ -219,20 +219,6 @@ test('an offline node is judged by the labels and memory that it last had', () =
     assert.equal(story(one, run), 'failed: a succeeded, b failed');
     assert.equal(itemOn(one, run, 'b').note, 'node node-b is offline');
   }
-});
-
-test('a node that went offline below level 6 may match any label', () => {
-  const cell = new TestCell();
-  cell.apply({ type: 'level', level: 5 });
-  cell.open('a');
-  lose(cell, 'a');
-  cell.apply({ type: 'level', level: 6 });
-  const run = cell.submit([everywhere('fail', NEEDS_GPU)]);
-  giveUp(cell, run);
-  assert.equal(
-    itemOn(cell, run, 'a').note,
-    'node node-a is offline, and may meet the requirements',
-  );
 });
 
 test('an offline node is listed if the sides of a partition saw it with different labels', () => {
@@ -514,4 +500,17 @@ test('a sleeping node is judged by its labels, and only the node of a waiting it
   assert.deepEqual(waking, ['c']);
   giveUp(cell, run);
   assert.equal(itemOn(cell, run, 'b').note, 'node node-b is asleep');
+});
+
+test('a node that went offline below level 6 may match any label', () => {
+  const cell = new OlderCell(5);
+  cell.open('a');
+  lose(cell, 'a');
+  cell.upgrade();
+  const run = cell.submit([everywhere('fail', NEEDS_GPU)]);
+  giveUp(cell, run);
+  assert.equal(
+    itemOn(cell, run, 'a').note,
+    'node node-a is offline, and may meet the requirements',
+  );
 });

@@ -14,18 +14,16 @@ function calling(name: string): RunSpec {
   };
 }
 
-test('from level 9 on, neither a final failure nor the refused result of a task is retried', () => {
+test('neither a final failure nor the refused result of a task is retried', () => {
   const final: Outcome = { ...failed(), isFinal: true };
   const huge = succeeded({ value: 'x'.repeat(2 ** 23) });
-  for (const [level, name, outcome, phase] of [
-    [9, TASK_EXPORT, final, 'failed'],
-    [9, TASK_EXPORT, huge, 'failed'],
-    [9, TASK_EXPORT, failed(), 'ready'],
-    [9, 'plain', huge, 'ready'],
-    [8, TASK_EXPORT, huge, 'ready'],
+  for (const [name, outcome, phase] of [
+    [TASK_EXPORT, final, 'failed'],
+    [TASK_EXPORT, huge, 'failed'],
+    [TASK_EXPORT, failed(), 'ready'],
+    ['plain', huge, 'ready'],
   ] as const) {
     const cell = new TestCell();
-    cell.apply({ type: 'level', level });
     const reply = cell.apply({ type: 'submit', requestKey: 'key', spec: calling(name) });
     assert.ok(reply.type === 'run');
     cell.result(reply.run, 0, cell.claim(reply.run, 0, cell.open('a')), outcome);

@@ -1,7 +1,6 @@
 /** The record of the nodes that have joined. The scenario `offline-listed` covers merges. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { featureLevels } from '../../../../src/core/cell/spec/level.ts';
 import { SHORT_LIVED_MS } from '../../../../src/core/cell/spec/limits.ts';
 import { offlineNodes } from '../../../../src/core/cell/rules/joined-nodes.ts';
 import type { Reply } from '../../../../src/core/cell/spec/types.ts';
@@ -11,7 +10,6 @@ import { capabilities, TestCell } from '../support/cells.ts';
 
 function newCell(): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: featureLevels.tables });
   return cell;
 }
 
@@ -99,11 +97,4 @@ test('a full node list evicts the node that has been offline the longest', () =>
   }
   assert.equal(offline(cell).length, OFFLINE_NODES_MAX);
   assert.equal(offline(cell).at(-1), 'n1');
-});
-
-test('the node list is not stored at levels that do not support it', () => {
-  const cell = new TestCell();
-  cell.state.level = featureLevels.tables - 1;
-  end(cell, join(cell, 'a'), 'silent');
-  assert.equal(cell.state.tables.nodes.rows.size, 0);
 });

@@ -2,14 +2,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { reopenRun } from '../../../../src/core/cell/rules/reopen.ts';
-import { featureLevels, LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { compileCondition } from '../../../../src/pipeline/expressions/condition.ts';
 import { failed, module, succeeded } from '../support/cells.ts';
 import { Files, left, makes, takes } from '../support/files-cells.ts';
 import { list, over } from '../support/foreach-cells.ts';
 
 interface Case {
-  readonly level: number;
   readonly build: 'succeeded' | 'failed' | 'skipped';
   readonly isList: boolean;
   readonly merges: boolean;
@@ -19,9 +17,8 @@ const always = { condition: compileCondition('always()', {}) };
 const [BUILD, COLLECT, REPORT, RELEASE, ALERT, ARCHIVE, ITEM] = [0, 1, 2, 3, 4, 5, 6];
 
 /** Returns the phases of `release` and `alert` after `report` ends while `collect` is rebuilt. */
-function afterReport({ level, build, isList, merges }: Case): string {
+function afterReport({ build, isList, merges }: Case): string {
   const cell = new Files('ab');
-  cell.apply({ type: 'level', level });
   const run = cell.submit([
     module('build', [], {
       retry: { attempts: 1 },
@@ -57,11 +54,5 @@ for (const [build, phases] of [
 ] as const)
   test(`a dependant that ends during a rebuild passes on that an ancestor ${build}`, () => {
     for (const shape of shapes)
-      assert.equal(afterReport({ level: LEVEL, build, ...shape }), phases, JSON.stringify(shape));
+      assert.equal(afterReport({ build, ...shape }), phases, JSON.stringify(shape));
   });
-
-test('a cell of a lower level still forgets the status, so that its log replays as before', () => {
-  const level = featureLevels.rebuildStatuses - 1;
-  for (const shape of shapes)
-    assert.equal(afterReport({ level, build: 'failed', ...shape }), 'ready skipped');
-});

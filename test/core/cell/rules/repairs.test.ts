@@ -1,11 +1,9 @@
 /** `skipRepaired` starts a rerun only for a failure that still needs one. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { featureLevels, LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { RunNumber } from '../../../../src/core/lib/ids.ts';
 import { newestFailures } from '../../../../src/core/lib/newest-failures.ts';
 import { tables } from '../../../../src/records/tables.ts';
-import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';
 import { queueCounts } from '../../../../src/runtime/client/views/task-counts.ts';
 import { runSummary } from '../../../../src/runtime/client/views/views.ts';
 import { failed, module, spec, succeeded } from '../support/cells.ts';
@@ -102,20 +100,6 @@ test('a resume repairs a failure, but a submitted `repairs` does not', () => {
   assert.equal(cell.tryRerun(job), 'RUN_REPAIRED');
 });
 
-test('the reruns from before an upgrade count', () => {
-  const cell = new Cell(featureLevels.repairs - 1);
-  const [done, busy, open] = [cell.failedJob(), cell.failedJob(), cell.failedJob()];
-  cell.rerun(cell.rerun(done, failed(), false), succeeded(), false);
-  const unfinished = cell.rerun(busy, undefined, false);
-  assert.equal(cell.state.tables.repairedRuns.rows.size, 0);
-  assert.equal(cell.state.runs.get(unfinished)!.spec.repairs, undefined);
-  cell.apply({ type: 'level', level: LEVEL });
-  assert.deepEqual([cell.tryRerun(done), cell.tryRerun(busy)], ['RUN_REPAIRED', 'RUN_REPAIRED']);
-  cell.finish(unfinished, succeeded());
-  assert.equal(cell.summary(busy).repair?.hasSucceeded, true);
-  cell.rerun(open);
-});
-
 test('a full table forgets only the failures that have expired', () => {
   const cell = new Cell();
   const job = cell.failedJob();
@@ -126,12 +110,4 @@ test('a full table forgets only the failures that have expired', () => {
   cell.rerun(cell.failedJob(), succeeded());
   assert.equal(rows.size, 2);
   assert.equal(cell.tryRerun(job), 'RUN_REPAIRED');
-});
-
-test('a cell below level 10 takes neither `skipRepaired` nor the pause of a task', () => {
-  const run = 1 as RunNumber;
-  const rerun = { type: 'rerun', run, requestKey: 'k', failedOnly: true, modules: [] } as const;
-  assert.equal(supportedAt(9, rerun), rerun);
-  assert.equal(supportedAt(9, { ...rerun, skipRepaired: true }), undefined);
-  assert.equal(supportedAt(9, { type: 'pauseTask', task: 'a', on: true, reason: '' }), undefined);
 });

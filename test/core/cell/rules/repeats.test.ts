@@ -24,10 +24,12 @@ import { cids, list, over, valueOf } from '../support/foreach-cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';
 import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { chain, Files, left, makes, takes } from '../support/files-cells.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { OlderCell } from '../../../upgrade/state/older-cell.ts';
 
-function newCell(level = 6): TestCell {
+function newCell(): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
+  cell.apply({ type: 'level', level: LEVEL });
   cell.open('a');
   return cell;
 }
@@ -97,13 +99,11 @@ function answer(
   return cell.module(run, 0).outcome?.values['value'];
 }
 
-test('rerunning a specific item requires level 6', () => {
-  for (const level of [5, 6]) {
-    const cell = newCell(level);
-    const before = submit(cell, [module('m', [], { cache: true, ...over(list('a', 'b')) })]);
-    finish(cell, before);
-    assert.deepEqual(finish(cell, rerun(cell, before, 2)), level === 6 ? ['m[1]'] : []);
-  }
+test('a rerun of a specific item bypasses its cached result', () => {
+  const cell = newCell();
+  const before = submit(cell, [module('m', [], { cache: true, ...over(list('a', 'b')) })]);
+  finish(cell, before);
+  assert.deepEqual(finish(cell, rerun(cell, before, 2)), ['m[1]']);
 });
 
 test('replacing a cached result invalidates it on other platforms, even after the replacing run is removed', () => {
@@ -169,19 +169,6 @@ test('a merge keeps the later cache invalidation, even after both no-cache runs 
     handOver(sides[1]!.state, target);
     assert.equal(answer(target, 'fresh'), 'fresh');
   }
-});
-
-test('a --no-cache run permanently invalidates a level 5 result, even if its platform has no node online', () => {
-  const cell = newCell(5);
-  const arm = { capabilities: { arch: 'arm64' } };
-  const session = cell.open('b', arm);
-  answer(cell, 'old');
-  cell.apply({ type: 'level', level: 6 });
-  assert.equal(answer(cell, 'fresh'), 'old');
-  cell.apply({ type: 'sessionExpire', session, reason: 'silent' });
-  replaceAndRemove(cell);
-  cell.open('c', arm);
-  assert.equal(answer(cell, 'fresh'), 'fresh');
 });
 
 test('the result of an execution that predates a --no-cache run is not cached, even after that run is removed', () => {
@@ -266,7 +253,6 @@ test('a --no-cache result from an expired session still invalidates the old cach
 
 test('a module that bypasses the cache runs again if it finishes while its input is being rebuilt', () => {
   const cell = new Files('ab');
-  cell.apply({ type: 'level', level: 6 });
   const modules = [chain[0]!, module('w', [0], { cache: true, ...makes([takes(0)]) }), chain[1]!];
   const run = submit(cell, modules, { noCache: true });
   cell.done(run, 0, 'a', left('o'), 'ab');
@@ -512,4 +498,18 @@ test("a dry run attributes a cache miss to a dependency's replaced result", () =
   const found = runToCompletion((slice) => dryRun(cell.state, spec(modules), undefined, slice));
   assert.ok('modules' in found);
   assert.match(found.modules[1]!.reason, /^not cached: .* a dependency without outputs was run/);
+});
+
+test('a --no-cache run permanently invalidates a level 5 result, even if its platform has no node online', () => {
+  const cell = new OlderCell(5);
+  cell.open('a');
+  const arm = { capabilities: { arch: 'arm64' } };
+  const session = cell.open('b', arm);
+  answer(cell, 'old');
+  cell.upgrade();
+  assert.equal(answer(cell, 'fresh'), 'old');
+  cell.apply({ type: 'sessionExpire', session, reason: 'silent' });
+  replaceAndRemove(cell);
+  cell.open('c', arm);
+  assert.equal(answer(cell, 'fresh'), 'fresh');
 });

@@ -3,7 +3,11 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { CONTEXTS_TOOL, ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
-import { DECLINED_WAIT_MS } from '../../../../src/core/cell/spec/limits.ts';
+import {
+  DECLINED_WAIT_MS,
+  VALUE_BYTES_MAX,
+  VALUES_PER_MODULE_BYTES_MAX,
+} from '../../../../src/core/cell/spec/limits.ts';
 import type { ClaimItem } from '../../../../src/core/cell/spec/types.ts';
 import {
   CLAIMS_PER_BATCH_MAX,
@@ -412,15 +416,20 @@ test('a timeout fails the attempt, and an effectful module is not retried afterw
   }
 });
 
-test('output values that exceed 4 KB or are invalid JSON fail the attempt with MODULE_OUTPUT', () => {
+test('output values that are too large or are invalid JSON fail the attempt with MODULE_OUTPUT', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const bad = [
-    { v: 'x'.repeat(4_096) },
+    { v: 'x'.repeat(VALUE_BYTES_MAX) },
     { v: NaN },
     { v: '\ud800' },
     { ['n'.repeat(300)]: 1 },
-    Object.fromEntries(Array.from({ length: 5 }, (_, i) => [`v${i}`, 'x'.repeat(4_000)])),
+    Object.fromEntries(
+      Array.from({ length: VALUES_PER_MODULE_BYTES_MAX / VALUE_BYTES_MAX + 1 }, (_, i) => [
+        `v${i}`,
+        'x'.repeat(VALUE_BYTES_MAX - 2),
+      ]),
+    ),
   ];
   for (const values of bad) {
     const run = cell.submit([module('x')]);
@@ -429,7 +438,12 @@ test('output values that exceed 4 KB or are invalid JSON fail the attempt with M
     assert.equal(cell.phase(run), 'failed');
   }
   const run = cell.submit([module('x')]);
-  cell.result(run, 0, cell.claim(run, 0, session), succeeded({ v: 'x'.repeat(4_094) }));
+  cell.result(
+    run,
+    0,
+    cell.claim(run, 0, session),
+    succeeded({ v: 'x'.repeat(VALUE_BYTES_MAX - 2) }),
+  );
   assert.equal(cell.phase(run), 'succeeded');
 });
 
@@ -451,15 +465,14 @@ test('truncating a result keeps the end of the module log and the start of the e
   assert.deepEqual([kept.error!.code.length, kept.exitCode, kept.durationMs], [64, null, 0]);
 });
 
-test('from level 6 on, a result warns if its node cannot keep installs private', () => {
-  const noteOf = (level: number, tools: Readonly<Record<string, string>>): string => {
+test('a result warns if its node cannot keep installs private', () => {
+  const noteOf = (tools: Readonly<Record<string, string>>): string => {
     const cell = new TestCell();
-    cell.apply({ type: 'level', level });
     const session = cell.open('a', { capabilities: { tools } });
     const run = cell.submit([module('x', [], { temporaryHome: true }), module('y')]);
     cell.result(run, 0, cell.claim(run, 0, session), succeeded());
     return cell.module(run, 0).note;
   };
-  assert.match(noteOf(6, { [CONTEXTS_TOOL]: '' }), /^warning: .* upgrade Skein on node-a$/);
-  assert.deepEqual([noteOf(5, { [CONTEXTS_TOOL]: '' }), noteOf(6, ownTools)], ['', '']);
+  assert.match(noteOf({ [CONTEXTS_TOOL]: '' }), /^warning: .* upgrade Skein on node-a$/);
+  assert.equal(noteOf(ownTools), '');
 });

@@ -224,28 +224,6 @@ test("a finished run keeps its modules' names, dependencies and results, but not
   );
 });
 
-test('a run summary has a size limit, and prioritises the last log lines of failed modules', () => {
-  const cell = new TestCell();
-  const session = cell.open('a', { capabilities: { slots: 600 } });
-  const run = cell.submit(Array.from({ length: 600 }, (_, i) => module(`m${i}`)));
-  const outcome = { ...succeeded({ v: 'x'.repeat(4_000) }), tail: 't'.repeat(2_000) };
-  for (let i = 0; i < 600; i++)
-    cell.result(
-      run,
-      i,
-      cell.claim(run, i, session),
-      i < 500 ? outcome : { ...failed(), tail: 't'.repeat(2_000) },
-    );
-  const record = cell.state.runs.get(run)!;
-  assert.ok(
-    record.valuesBytes <= limits.SUMMARY_VALUES_BYTES_MAX &&
-      record.valuesBytes > limits.SUMMARY_VALUES_BYTES_MAX - 5_000,
-  );
-  assert.ok(record.tailsLength <= limits.SUMMARY_TAILS_LENGTH_MAX);
-  assert.ok(record.modules.slice(500).every((m) => m.outcome?.tail.length === 2_000));
-  assert.ok(record.modules.slice(0, 500).some((m) => m.outcome?.tail === ''));
-});
-
 test('run retention removes only finished runs', () => {
   const cell = new TestCell();
   const live = cell.submit([module('a')]);

@@ -200,7 +200,6 @@ test('a rerun waits for reused artifacts to be verified, except those of effectf
 
 test('a run fails instead of waiting forever for the lost cached artifacts of a failed `foreach`', () => {
   const cell = new Cached('a');
-  cell.apply({ type: 'level', level: 6 });
   const each = module('a', [], { ...work, ...over(list('x', 'y')), continueOnError: true });
   const first = cell.submit([each]);
   cell.done(first, 1, 'a', left('o'));

@@ -2,7 +2,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../../src/core/cell/cell.ts';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 import {
   fromPieces,
   fromSections,
@@ -17,6 +17,10 @@ import { isSkeinError } from '../../../../src/errors.ts';
 import { TestCell, cellName, failed, hooks, module, start, succeeded } from '../support/cells.ts';
 import { Invariants } from '../support/invariants.ts';
 import { RandomLog, steps, type Step } from '../support/random-log.ts';
+
+function levelFor({ length }: readonly unknown[]): number {
+  return length % 2 === 0 ? LEVEL_MIN : LEVEL;
+}
 
 function founded(level = LEVEL): CellState {
   const state = createCell(hooks);
@@ -81,7 +85,7 @@ test('the cell state invariants (S16, S18, S19, S21, S22) hold after every comma
 test('the same log produces the same state hash and responses regardless of key order (invariant S15) [full]', () => {
   fc.assert(
     fc.property(steps(80), (list) => {
-      const level = list.length % (LEVEL + 1);
+      const level = levelFor(list);
       const [first, second] = [founded(level), founded(level)];
       const answers: string[] = [];
       const commands = play(first, list, (_, answer) => answers.push(answer));
@@ -97,7 +101,7 @@ test('the same log produces the same state hash and responses regardless of key 
 test('a restored snapshot has the same state hash as the original, even after further entries (invariant S15) [full]', () => {
   fc.assert(
     fc.property(steps(120), fc.nat({ max: 100 }), (list, percent) => {
-      const state = founded(list.length % (LEVEL + 1));
+      const state = founded(levelFor(list));
       const cut = Math.floor((list.length * percent) / 100) + 1;
       let other: CellState | undefined;
       const answers: string[] = [];
@@ -108,7 +112,7 @@ test('a restored snapshot has the same state hash as the original, even after fu
         other = restored(state);
         assert.equal(stateHash(other), stateHash(state));
       });
-      if (cut === 1) other = restored(founded(list.length % (LEVEL + 1)));
+      if (cut === 1) other = restored(founded(levelFor(list)));
       assert.ok(other);
       for (let i = cut - 1; i < commands.length; i++) {
         assert.equal(

@@ -62,7 +62,6 @@ test("a skip reason names the failed dependency unless the module's `if` can nev
     module('release', [0], when(SUCCESS)),
     module('never', [0], when(0)),
   );
-  story.cell.apply({ type: 'level', level: 5 });
   story.ends(0, failed());
   assert.deepEqual(
     [1, 2].map((index) => story.cell.module(story.run, index).note),
@@ -168,7 +167,7 @@ test('continue-on-error applies only to the items that enable it', () => {
   other.ends(3, failed());
   other.ends(4, failed());
   assert.equal(other.phases, 'failed failed skipped cancelled failed failed');
-  assert.equal(other.cell.state.runs.get(other.run)!.reason, 'test[2] failed: MODULE_EXIT');
+  assert.equal(other.cell.state.runs.get(other.run)!.reason, 'test (c) failed: MODULE_EXIT');
 });
 
 test("the result of evaluating an `if` condition is accepted only for the module's current inputs", () => {
@@ -203,7 +202,6 @@ test('a rerun of a conditional foreach requeues failed items but not skipped one
   const foreach = { source, failFast: false, parallelMax: 0 };
   const story = new Story(module('each', [], { ...once, ...when(SUCCESS, true), foreach }));
   const { cell, run } = story;
-  cell.apply({ type: 'level', level: 3 });
   const inputsHash = inputsHashOf(cell.state, run, 0);
   const items = Uint8Array.of(0, SUCCESS, SUCCESS);
   cell.apply({

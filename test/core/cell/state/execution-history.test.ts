@@ -1,7 +1,6 @@
 /** Goal: a module's history lists each execution and uses bounded memory. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { PAST_EXECUTIONS_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import {
   countingTimes,
@@ -11,12 +10,6 @@ import { fromSections, toSections } from '../../../../src/core/cell/snapshot/sna
 import type { ModuleRecord } from '../../../../src/core/cell/state/state.ts';
 import type { Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { failed, hooks, module, start, succeeded, TestCell } from '../support/cells.ts';
-
-function cellAt(level: number): TestCell {
-  const cell = new TestCell();
-  if (level > 0) cell.apply({ type: 'level', level });
-  return cell;
-}
 
 /** `a succeeded 0 100 150 900`: node, end, and when it was ready, claimed, running and over, ms after the start. */
 function told(record: ModuleRecord): string[] {
@@ -35,7 +28,7 @@ const slow = (outcome: Outcome): Outcome => ({
 });
 
 test('the execution history records the times of failed, lost and successful executions', () => {
-  const cell = cellAt(LEVEL);
+  const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
     module('first'),
@@ -73,7 +66,7 @@ test('the execution history records the times of failed, lost and successful exe
 });
 
 test('an execution is not recorded as lost if its node reconnects', () => {
-  const cell = cellAt(LEVEL);
+  const cell = new TestCell();
   const a = cell.open('a');
   const run = cell.submit([module('only')]);
   const fence = cell.claim(run, 0, a);
@@ -85,7 +78,7 @@ test('an execution is not recorded as lost if its node reconnects', () => {
 });
 
 test("a late result keeps its execution times even if the node's session has expired", () => {
-  const cell = cellAt(LEVEL);
+  const cell = new TestCell();
   const a = cell.open('a');
   const run = cell.submit([module('only')]);
   const fence = cell.claim(run, 0, a);
@@ -98,7 +91,7 @@ test("a late result keeps its execution times even if the node's session has exp
 
 test('the execution history records both concurrent executions, whichever finishes first', () => {
   for (const winner of [0, 1]) {
-    const cell = cellAt(LEVEL);
+    const cell = new TestCell();
     const [a, b] = [cell.open('a'), cell.open('b')];
     const run = cell.submit([module('twice', [], { policy: { hedgeFactor: 2 } })]);
     const first = cell.claim(run, 0, a);
@@ -118,7 +111,7 @@ test('the execution history records both concurrent executions, whichever finish
 });
 
 test('a late result keeps its own execution times after the module is reassigned', () => {
-  const cell = cellAt(LEVEL);
+  const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('only')]);
   const fence = cell.claim(run, 0, a);
@@ -134,7 +127,7 @@ test('a late result keeps its own execution times after the module is reassigned
 });
 
 test('cancelling records running executions as stopped, and records nothing for unstarted modules', () => {
-  const cell = cellAt(LEVEL);
+  const cell = new TestCell();
   const run = cell.submit([module('runs'), module('waits', [0])]);
   cell.claim(run, 0, cell.open('a'));
   cell.now += 70;
@@ -144,7 +137,7 @@ test('cancelling records running executions as stopped, and records nothing for 
 });
 
 test('the history of a repeatedly failing module keeps only the newest executions', () => {
-  const cell = cellAt(LEVEL);
+  const cell = new TestCell();
   const a = cell.open('a');
   const attempts = 3 * PAST_EXECUTIONS_MAX;
   const run = cell.submit([module('bad', [], { retry: { attempts, backoffMs: 0 } })]);
@@ -155,16 +148,4 @@ test('the history of a repeatedly failing module keeps only the newest execution
   const { past, phase } = cell.module(run, 0);
   assert.deepEqual([phase, past.length], ['failed', PAST_EXECUTIONS_MAX]);
   assert.equal(executionsOf(cell.module(run, 0)).at(-1)!.attempt, attempts);
-});
-
-test('a cell below level 2 stores no execution history, for compatibility', () => {
-  const fields = [1, 2].map((level) => {
-    const cell = cellAt(level);
-    const run = cell.submit([module('bad', [], { retry: { attempts: 2 } })]);
-    cell.result(run, 0, cell.claim(run, 0, cell.open('a')), failed());
-    const [section] = toSections(cell.state).runs;
-    const modules = (section!.encode() as readonly unknown[])[12] as readonly unknown[][];
-    return modules[0]!.length;
-  });
-  assert.deepEqual(fields, [26, 28]);
 });

@@ -90,7 +90,7 @@ test('a failure whose files are needed counts only once two nodes have them', ()
   assert.deepEqual(verdicts, ['accepted', 'needCopies']);
 });
 
-test('the failure of an older node counts at once, and its files are copied afterwards', () => {
+test('a failure without holders counts at once, and its files are copied afterwards', () => {
   const { cell, run, session } = started({}, { ...always, ...include });
   const fence = cell.claim(run, 0, session);
   assert.equal(cell.result(run, 0, fence, withReport(failed(), 'bad')), 'accepted');

@@ -17,14 +17,15 @@ import { failed, module, succeeded, TestCell } from '../support/cells.ts';
 import { cids, end as endWith, list, over, valueOf } from '../support/foreach-cells.ts';
 import { copyOf } from '../support/halves.ts';
 import { plainValue } from '../../../../src/core/lib/values/output-values.ts';
+import { OlderCell } from '../../../upgrade/state/older-cell.ts';
 
 const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } };
 const once = { retry: { attempts: 1 } };
 const failedWith = (values: Outcome['values']): Outcome => ({ ...failed(), values });
 
-function started(modules: readonly ModuleSpec[], level = LEVEL) {
+function started(modules: readonly ModuleSpec[]) {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
+  cell.apply({ type: 'level', level: LEVEL });
   const session = cell.open('a', { capabilities: { slots: 8 } });
   const run = cell.submit(modules);
   const end = (index: number, outcome: Outcome): void => {
@@ -53,12 +54,6 @@ test("a clean-up module's input hash depends on the output values of its failed 
     return inputsHashOf(cell.state, run, 1);
   });
   assert.equal(new Set(hashes).size, 3);
-});
-
-test("a failed module's output values are not stored below level 5", () => {
-  const { end, values } = started(rentAndTidy, 4);
-  end(0, failedWith({ machine: 'vm-7' }));
-  assert.deepEqual(values(), {});
 });
 
 test('a failed module keeps only the output values of the last attempt', () => {
@@ -201,14 +196,6 @@ for (const [title, reader, names, note] of [
     }
   });
 
-test('a run started at level 5 passes the same lists of item outputs to dependents after an upgrade', () => {
-  const { cell, run, session } = started([check, module('read', [0], eachName)], 5);
-  checkAll(cell, run, session);
-  assert.deepEqual(read(copyOf(cell), run, session), { names: ALL, note: '' });
-  cell.apply({ type: 'level', level: LEVEL });
-  assert.deepEqual(read(cell, run, session).names, ALL);
-});
-
 test('foreach items keep their names and values after the run finishes', () => {
   const { cell, run, session } = started([check, module('read', [0], eachName)]);
   const record = cell.state.runs.get(run)!;
@@ -249,4 +236,13 @@ test("passes a failed module's partial output values to dependents with a warnin
     ['partial', 'it got the values of the failed module check'],
     [undefined, undefined],
   ]);
+});
+
+test('a run that was started at level 5 keeps its rule for the values of failed items', () => {
+  const cell = new OlderCell(5);
+  const session = cell.open('a', { capabilities: { slots: 8 } });
+  const run = cell.submit([check, module('read', [0], eachName)]);
+  checkAll(cell, run, session);
+  cell.upgrade();
+  assert.deepEqual(read(cell, run, session).names, ALL);
 });

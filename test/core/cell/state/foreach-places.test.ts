@@ -68,9 +68,10 @@ test('items depend on the whole file list if per-file digests do not fit in the 
     count,
   });
   const files = { p: left(9_000), q: left(2_000), r: left(1_000) };
+  const tooMany = { ...files, q: left(95_000) };
   assert.deepEqual(digestedOutputs(['p', 'q', 'r'], files, 10_000), ['p', 'r']);
   assert.deepEqual(digestedOutputs(['p', 'q', 'r'], files), ['p', 'q', 'r']);
-  assert.deepEqual(digestedOutputs(['p', 'q', 'r'], { ...files, q: left(95_000) }), ['p', 'r']);
+  assert.deepEqual(digestedOutputs(['p', 'q', 'r'], tooMany), ['p', 'r']);
   const digests = {
     p: new Uint8Array(144_000),
     q: new Uint8Array(32_000),
@@ -82,7 +83,7 @@ test('items depend on the whole file list if per-file digests do not fit in the 
     generation: 1,
     fence: cell.claim(run, 0, session),
     inputsHash: '',
-    outcome: { ...succeeded(), files, digests },
+    outcome: { ...succeeded(), files: tooMany, digests },
     holders: [nodeId('a')],
   };
   assert.deepEqual(cell.apply({ type: 'results', jitter: 0, items: [item] }), {

@@ -181,8 +181,8 @@ test('the first item to fail permanently cancels the remaining items', () => {
       .map((event) => event.type === 'claimEnded' && [event.fence, event.why]),
     [[fences[1], 'cancelled']],
   );
-  assert.equal(cell.module(run, 4).note, 'b[0] failed (fail-fast)');
-  assert.equal(cell.state.runs.get(run)!.reason, 'b[0] failed: MODULE_EXIT');
+  assert.equal(cell.module(run, 4).note, 'b (1) failed (fail-fast)');
+  assert.equal(cell.state.runs.get(run)!.reason, 'b (1) failed: MODULE_EXIT');
   assert.equal(cell.state.sessions.get(session)!.claims.size, 0);
 });
 
@@ -199,8 +199,11 @@ test('without fail-fast, the other items finish before the module fails', () => 
     'b[1] failed',
     'b[2] succeeded',
   ]);
-  assert.equal(cell.module(run, 1).outcome?.error?.message, 'b[0] failed: MODULE_EXIT, and 1 more');
-  assert.equal(cell.state.runs.get(run)!.reason, 'b[0] failed: MODULE_EXIT, and 1 more');
+  assert.equal(
+    cell.module(run, 1).outcome?.error?.message,
+    'b (1) failed: MODULE_EXIT, and 1 more',
+  );
+  assert.equal(cell.state.runs.get(run)!.reason, 'b (1) failed: MODULE_EXIT, and 1 more');
 });
 
 test('an item that repeatedly loses its node fails its foreach module', () => {
@@ -294,18 +297,6 @@ test('a long chain of foreach modules with empty lists finishes immediately [ful
     const run = cell.submit(modules, undefined, 'p', { barrier });
     assert.equal(cell.phase(run), 'succeeded', barrier);
   }
-});
-
-test('a module fails if it has too many items', () => {
-  const cell = new TestCell();
-  const tree: FilesRef = { kind: 'tree', cid: cids[0]!, name: '', size: 1, count: 10_001 };
-  const session = cell.open('a');
-  const run = cell.submit([
-    module('a', [], { files: { inputs: [], outputs: [{ name: 'parts', pattern: '*' }] } }),
-    module('b', [0], over({ type: 'files', module: 0, output: 'parts' })),
-  ]);
-  end(cell, run, 0, session, { ...succeeded(), files: { parts: tree } });
-  assert.match(cell.module(run, 1).outcome?.error?.message ?? '', /10001 items, at most 10000/);
 });
 
 /** `a` leaves files, `b` goes over them, `c` takes what b left. */

@@ -5,9 +5,8 @@ import type { Json } from '../../../../src/core/cell/spec/types.ts';
 import { heldValues } from '../../../../src/core/lib/values/output-values.ts';
 import { module, spec, succeeded, TestCell } from '../support/cells.ts';
 
-function keyAt(level: number, customer: string): string | undefined {
+function keyFor(customer: string): string | undefined {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
   const source = { type: 'list', values: [customer] } as const;
   const foreach = { source, failFast: true, parallelMax: 0 };
   const request = { ...spec([module('invoice', [], { foreach })]), params: { customer } };
@@ -19,15 +18,14 @@ function keyAt(level: number, customer: string): string | undefined {
   );
 }
 
-test('an item has one idempotency key, whether or not its cell keeps byte order marks', () => {
-  assert.equal(keyAt(8, '\uFEFFAnna'), keyAt(7, 'Anna'));
-  assert.notEqual(keyAt(8, 'Ben'), keyAt(7, 'Anna'));
+test('an item has one idempotency key, with or without a byte order mark', () => {
+  assert.equal(keyFor('\uFEFFAnna'), keyFor('Anna'));
+  assert.notEqual(keyFor('Ben'), keyFor('Anna'));
 });
 
 /** Returns the key of the first item over an output of a module, or of an item if `isGathered`. */
-function keyOverOutput(level: number, output: Json, isGathered: boolean): string | undefined {
+function keyOverOutput(output: Json, isGathered: boolean): string | undefined {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
   const session = cell.open('a');
   const options = { failFast: true, parallelMax: 0 };
   const once = { ...options, source: { type: 'list', values: [1] } } as const;
@@ -53,7 +51,6 @@ const released: readonly (readonly [what: string, Json, isGathered: boolean, dig
 ];
 
 for (const [what, output, isGathered, digest] of released)
-  test(`an upgrade keeps the idempotency key of an item with a byte order mark from ${what}`, () => {
-    for (const level of [7, 8])
-      assert.equal(keyOverOutput(level, output, isGathered)?.split('/')[0], digest);
+  test(`an item with a byte order mark from ${what} has its released idempotency key`, () => {
+    assert.equal(keyOverOutput(output, isGathered)?.split('/')[0], digest);
   });

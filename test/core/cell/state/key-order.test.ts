@@ -10,11 +10,7 @@ import type { Command, Json, Outcome } from '../../../../src/core/cell/spec/type
 import { valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { heldValues, stringify } from '../../../../src/core/lib/values/output-values.ts';
-import {
-  decodeCommand,
-  encodeCommand,
-  commandAtLevel,
-} from '../../../../src/protocol/command-codec.ts';
+import { decodeCommand, encodeCommand } from '../../../../src/protocol/command-codec.ts';
 import { withKeyOrder } from '../../../../src/runtime/leader/results/result-intake.ts';
 import { module, succeeded, TestCell } from '../support/cells.ts';
 import { end, list, over, valueOf } from '../support/foreach-cells.ts';
@@ -24,18 +20,17 @@ const row = (at: number): Json => ({ os: `bsd${at}`, cc: 'gcc', arch: 'arm' });
 const rows = (length: number): Json[] => Array.from({ length }, (_, at) => row(at));
 
 interface Case {
-  /** The level at which the outcome is proposed. The run finishes at level 7. */
-  readonly level: number;
+  /** Whether the leader has marked the outcome with `keepsOrder`. Stored ones may lack that. */
+  readonly isMarked: boolean;
   readonly outcome: Outcome;
   /** Whether the outcome is that of an item, so that its value is one element of the list. */
   readonly isGathered?: boolean;
 }
 
 /** Runs a `foreach` over an output on the leader, on a follower and on a restored replica. */
-function replicas({ level, outcome, isGathered = false }: Case) {
+function replicas({ isMarked, outcome, isGathered = false }: Case) {
   return (['leader', 'follower', 'restored'] as const).map((history) => {
     const cell = new TestCell();
-    cell.apply({ type: 'level', level });
     const session = cell.open('a');
     const run = cell.submit([
       module('make', [], isGathered ? over(list(1)) : {}),
@@ -50,16 +45,14 @@ function replicas({ level, outcome, isGathered = false }: Case) {
       inputsHash: inputsHashOf(cell.state, run, producer),
       outcome: { ...outcome, values: heldValues(outcome.values) },
     };
-    const items = [level === 7 ? withKeyOrder(item) : item];
-    const given: Command = { type: 'results', now: cell.now, jitter: 0, items };
-    const command = commandAtLevel(given, level);
+    const items = [isMarked ? withKeyOrder(item) : item];
+    const command: Command = { type: 'results', now: cell.now, jitter: 0, items };
     cell.apply(history === 'follower' ? decodeCommand(encodeCommand(command)) : command);
     if (history === 'restored') {
       const { header, runs } = toSections(cell.state);
       const sections = runs.map((section) => section.encode());
       Object.assign(cell, { state: fromSections(header, sections, cell.state.hooks) });
     }
-    cell.apply({ type: 'level', level: 7 });
     const record = cell.state.runs.get(run)!;
     const text = stringify(valuesOfNeed(record, 0));
     const { first = 0, count = 0 } = record.expansions.get(1) ?? {};
@@ -77,14 +70,14 @@ for (const [what, value, isGathered] of [
   const outcome = succeeded({ list: value });
 
   test(`every replica names and passes on ${what} in the order that its module wrote`, () => {
-    const all = replicas({ level: 7, outcome, isGathered });
+    const all = replicas({ isMarked: true, outcome, isGathered });
     const text = JSON.stringify({ list: isGathered ? [value] : value });
     for (const one of all)
       assert.deepEqual(one, { text, name: 'bsd0, gcc, arm', hash: all[0]!.hash });
   });
 
-  test(`every replica names the items of ${what} from level 6 by sorted keys`, () => {
-    const all = replicas({ level: 6, outcome, isGathered });
+  test(`every replica names the items of ${what} without a kept order by sorted keys`, () => {
+    const all = replicas({ isMarked: false, outcome, isGathered });
     for (const { name, hash } of all)
       assert.deepEqual([name, hash], ['arm, gcc, bsd0', all[0]!.hash]);
   });
@@ -93,12 +86,13 @@ for (const [what, value, isGathered] of [
 test('the values of a failure keep their order too', () => {
   const values = { list: [{ ...(row(0) as object), 10: 1, 9: { z: 1, y: 2 } }] };
   const outcome = { ...succeeded(values), ok: false, error: { code: 'MODULE_THREW', message: '' } };
-  const all = replicas({ level: 7, outcome });
+  const all = replicas({ isMarked: true, outcome });
   for (const { text, hash } of all)
     assert.deepEqual([text, hash], [JSON.stringify(values), all[0]!.hash]);
 });
 
 test('a list that was output as text keeps the order of that text', () => {
   const outcome = succeeded({ list: JSON.stringify(rows(20)) });
-  for (const { name } of replicas({ level: 6, outcome })) assert.equal(name, 'bsd0, gcc, arm');
+  for (const { name } of replicas({ isMarked: false, outcome }))
+    assert.equal(name, 'bsd0, gcc, arm');
 });

@@ -9,13 +9,14 @@ import { restoreSnapshot, SnapshotImage } from '../../../../src/runtime/member/s
 import { inSmallSlices } from '../../../support/slices.ts';
 import { module, succeeded, TestCell } from '../support/cells.ts';
 import { list, over } from '../support/foreach-cells.ts';
+import { LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 
 const TABLES = 8;
 
 /** Returns a cell of level 6 in which one cached module has gathered some tables. */
 function gathered() {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: 6 });
+  cell.apply({ type: 'level', level: LEVEL_MIN });
   const session = cell.open('a');
   const items = Array.from({ length: TABLES }, (_, item) => item);
   const run = cell.submit([
@@ -36,7 +37,7 @@ function gathered() {
   return { cell, run };
 }
 
-test('large values have the hashes and sizes that they had in version 0.3.0', () => {
+test('large values have the hashes and sizes that they had in version 0.7.0', () => {
   const { cell, run } = gathered();
   const facts = {
     state: stateHash(cell.state),
@@ -46,7 +47,7 @@ test('large values have the hashes and sizes that they had in version 0.3.0', ()
     bytes: cell.state.runs.get(run)!.valuesBytes,
   };
   assert.deepEqual(facts, {
-    state: '6468af2b59bddf1c77b49d1397c852de',
+    state: '583a2d9e47a2b2570308c28b0a362f84',
     inputs: 'c707a7a0ee91e0fff913d0703933b5aa',
     cacheKey: 'k03fd088c676c653a3bdcb18f7f3185d1c/bfd78c142379',
     packKey: '7739d091b28c785f117f54c416249630',

@@ -19,10 +19,8 @@ import { moduleTitle } from '../../../../src/core/cell/state/names/item-names.ts
 import { nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { heldValues } from '../../../../src/core/lib/values/output-values.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
-import { SkeinError } from '../../../../src/errors.ts';
 import { decodeSpec, encodeSpec } from '../../../../src/protocol/spec-codec.ts';
 import { moduleByName } from '../../../../src/core/cell/state/names/module-index.ts';
-import { specBytesAt } from '../../../../src/runtime/client/spec-bytes.ts';
 import { assignItemOf } from '../../../../src/runtime/leader/claims/assigner.ts';
 import { claimBytes } from '../../../../src/runtime/leader/claims/claim-size.ts';
 import { hooks, module, spec, succeeded, TestCell } from '../support/cells.ts';
@@ -50,9 +48,8 @@ const overList = (count: number, more: Partial<ModuleSpec> = {}): ModuleSpec => 
   ...more,
 });
 
-function cellAt(level: number): [TestCell, session: number] {
+function newCell(): [TestCell, session: number] {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
   return [cell, cell.open('a', { capabilities: { slots: 2000 } })];
 }
 
@@ -76,44 +73,22 @@ function endItems(
   }
 }
 
-function bytesAt(level: number, given: RunSpec): Uint8Array | SkeinError {
-  return runToCompletion((slice) => specBytesAt(level, encodeSpec(given), false, slice));
-}
-
-test('the limit on a list from an output depends on the level of the cell', () => {
-  for (const [level, count, problem] of [
-    [5, LONG - 1, undefined],
-    [5, LONG, /10001 items, at most 10000\b/],
-    [6, FOREACH_ITEMS_MAX, undefined],
-    [6, FOREACH_ITEMS_MAX + 1, /100001 items, at most 100000\b/],
+test('a list from an output has at most 100,000 items', () => {
+  for (const [count, problem] of [
+    [FOREACH_ITEMS_MAX, undefined],
+    [FOREACH_ITEMS_MAX + 1, /100001 items, at most 100000\b/],
   ] as const) {
-    const [cell, session] = cellAt(level);
-    const outputs = [{ name: 'parts', pattern: '*' }];
-    const isFiles = level === 5;
-    const run = cell.submit([
-      module('a', [], isFiles ? { files: { inputs: [], outputs } } : {}),
-      module('b', [0], over(isFiles ? { type: 'files', module: 0, output: 'parts' } : valueOf(0))),
-    ]);
-    const digests = { parts: new Uint8Array(count * DIGEST_BYTES) };
-    const ofFiles = { ...succeeded(), files: { parts: tree(count) }, digests };
-    end(cell, run, 0, session, isFiles ? ofFiles : succeeded({ list: numbers(count) }));
+    const [cell, session] = newCell();
+    const run = cell.submit([module('a'), module('b', [0], over(valueOf(0)))]);
+    end(cell, run, 0, session, succeeded({ list: numbers(count) }));
     if (problem === undefined) assert.equal(cell.state.runs.get(run)!.modules.length, 2 + count);
     else assert.match(cell.module(run, 1).outcome!.error!.message, problem);
   }
 });
 
-test('a long literal list is refused below level 6, and survives a snapshot at level 6', () => {
+test('a long literal list survives a snapshot', () => {
   const long = spec([overList(LONG)]);
-  const refused = bytesAt(5, long);
-  assert.ok(refused instanceof SkeinError && refused.code === 'VERSION_MISMATCH');
-  assert.ok(bytesAt(5, spec([overList(LONG - 1)])) instanceof Uint8Array);
-  // A released leader may have written such a command, and its members refused it.
-  assert.equal(
-    cellAt(5)[0].refusal({ type: 'submit', requestKey: 'k', spec: long }),
-    'LIMIT_EXCEEDED',
-  );
-
-  const [cell, session] = cellAt(6);
+  const [cell, session] = newCell();
   const run = cell.submit(long.modules);
   endItems(cell, run, session, 0, succeeded());
   assert.equal(cell.phase(run), 'succeeded');
@@ -128,7 +103,7 @@ test('a long literal list is refused below level 6, and survives a snapshot at l
 });
 
 test('an item is found by its exact name only', () => {
-  const [cell] = cellAt(6);
+  const [cell] = newCell();
   const run = cell.state.runs.get(cell.submit([overList(12), module('last', [0])]))!;
   const names = ['each', 'last', 'each[0]', 'each[11]', 'each[12]', 'each[01]', 'last[0]', '[0]'];
   const found = names.map((name) => moduleByName(run, name)?.index ?? -1);
@@ -137,13 +112,9 @@ test('an item is found by its exact name only', () => {
 
 test('the names and digests of a file parameter can be decoded', () => {
   const paths = numbers(8000).map((at) => `recording-number-${at}.wav`);
-  const withFiles = (
-    names: string,
-    more: Partial<ModuleSpec> = {},
-    count = paths.length,
-  ): RunSpec => ({
+  const withFiles = (names: string, more: Partial<ModuleSpec>): RunSpec => ({
     ...spec([{ ...module('each', [], over({ type: 'param', param: 'files', names })), ...more }]),
-    params: { files: { ...tree(count) } },
+    params: { files: { ...tree(paths.length) } },
   });
   const itemDigests = 'ab'.repeat(DIGEST_BYTES * paths.length);
   const cacheHints = { reads: [], pipelineFile: '', sourceDigest: '', itemDigests, listParams: [] };
@@ -151,7 +122,7 @@ test('the names and digests of a file parameter can be decoded', () => {
   assert.deepEqual(decodeSpec(encodeSpec(cached)).modules, cached.modules);
 });
 
-test('a long list of files has digests and names, unless its result lacks them', () => {
+test('a long list of files is accepted with or without its digests and names', () => {
   const outputs = ['few', 'many'].map((name) => ({ name, pattern: name }));
   const listed = (count: number): [Uint8Array, string] => [
     new Uint8Array(count * DIGEST_BYTES),
@@ -164,12 +135,12 @@ test('a long list of files has digests and names, unless its result lacks them',
     digests: { few: few[0], many: many[0] },
     names: { few: few[1], many: many[1] },
   };
-  const undigested = { ...outcome, digests: { few: few[0] }, names: { few: few[1] } };
+  const bare = { ...outcome, digests: { few: few[0] }, names: { few: few[1] } };
   for (const [reported, title] of [
     [outcome, 'many (file-10000)'],
-    [undigested, 'many[10000]'],
+    [bare, 'many[10000]'],
   ] as const) {
-    const [cell, session] = cellAt(6);
+    const [cell, session] = newCell();
     const run = cell.submit([
       module('a', [], { files: { inputs: [], outputs } }),
       ...outputs.map(({ name }) =>
@@ -182,7 +153,7 @@ test('a long list of files has digests and names, unless its result lacks them',
 });
 
 test('a command over a long list gets only the gathered values that it names', () => {
-  const [cell, session] = cellAt(6);
+  const [cell, session] = newCell();
   const reader = (name: string, more: Partial<ModuleSpec>): ModuleSpec => ({
     ...module(name, [0], over(valueOf(0, 'x'))),
     ...more,
@@ -205,7 +176,7 @@ test('a command over a long list gets only the gathered values that it names', (
 });
 
 test("an item gets a dependency's list that equals its own, as after a cache hit", () => {
-  const [cell, session] = cellAt(6);
+  const [cell, session] = newCell();
   const each = module('each', [0, 1], over(valueOf(0, 'list')));
   const run = cell.submit([module('a'), module('b'), each]);
   const shared = succeeded({ list: [1, 2] });
@@ -214,7 +185,7 @@ test("an item gets a dependency's list that equals its own, as after a cache hit
 });
 
 test('a claim may gather the files of 100,000 items', () => {
-  const [cell] = cellAt(6);
+  const [cell] = newCell();
   const claim = assignItemOf(cell.state, cell.module(cell.submit([module('a')]), 0), 1);
   const gathering = (count: number) => ({ ...claim, inputs: [numbers(count).map(() => tree(1))] });
   assert.equal(typeof claimBytes(gathering(FOREACH_ITEMS_MAX)), 'number');
@@ -224,7 +195,7 @@ test('a claim may gather the files of 100,000 items', () => {
 });
 
 test('the key of a module behind a long list without outputs is computed over several claims [full]', () => {
-  const [cell, session] = cellAt(6);
+  const [cell, session] = newCell();
   const runBehind = (values: readonly number[]): string => {
     const each = module('each', [], over({ type: 'list', values }));
     const run = cell.submit([each, module('last', [0], { cache: true })]);
@@ -246,7 +217,7 @@ const ITEMS = 2500;
 
 /** Returns a run whose items have ended, and whose module `gather` is ready. */
 function gathering(): { cell: TestCell; run: RunNumber; session: number } {
-  const [cell, session] = cellAt(6);
+  const [cell, session] = newCell();
   const run = cell.submit([overList(ITEMS), module('gather', [0])]);
   endItems(cell, run, session, 0, succeeded({ n: 1 }));
   return { cell, run, session };
@@ -285,7 +256,7 @@ test('the leader gathers the values of a long list in slices, and only once', ()
 test('large items are prepared one at a time, which does not change the final state', () => {
   const list = numbers(8).map((at) => ({ name: `table-${at}`, rows: numbers(10_000) }));
   const hashes = [false, true].map((isPrepared) => {
-    const [cell, session] = cellAt(7);
+    const [cell, session] = newCell();
     const run = cell.submit([module('make'), module('each', [0], over(valueOf(0)))]);
     end(cell, run, 0, session, { ...succeeded(), values: heldValues({ list }) });
     if (isPrepared) {

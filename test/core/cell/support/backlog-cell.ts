@@ -129,7 +129,7 @@ export class BacklogCell extends TestCell {
   /** Imports everything that another cell has, in the order in which a merge sends it. */
   mergeFrom({ state }: TestCell): void {
     const sender = senderOf(state, state.now);
-    const [header, tables, ...runs] = chunksOf(state, this);
+    const [header, tables, ...runs] = chunksOf(state);
     // The reducer of a test records no terms by itself.
     const { terms } = this.state.lineage;
     const own = this.state.cellId as CellId;

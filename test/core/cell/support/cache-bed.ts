@@ -1,9 +1,8 @@
 /** Helpers for tests of cache keys. */
 import assert from 'node:assert/strict';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Json, ModuleSpec, Outcome, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { moduleName } from '../../../../src/core/cell/state/accessors.ts';
-import type { ModuleRecord } from '../../../../src/core/cell/state/state.ts';
+import { type ModuleRecord, type RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
@@ -33,12 +32,13 @@ export const tree = (cid: string, count = 1): Json => ({
 
 /** A cell with one node, which runs whole pipelines. */
 export class Bed {
-  readonly cell = new TestCell();
-  readonly session = this.cell.open('a');
+  readonly cell: TestCell;
+  readonly session: number;
   last = 0;
 
-  constructor(level = LEVEL) {
-    this.cell.apply({ type: 'level', level });
+  constructor(cell = new TestCell()) {
+    this.cell = cell;
+    this.session = cell.open('a');
   }
 
   /** Runs a pipeline to its end, and returns the names of the modules that were executed. */
@@ -52,21 +52,21 @@ export class Bed {
     const reply = cell.apply({ type: 'submit', requestKey: `key-${cell.index}`, spec: whole });
     assert.ok(reply.type === 'run', JSON.stringify(reply));
     this.last = reply.run;
-    const run = cell.state.runs.get(reply.run)!;
+    const run = (): RunRecord => cell.state.runs.get(reply.run)!;
     const executed: string[] = [];
-    for (let ready; (ready = run.modules.find(({ phase }) => phase === 'ready'));) {
-      const fence = cell.claim(run.number, ready.index, session);
+    for (let ready; (ready = run().modules.find(({ phase }) => phase === 'ready'));) {
+      const fence = cell.claim(reply.run, ready.index, session);
       if (fence === 0) continue;
       executed.push(moduleName(ready));
       cell.result(
-        run.number,
+        reply.run,
         ready.index,
         fence,
         { ...succeeded(), ...execute(ready) },
         { holders: [nodeId('a')] },
       );
     }
-    assert.equal(run.phase, 'succeeded');
+    assert.equal(run().phase, 'succeeded');
     return executed;
   }
 

@@ -6,7 +6,7 @@ import {
   senderOf,
   tablesChunk,
 } from '../../../../src/core/cell/merge/chunks.ts';
-import { supports } from '../../../../src/core/cell/spec/level.ts';
+import { LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 import { originOf, originsOf } from '../../../../src/core/cell/state/lineage/lineage.ts';
 import { PART_BYTES_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import {
@@ -46,7 +46,7 @@ export function goOn(
     agreed: 0,
     absent: absent.map(nodeId),
     yields: false,
-    level: 3,
+    level: cell.state.level,
     ...more,
   });
   cell.index = cell.state.appliedIndex;
@@ -56,7 +56,7 @@ export function goOn(
 export function household(absent: readonly string[], from?: CellState): EncodedValue {
   const sender =
     from === undefined
-      ? { position: 0, now: 0, partedAt: 0, level: 0, doubted: [] }
+      ? { position: 0, now: 0, partedAt: 0, level: LEVEL_MIN, doubted: [] }
       : senderOf(from, from.now);
   return encodeMergeHeader(sender, {
     absent: absent.map(nodeId),
@@ -79,17 +79,15 @@ export function household(absent: readonly string[], from?: CellState): EncodedV
 
 /** Imports everything that `from` has into `to`. */
 export function handOver(from: CellState, to: TestCell, cell = from.cellId as CellId): void {
-  importChunks(to, cell, chunksOf(from, to));
+  importChunks(to, cell, chunksOf(from));
 }
 
 /** Returns the chunks of a merge, in the order in which they are sent. */
-export function chunksOf(from: CellState, to: TestCell): EncodedValue[] {
+export function chunksOf(from: CellState): EncodedValue[] {
   const { runs } = toSections(from);
   return [
     household(['a'], from),
-    ...(!supports(Math.min(from.level, to.state.level), 'tables')
-      ? []
-      : [tablesChunk(senderOf(from, from.now), from)]),
+    tablesChunk(senderOf(from, from.now), from),
     ...runs.map((run) =>
       runChunk(senderOf(from, from.now), originsOf(from, run.run), run.encode()),
     ),

@@ -11,9 +11,9 @@ import { module, spec, TestCell, type ModuleSketch } from './cells.ts';
 export class JobCell extends TestCell {
   readonly session = this.open('x');
 
-  constructor(level = LEVEL) {
+  constructor() {
     super();
-    this.apply({ type: 'level', level });
+    this.apply({ type: 'level', level: LEVEL });
   }
 
   job(name: string, options: JobFields = {}, sketch: ModuleSketch = {}): RunNumber {

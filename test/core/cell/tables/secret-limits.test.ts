@@ -38,11 +38,9 @@ function play(cell: TestCell, ...steps: Step[]): void {
 function merges(before: Step[], one: Step[], other: Step[]): [TestCell, TestCell][] {
   return [one, other].map((steps) => {
     const target = new TestCell();
-    target.apply({ type: 'level', level: 6 });
     play(target, ...before);
     const source = copyOf(target);
     goOn(source, ['a']);
-    source.apply({ type: 'level', level: 6 });
     play(target, ...steps);
     play(source, ...(steps === one ? other : one));
     handOver(source.state, target);

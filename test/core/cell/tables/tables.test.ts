@@ -87,9 +87,9 @@ test('a merge keeps both conflicting rows, and a later write must choose between
 
 const a = nodeId('a');
 
-function founded(level = LEVEL): TestCell {
+function founded(): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
+  cell.apply({ type: 'level', level: LEVEL });
   return cell;
 }
 
@@ -106,8 +106,8 @@ function flags({ state }: TestCell): boolean[] {
 }
 
 /** The original cell and its successor, which parted while everything was paused. */
-function pausedSides(level = LEVEL): [TestCell, TestCell] {
-  const first = founded(level);
+function pausedSides(): [TestCell, TestCell] {
+  const first = founded();
   first.submit([module('x')]);
   setAll(first, true, 'before');
   const second = copyOf(first);
@@ -127,21 +127,6 @@ test('a resumed queue stays resumed after a merge unless the other cell was paus
       assert.equal(target.state.queuePaused?.reason, isPausedAgain ? 'before' : undefined);
       isWhole(target);
     }
-});
-
-test('a pause or drain from level 4 stays cleared after a merge', () => {
-  const [first, second] = pausedSides(4);
-  second.apply({ type: 'level', level: LEVEL });
-  assert.deepEqual(flags(second), [true, true, true]);
-  const resumed = copyOf(second);
-  setAll(resumed, false);
-  handOver(first.state, resumed);
-  assert.deepEqual(flags(resumed), [false, false, false], 'a cell of level 4 does not undo it');
-  first.apply({ type: 'level', level: LEVEL });
-  setAll(first, false);
-  handOver(first.state, second);
-  assert.deepEqual(flags(second), [false, false, false]);
-  isWhole(second);
 });
 
 test('a merge source closes and rejects writes only after its table rows reach the target', () => {

@@ -16,7 +16,6 @@ const release = [gate, module('migrate', [0]), module('deploy', [1])];
 /** Starts a run, and gives all of its approvals. */
 function approved(modules: ModuleSpec[]): { cell: Files; run: number } {
   const cell = new Files('ab');
-  cell.apply({ type: 'level', level: 6 });
   const reply = cell.apply({ type: 'submit', requestKey: 'first', spec: spec(modules) });
   assert.ok(reply.type === 'run', JSON.stringify(reply));
   for (const { name, wait } of modules) if (wait) approve(cell, reply.run, name);
@@ -112,7 +111,6 @@ test('only one side of a partition keeps an approval, and a merge remembers its 
   end(cell, run, [], 1);
   const other = copyOf(cell);
   goOn(other, ['a']);
-  other.apply({ type: 'level', level: 6 });
   rerun(other, run, 'asked', 'apart');
   end(cell, rerun(cell, run, 'kept'), [1, 2]);
   handOver(cell.state, other);

@@ -4,19 +4,19 @@ import test from 'node:test';
 import { waitModule } from '../../../../sim/workload/waits.ts';
 import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
 import type { Reply, RunSpec } from '../../../../src/core/cell/spec/types.ts';
-import { reducedTo, unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { isOpen } from '../../../../src/core/cell/waits/status.ts';
 import type { Answer } from '../../../../src/records/automation/wait.ts';
 import { failed, module, spec, start, succeeded } from '../support/cells.ts';
 import { Files } from '../support/files-cells.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 
 const release = spec([waitModule('gate', [], { approvers: ['ada', 'root@a'] }), module('go', [0])]);
 const open = spec([waitModule('gate', [])]);
 
-function newCell(level = 6): Files {
+function newCell(): Files {
   const cell = new Files('ab');
-  cell.apply({ type: 'level', level });
+  cell.apply({ type: 'level', level: LEVEL });
   return cell;
 }
 
@@ -149,15 +149,17 @@ test('a rerun asks the approvers again if a named module makes a module behind t
   assert.deepEqual([asks(1), asks(3)], [true, false]);
 });
 
-test('a level 5 cluster or node cannot drop approvers or store limits', () => {
-  assert.equal(unknownAt(5, release), '`approvers`');
-  assert.deepEqual(putToken(newCell(5), 'bob', ['deploy']), {
-    type: 'error',
-    code: 'REQUEST_INVALID',
-    message: 'the value is not valid in tokens',
+test('a trigger refuses a run that has lost its approvers', () => {
+  const modules = release.modules.map(({ wait, ...rest }) => {
+    if (wait === undefined) return rest;
+    const { approvers: _approvers, ...open } = wait;
+    return { ...rest, wait: open };
   });
   const cell = newCell();
-  assert.match(JSON.stringify(fire(cell, 'a', release, reducedTo(5, release))), /names approvers/);
+  assert.match(
+    JSON.stringify(fire(cell, 'a', release, { ...release, modules })),
+    /names approvers/,
+  );
   assert.equal(fire(cell, 'a', release, release).type, 'run');
 });
 

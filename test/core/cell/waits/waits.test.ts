@@ -12,7 +12,15 @@ import { unplaceable } from '../../../../src/core/plan/explain/unplaceable.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import type { Answer } from '../../../../src/records/automation/wait.ts';
 import { queueView } from '../../../../src/runtime/client/views/queue-view.ts';
-import { failed, module, spec, start, succeeded, type TestCell } from '../support/cells.ts';
+import {
+  failed,
+  module,
+  spec,
+  start,
+  succeeded,
+  type TestCell,
+  cellName,
+} from '../support/cells.ts';
 import { Files, left, makes, takes } from '../support/files-cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
 
@@ -22,7 +30,6 @@ const scan = { kind: 'event', event: 'scanned' } as const;
 
 function newCell(): Files {
   const cell = new Files('ab');
-  cell.apply({ type: 'level', level: 5 });
   return cell;
 }
 
@@ -300,12 +307,16 @@ test('a merge fails a run that would pass unapproved results downstream', () => 
       waitModule('gate', [0]),
       module('stage', [1], { effectful: true }),
       module('deploy', [0, 2], { effectful: true }),
+      module('mail', [0], { effectful: true }),
     ]);
     const other = parted(cell);
+    for (const to of ['over', 'gone'] as const) other.apply({ type: 'rival', cell: cellName, to });
     const finish = (side: TestCell, at: number, v: number) =>
       side.result(run, at, side.claim(run, at, cell.sessions['a']!), succeeded({ v }));
     finish(cell, 0, 1);
     finish(other, 0, ours);
+    // An effect is using this side's result, so the merge keeps it.
+    assert.notEqual(other.claim(run, 4, cell.sessions['a']!), 0);
     assert.equal(answer(cell, run, 'approve'), '');
     finish(cell, 2, 0);
     handOver(cell.state, other);

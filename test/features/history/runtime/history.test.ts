@@ -350,7 +350,7 @@ for (const isExpiredThere of [true, false])
     const [bed, there] = firedTwice(isExpiredThere ? failed() : succeeded());
     bed.expire();
     if (isExpiredThere) there.expire();
-    const chunks = chunksOf(there.cell.state, bed.cell);
+    const chunks = chunksOf(there.cell.state);
     // The leader may examine the segments before the runs arrive.
     importChunks(bed.cell, successor, chunks.slice(0, 2));
     bed.cell.state.lineage.divergedCells.clear();

@@ -1,9 +1,7 @@
 /** Tests the statuses of pull requests that are filtered out, or have moved to another base. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { withdrawStatus } from '../../../../src/features/notifications/core/statuses.ts';
-import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';
 import { failed, succeeded } from '../../../core/cell/support/cells.ts';
 import { handOver, isWhole } from '../../../core/cell/support/halves.ts';
 import { Following } from '../../repositories/runtime/following.ts';
@@ -11,7 +9,7 @@ import { branch, Reporting, runOf } from './reporting.ts';
 
 const ignored = { outcome: 'ignored', detail: 'no match' } as const;
 const passed = { ...ignored, isPassed: true } as const;
-const reporting = (): Reporting => new Reporting('gitea', LEVEL);
+const reporting = (): Reporting => new Reporting();
 const pull = (base: string, number = 1, isFork = false) => ({
   ...branch('main'),
   ref: `refs/pull/${number}/head`,
@@ -112,15 +110,4 @@ test('a rerun for the old base of a pull request sets no status', () => {
   ci.end(ci.build(pull('main')), failed());
   ci.end(runOf(ci.rerun(old)), succeeded());
   assert.equal(ci.states(), 'failed');
-});
-
-test('a cluster at level 6 refuses `passFiltered` instead of dropping it', () => {
-  const isAccepted = (settings: { passFiltered?: true }): boolean => {
-    const { tables } = new Following().follow(settings).cell.state;
-    const { value } = tables.triggers.rows.get('t')![0]!.versions[0];
-    return (
-      supportedAt(6, { type: 'trigger', action: 'put', name: 't', row: '', value }) !== undefined
-    );
-  };
-  assert.deepEqual([{}, { passFiltered: true } as const].map(isAccepted), [true, false]);
 });

@@ -162,13 +162,14 @@ test('a trigger that cannot start a run sends a failure notification', () => {
   assert.deepEqual(deliver(cell), []);
   clock.fire('3', { withheld: { reason: 'failed', detail: 'git fetch failed' } });
   assert.equal(owed(cell)[0]!.occurrence.reason, 'git fetch failed');
-  assert.deepEqual(deliver(cell), ['ops failure 3', ' failure 3']);
+  // The subject of a failed fetch is unknown, so it has a streak of its own.
+  assert.deepEqual(deliver(cell), ['ops failure 1', ' failure 1']);
 
   clock.put({});
   const reply = clock.fire('4');
   assert.ok(reply.type === 'run');
   end(cell, succeeded(), reply.run);
-  assert.deepEqual(deliver(cell), ['ops recovery 3']);
+  assert.deepEqual(deliver(cell), ['ops recovery 2']);
 });
 
 test('a merge imports only pending notifications and preserves their IDs', () => {
@@ -296,7 +297,7 @@ function partitioned(modules: RunSpec['modules']) {
   /** Merges the run, and returns the endings that waiting clients see. */
   const merge = (): string[] => {
     start(source, { concurrency });
-    importChunks(target, cellName, chunksOf(source.state, target).slice(0, -1));
+    importChunks(target, cellName, chunksOf(source.state).slice(0, -1));
     isWhole(target);
     return target.events.flatMap((event) => (event.type === 'runFinal' ? [event.phase] : []));
   };

@@ -15,6 +15,7 @@ import { module, spec } from '../../../core/cell/support/cells.ts';
 import { settings } from '../../repositories/runtime/following.ts';
 import { findKnownRef } from '../../../../src/features/repositories/runtime/views.ts';
 import { branch, Reporting, runOf } from './reporting.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 
 const CANCELLING = { group: 'ci', cancelInProgress: true, queue: 'single' } as const;
 
@@ -22,10 +23,10 @@ const CANCELLING = { group: 'ci', cancelInProgress: true, queue: 'single' } as c
 class Builds extends Reporting {
   readonly #concurrency: Concurrency | undefined;
 
-  constructor(concurrency?: Concurrency, level = 7) {
+  constructor(concurrency?: Concurrency) {
     super();
     this.#concurrency = concurrency;
-    this.cell.apply({ type: 'level', level });
+    this.cell.apply({ type: 'level', level: LEVEL });
     this.put({ repository: settings }, standInRun('site'), 'site');
     const receiver = { sealed: 'x', display: '', pipeline: '', by: '' };
     const value = encodeValue('receivers', { ...receiver, format: 'json', on: ['failure'] });
@@ -72,13 +73,6 @@ for (const [how, concurrency] of [
     ci.start('push');
     assert.deepEqual([push.phase, withParams.phase], ['cancelled', 'cancelled']);
     assert.deepEqual(ci.notifications(), []);
-  });
-
-  test(`with ${how}, a log of level 6 still lets a manual build replace a push`, () => {
-    const ci = new Builds(concurrency, 6);
-    const push = ci.start('push');
-    ci.start('manual');
-    assert.deepEqual([push.phase, ci.notifications()], ['cancelled', []]);
   });
 }
 

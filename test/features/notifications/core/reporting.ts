@@ -11,6 +11,7 @@ import type { Forge, Revision } from '../../../../src/records/automation/reposit
 import { Schedules } from '../../triggers/runtime/schedules.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn } from '../../../core/cell/support/halves.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 
 export function branch(name: string, commit = 1): Revision {
   return { ref: `refs/heads/${name}`, commit: String(commit).padStart(40, 'c') };
@@ -22,9 +23,9 @@ export function runOf(reply: Reply): number {
 }
 
 export class Reporting extends Schedules {
-  constructor(kind: Forge['kind'] = 'gitea', level = 6) {
+  constructor(kind: Forge['kind'] = 'gitea') {
     super('2026-05-01T02:50');
-    this.cell.apply({ type: 'level', level });
+    this.cell.apply({ type: 'level', level: LEVEL });
     const value = encodeValue('secrets', { sealed: '000000.key.token', by: '', at: 0 });
     this.cell.apply({ type: 'put', table: 'secrets', key: 'TOKEN', row: '', value });
     const repository = {

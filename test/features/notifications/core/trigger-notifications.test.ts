@@ -21,6 +21,7 @@ import {
   isWhole,
   successor,
 } from '../../../core/cell/support/halves.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 
 const COMMIT = 'c0ffee'.padEnd(40, '0');
 const fetching = { reason: 'fetching', detail: 'anser was fetching c0ffee' } as const;
@@ -37,10 +38,10 @@ const withParams = (params: RunSpec['params']) => ({
 class Watched extends Schedules {
   #files = 0;
 
-  constructor(on: Partial<TriggerSettings> = {}, level = 6) {
+  constructor(on: Partial<TriggerSettings> = {}) {
     super('2026-05-01T02:50');
     this.endsRuns = false;
-    this.cell.apply({ type: 'level', level });
+    this.cell.apply({ type: 'level', level: LEVEL });
     const value = encodeValue('receivers', {
       sealed: 'x',
       display: '',
@@ -126,14 +127,12 @@ test('reports the times before one that is made up', () => {
   assert.deepEqual(clock.titles(), ['Trigger t missed a scheduled time']);
 });
 
-test('reports nothing for a paused trigger, and no missed time at level 5', () => {
+test('reports nothing for a paused trigger', () => {
   const paused = new Watched(cron('0 3 * * *'));
   paused.change('pause');
   paused.deliver('1');
-  for (const clock of [paused, new Watched(cron('0 3 * * *'), 5)]) {
-    clock.pass(3 * DAY);
-    assert.deepEqual(clock.titles(), []);
-  }
+  paused.pass(3 * DAY);
+  assert.deepEqual(paused.titles(), []);
 });
 
 for (const [overlap, title, titleOfOne] of [
@@ -447,7 +446,7 @@ test('an old `fetching` entry is no failure while a merge is bringing its run', 
   const other = clock.split();
   other.end(succeeded(), other.deliver('1', tag('v1')));
   for (let id = 2; id < 30; id++) other.end(succeeded(), other.deliver(String(id)));
-  const chunks = chunksOf(other.cell.state, clock.cell);
+  const chunks = chunksOf(other.cell.state);
   clock.wall += HOUR;
   importChunks(clock.cell, successor, chunks.slice(0, 2));
   clock.pass(MINUTE);

@@ -180,7 +180,7 @@ for (const [kind, selected] of Object.entries({ trigger: 't', pipeline: 'shop' }
   });
 
 test('the first success after an invalid file is a recovery', () => {
-  const ci = new Reporting('gitea', 7);
+  const ci = new Reporting();
   listen(ci, 'pipeline');
   ci.end(ci.build(branch('b')), succeeded());
   ci.build(branch('c'), { outcome: 'problem', detail: 'invalid' });

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
 import { LIMITED_SECRETS_TOOL } from '../../../../src/core/cell/spec/builtin-tools.ts';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import { statusReason } from '../../../../src/features/notifications/runtime/shown-reasons.ts';
 import { StatusDelivery } from '../../../../src/features/notifications/runtime/status-delivery.ts';
@@ -17,8 +16,8 @@ import { leading } from './leading.ts';
 const unit = module('unit');
 const installer = module('installer', [], { requires: { os: ['win32'] } });
 
-function watch(modules: ModuleSpec[], level = LEVEL) {
-  const ci = new Reporting('gitea', level);
+function watch(modules: ModuleSpec[]) {
+  const ci = new Reporting();
   const session = ci.cell.open('a', { capabilities: { tools: { [LIMITED_SECRETS_TOOL]: '1' } } });
   const run = ci.build(branch('main'), { spec: encodeStoredRun(spec(modules)) });
   const { statuses, pass } = leading(ci, (leader) => [
@@ -103,12 +102,6 @@ test('an early failure gives way to a success on the other side of a partition',
   for (const position of [0, 1]) other.end(run, succeeded(), position);
   handOver(other.cell.state, ci.cell);
   assert.equal(shownAfter(), 'succeeded');
-});
-
-test('a log of level 6 gets no progress', () => {
-  const { ci, run, shownAfter } = watch([unit, installer], 6);
-  ci.end(run, failed());
-  assert.equal(shownAfter(), 'running');
 });
 
 test('a red status has words instead of an error code', () => {

@@ -44,7 +44,6 @@ function put(cell: TestCell, more: Partial<FilesTrigger> = {}, key = name): Repl
 
 function withTrigger(more: Partial<FilesTrigger> = {}): { cell: TestCell; row: string } {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: 5 });
   assert.equal(put(cell, more).type, 'ok');
   return { cell, row: cell.state.tables.triggers.rows.get(name)![0]!.id };
 }
@@ -195,7 +194,6 @@ test('the watch revision changes when a trigger or watcher changes, but not when
 
 test("a merge orders a trigger's runs from oldest to newest", () => {
   const { cell } = withTrigger();
-  cell.apply({ type: 'level', level: 6 });
   for (const path of 'abcdefgh') fire(cell, path);
   const runs = [...cell.state.runs.values()];
   assert.equal(runs.length, 8);

@@ -14,7 +14,6 @@ import { triggerProblems } from '../../../../src/features/triggers/core/trigger-
 import type { EventName } from '../../../../src/records/automation/notifications.ts';
 import type { ProblemCode } from '../../../../src/records/automation/trigger-problems.ts';
 import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';
-import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';
 import { failed, module, spec, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn } from '../../../core/cell/support/halves.ts';
 import { listTriggers } from '../../../../src/features/triggers/runtime/views.ts';
@@ -294,11 +293,6 @@ test('`expect` counts from the last success, the registration or the resume', ()
   bench.cell.now += 100 * HOUR;
   bench.change('resume');
   assert.equal(bench.codes, '');
-});
-
-test('a cluster at level 5 refuses `expect` instead of dropping it', () => {
-  const value = triggerValue({ expectMs: HOUR }, spec([module('m')]));
-  assert.equal(supportedAt(5, { type: 'trigger', action: 'put', name, row: '', value }), undefined);
 });
 
 test('a problem reaches each receiver of its failures once, including a later one', () => {

@@ -22,7 +22,6 @@ import { CID_EXAMPLE } from '../../../../src/http/server/schemas.ts';
 import type { JobFields } from '../../../../src/pipeline/jobs/job-fields.ts';
 import { withJobOptions } from '../../../../src/pipeline/jobs/with-job-options.ts';
 import { rootsOfTrigger } from '../../../../src/runtime/blobs/roots.ts';
-import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';
 import {
   module,
   spec,
@@ -229,7 +228,7 @@ test('a late result of the old code counts, but is not cached for the new code',
   assert.equal(cell.assign(cell.start()), 'fix');
 });
 
-test('the flag is refused for a pipeline, for another platform and below level 10', () => {
+test('the flag is refused for a pipeline and for another platform', () => {
   const cell = new TaskCell(task('bug'));
   cell.start();
   const native = { packages: ['sharp'], os: 'linux', arch: 'arm64', tools: {} };
@@ -239,8 +238,6 @@ test('the flag is refused for a pipeline, for another platform and below level 1
     [task('fix', { npmPackages }), /another platform/],
   ] as const)
     assert.match(JSON.stringify(cell.apply(put(run, '--waiting'))), message);
-  assert.equal(supportedAt(9, put(task('fix'), '--waiting')), undefined);
-  assert.notEqual(supportedAt(9, put(task('fix'))), undefined);
 });
 
 test('a job is not updated if one of its modules would keep the older code', () => {

@@ -27,8 +27,8 @@ class Two {
   readonly first: Fence;
   readonly second: Fence;
 
-  constructor(retry: ModuleSketch['retry'] = {}, level = LEVEL) {
-    this.cell.apply({ type: 'level', level });
+  constructor(retry: ModuleSketch['retry'] = {}) {
+    this.cell.apply({ type: 'level', level: LEVEL });
     const sketch = { ...hedged, retry: { ...hedged.retry, ...retry } };
     this.run = this.cell.submit([module('x', [], sketch), module('y', [0])]);
     this.first = this.cell.claim(this.run, 0, this.sessions[0]);
@@ -149,12 +149,7 @@ test('a failure stops both executions of a hedged module only if it is listed in
     assert.deepEqual(two.stops(), [[other, 'superseded']]);
     assert.equal(two.cell.result(two.run, 0, other, succeeded()), 'duplicate');
   }
-  // Older members of a cell know nothing of this.
-  for (const two of [
-    new Two({ never: ['2'] }),
-    new Two({ only: ['2'] }),
-    new Two({ never: ['1'] }, 2),
-  ]) {
+  for (const two of [new Two({ never: ['2'] }), new Two({ only: ['2'] })]) {
     assert.equal(two.cell.result(two.run, 0, two.first, failed()), 'accepted');
     two.goesOn(two.second, two.sessions[1]);
   }

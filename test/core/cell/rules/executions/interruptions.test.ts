@@ -1,21 +1,13 @@
 /** The warning for a module that outlasts its nodes. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../../../src/core/cell/spec/level.ts';
 import { shownNote, warningIn } from '../../../../../src/core/cell/spec/sentences.ts';
 import { explain } from '../../../../../src/core/plan/explain/explain.ts';
 import { failed, module, succeeded, TestCell } from '../../support/cells.ts';
 
 /** Runs a module on nodes that each requeue it, with a result or silently, and then leave. */
-function interrupted({
-  times = 2,
-  afterMs = 59_500,
-  code = 'NODE_STOPPING',
-  level = LEVEL,
-  saves = false,
-}) {
+function interrupted({ times = 2, afterMs = 59_500, code = 'NODE_STOPPING', saves = false }) {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
   const run = cell.submit([module('train')]);
   if (saves) Object.assign(cell.module(run, 0), { checkpoint: { inputsHash: '' } });
   for (let at = 0; at < times; at++) {
@@ -43,14 +35,8 @@ test('a module that two nodes have interrupted has a warning until it succeeds',
   }
 });
 
-test('one interruption, brief ones, other causes, a checkpoint and level 7 draw no warning', () => {
-  for (const given of [
-    { times: 1 },
-    { afterMs: 100 },
-    { code: 'INPUT_MISSING' },
-    { saves: true },
-    { level: 7 },
-  ])
+test('one interruption, brief ones, other causes and a checkpoint draw no warning', () => {
+  for (const given of [{ times: 1 }, { afterMs: 100 }, { code: 'INPUT_MISSING' }, { saves: true }])
     assert.equal(interrupted(given).warning(), undefined, JSON.stringify(given));
 });
 

@@ -12,9 +12,8 @@ import { end, over, valueOf } from '../../support/foreach-cells.ts';
 import { valuesDigestOf } from '../../../../../src/core/cell/state/inputs.ts';
 
 /** Runs `first` and then whatever is ready, and returns a function that resumes that run. */
-function earlierAt(level: number, modules: readonly ModuleSpec[], first: Outcome) {
+function earlier(modules: readonly ModuleSpec[], first: Outcome) {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
   const session = cell.open('a');
   const before = cell.submit(modules);
   end(cell, before, 0, session, first);
@@ -50,16 +49,6 @@ function earlierAt(level: number, modules: readonly ModuleSpec[], first: Outcome
       );
   };
   return resume;
-}
-
-/** Like `earlierAt`, and checks that the leader of level 6 decides as the reducer of level 5 does. */
-function earlier(modules: readonly ModuleSpec[], first: Outcome): ReturnType<typeof earlierAt> {
-  const [old, current] = [earlierAt(5, modules, first), earlierAt(6, modules, first)];
-  return (...again) => {
-    const phases = current(...again);
-    assert.deepEqual(old(...again), phases);
-    return phases;
-  };
 }
 
 test("resuming reuses a module's result only if its dependency produces the same outputs again", () => {
@@ -101,7 +90,6 @@ test('resuming compares gathered items in the same way with and without their me
   const modules = [module('each', [], over({ type: 'list', values: [1, 2] })), module('all', [0])];
   const isReused = (last: number, hasDigests: boolean): boolean => {
     const cell = new TestCell();
-    cell.apply({ type: 'level', level: 5 });
     const session = cell.open('a');
     const before = cell.submit(modules);
     for (const at of [2, 3, 1]) end(cell, before, at, session, succeeded({ v: at }));

@@ -119,7 +119,7 @@ test("stores a lost execution's log when its node reports it, even after reassig
   }
 });
 
-test('finished runs keep a limited amount of inline log text, but keep all logs stored as blobs', () => {
+test('finished runs keep the logs of all stopped executions, even beyond the size at which they are packed', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 1000 } });
   const count = Math.ceil(SUMMARY_TAILS_LENGTH_MAX / TAIL_LENGTH_MAX) + 2;
@@ -129,10 +129,6 @@ test('finished runs keep a limited amount of inline log text, but keep all logs 
   for (const [at, fence] of fences.entries())
     cell.result(run, at, fence, stopped('MODULE_CANCELLED', 'x'.repeat(TAIL_LENGTH_MAX)));
   const { tailsLength, modules } = cell.state.runs.get(run)!;
-  assert.ok(
-    tailsLength <= SUMMARY_TAILS_LENGTH_MAX &&
-      tailsLength > SUMMARY_TAILS_LENGTH_MAX - 2 * TAIL_LENGTH_MAX,
-    String(tailsLength),
-  );
+  assert.equal(tailsLength, count * TAIL_LENGTH_MAX);
   assert.ok(modules.every(({ executions: [only] }) => only?.log?.cid === log.cid));
 });

@@ -7,13 +7,13 @@ import {
   toSections,
 } from '../../../../../src/core/cell/snapshot/snapshot.ts';
 import { setNote } from '../../../../../src/core/cell/state/mutate.ts';
-import { failed, hooks, module, spec, TestCell } from '../../support/cells.ts';
+import { failed, module, spec, TestCell } from '../../support/cells.ts';
 import { end } from '../../support/foreach-cells.ts';
+import { OlderCell } from '../../../../upgrade/state/older-cell.ts';
 
-for (const level of [5, 6])
-  test(`at level ${level}, a rerun is rejected if a resumed run could not reuse an effectful result`, () => {
-    const cell = new TestCell();
-    cell.apply({ type: 'level', level });
+for (const hasCodes of [false, true])
+  test(`a rerun is rejected if a resumed run could not reuse an effectful result, by its ${hasCodes ? 'codes' : 'old note'}`, () => {
+    const cell = hasCodes ? new TestCell() : new OlderCell(5);
     const session = cell.open('a');
     const modules = [module('pay', [], { effectful: true }), module('other')];
     const resumes = { run: 'gone-cell', modules: [{ module: 0, earlier: 0, forced: false }] };
@@ -27,14 +27,14 @@ for (const level of [5, 6])
     cell.claim(run, 0, session);
     end(cell, run, 1, session, failed());
     const pay = cell.module(run, 0);
-    if (level === 6) setNote(cell.state, pay, { note: 'other words', noteCodes: pay.noteCodes });
-    cell.apply({ type: 'level', level: 6 });
+    if (cell instanceof OlderCell) cell.upgrade();
+    else setNote(cell.state, pay, { note: 'other words', noteCodes: pay.noteCodes });
 
     const { header, runs } = toSections(cell.state);
     const restored = fromSections(
       header,
       runs.map(({ encode }) => encode()),
-      hooks,
+      cell.state.hooks,
     );
     assert.equal(stateHash(restored), stateHash(cell.state));
     for (const state of [cell.state, restored]) {
