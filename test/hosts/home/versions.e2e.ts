@@ -1,11 +1,12 @@
-/** Invitations and clones between this version and the last release of level 7, which runs on tower. */
+/** Invitations and clones between this version and the previous release, which runs on tower. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { released } from '../../e2e/support/released.ts';
 import { until } from '../../e2e/support/until.ts';
+import { LAST_RELEASE } from '../../protocol/releases.ts';
 import { homeTest } from '../support/home-cluster.ts';
 
-const { program, skip } = released('be7634bb');
+const { program, skip } = released(LAST_RELEASE.commit);
 const options = { programs: { tower: program }, skip };
 
 homeTest(
@@ -32,15 +33,15 @@ homeTest(
   options,
 );
 
-for (const [title, originalName, copyName, survivorName] of [
-  ['the original stays', 'desk', 'mini', 'desk'],
-  ['only one stops if the copy is the release', 'desk', 'tower', 'tower'],
-  ['only one stops if the original is the release', 'tower', 'desk', 'desk'],
+for (const [title, originalName, copyName] of [
+  ['the original stays', 'desk', 'mini'],
+  ['the original stays if the copy is the release', 'desk', 'tower'],
+  ['the original stays if it is the release', 'tower', 'desk'],
 ] as const)
   homeTest(
     `when a copy of a node starts with an old clock, ${title}`,
     async (home) => {
-      const [original, copy, survivor] = [home[originalName], home[copyName], home[survivorName]];
+      const [original, copy] = [home[originalName], home[copyName]];
       await original.start();
       await home.ready([original]);
       await copy.run(await original.run('skein invite'));
@@ -50,14 +51,13 @@ for (const [title, originalName, copyName, survivorName] of [
       copy.write('old-clock.cjs', 'const { now } = Date; Date.now = () => now() - 21 * 86400000;');
       copy.launch('node --require ./old-clock.cjs /opt/bin/skein');
 
-      const other = survivor === original ? copy : original;
       await until('one of them stops', () => !original.isRunning || !copy.isRunning);
-      assert.ok(survivor.isRunning);
+      assert.ok(original.isRunning);
       await until(
         'both say why',
-        () => survivor.log.includes('node-cloned') && other.log.includes('NODE_CLONED'),
+        () => original.log.includes('node-cloned') && copy.log.includes('NODE_CLONED'),
       );
-      await home.ready([survivor]);
+      await home.ready([original]);
     },
     options,
   );

@@ -15,7 +15,7 @@ import { capabilities } from '../../core/cell/support/cells.ts';
 import { addedFields, sampleOf } from '../../records/sample-values.ts';
 import { load } from '../helpers.ts';
 
-test('an older node does not meet the requirements of modules that use newer features', async () => {
+test('a node without a built-in tool does not meet the requirements of modules that need it', async () => {
   const { modules } = await compileRun(
     await load(`
 modules:
@@ -57,10 +57,7 @@ modules:
 
 test('a module field that older cells refuse requires a tool, unless only the leader acts on it', () => {
   // A worker may be older than its cell, and is sent modules without the fields that it lacks.
-  const ofLeader = `after condition continueOnError excusedItems failedFiles failedValues fixedPath independentRows together wait wait.approvers
-    foreach.source.list.requires foreach.source.value.matrix retry.memoryFactor retry.never retry.only`;
-  // These get their tools in `publishers.ts`.
-  const ofPublishers = ['publishes', 'publishes.leftovers'];
+  const ofLeader: readonly string[] = [];
   const withoutTool = addedFields(moduleTemplate, 'module', (module) => module)
     .filter(({ shape }) => shape.olderLevels?.type === 'refuse')
     .filter(({ shape, set }) => {
@@ -70,7 +67,7 @@ test('a module field that older cells refuse requires a tool, unless only the le
     });
   assert.deepEqual(
     withoutTool.map(({ path }) => path.slice('module.'.length)).toSorted(),
-    [...ofLeader.split(/\s+/), ...ofPublishers].toSorted(),
+    ofLeader.toSorted(),
     'give the field a tool in src/pipeline/compile/builtin-tools.ts, or add it to `ofLeader`',
   );
 });

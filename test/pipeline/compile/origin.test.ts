@@ -7,7 +7,6 @@ import test from 'node:test';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
-import { specAtLevel } from '../../../src/records/run.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { onlyModules } from '../../../src/pipeline/compile/partial-runs/only.ts';
 import { authoredView } from '../../../src/io/submissions/run-origin.ts';
@@ -63,8 +62,6 @@ test('preserves the original pipeline text and number formatting', async (t) => 
   assert.equal(specProblem(spec), undefined);
   assert.deepEqual(decodeSpec(encodeSpec(spec)), spec);
   assert.deepEqual(withoutOrigin(spec), plain);
-  // Level 1 nodes do not support `origin`.
-  assert.equal(specAtLevel<RunSpec>(spec, 1).origin, undefined);
 });
 
 test('a run can be recompiled from its stored pipeline text alone, even with new parameters', async (t) => {
@@ -127,7 +124,6 @@ test("the author's text is kept beside the expanded one, and compiles with its e
   assert.deepEqual(await authoredView(spec, blobs), { authored: { text, editable: true } });
   assert.deepEqual(decodeSpec(encodeSpec(spec)), spec);
   assert.deepEqual(withoutOrigin(spec), plain);
-  assert.equal(specAtLevel<RunSpec>(spec, 5).origin?.authored, undefined);
 
   const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const edited = await again(`${text}# More\n`, 'pipeline.yaml', {}, 'earlier');

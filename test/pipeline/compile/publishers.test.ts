@@ -7,7 +7,6 @@ import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { NEED_FAILURES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { withLinksFollowed } from '../../../src/core/cell/spec/shares/publishing.ts';
 import type { BlobFolder, RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import type { Fence } from '../../../src/core/lib/ids.ts';
@@ -112,15 +111,6 @@ test('a publisher gets the names of the items whose files it has', async () => {
   const received = decodeWork(encodeWork(message, LEVEL));
   assert.ok(received.type === 'assign');
   assert.deepEqual(received.items[0]!.inputItems, [['b', 'c']]);
-});
-
-test('only a pipeline that changes the default of `leftovers` needs upgraded nodes', async () => {
-  const unknownWith = async (action: string): Promise<string | undefined> =>
-    unknownAt(6, await compiled(`make: { ${PUBLISHES}, leftovers: ${action} }`));
-  assert.equal(await unknownWith('warn'), undefined);
-  assert.equal(await unknownWith('remove'), '`leftovers`');
-  await assert.rejects(unknownWith('true'), /must name an action/);
-  await assert.rejects(compiled('make: { run: make, leftovers: remove }'), /used with `publish`/);
 });
 
 test('items that would publish one file name get a warning before the run', async () => {

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { withoutSecretVariables } from '../../../src/pipeline/expressions/secret-references.ts';
@@ -51,7 +50,6 @@ modules:
   assert.deepEqual(decodeSpec(encodeSpec(spec)).modules, spec.modules);
   const plain = await compile(t, 'env: { A: "<secrets.A>" }\nmodules: { a: { run: "true" } }');
   assert.deepEqual(plain.modules[0]!.secrets, ['A']);
-  assert.equal(unknownAt(4, plain), '`secrets`');
 });
 
 /** Modules in which `X` is read at a place that is stored or shown. */

@@ -4,7 +4,6 @@ import test from 'node:test';
 import { hasNewerFields } from '../../../src/upgrade/state/cache/scope.ts';
 import { cacheScope } from '../../../src/core/cell/cache/scope.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
@@ -48,7 +47,7 @@ test('rejects misplaced or invalid expressions and settings at compile time', as
     await assert.rejects(compiled(`modules: { a: { run: a, ${module} } }`), message);
 });
 
-test('expression features such as `module.name` do not affect compatibility or cache keys unless they are used', async () => {
+test('expression features such as `module.name` do not affect cache keys unless they are used', async () => {
   const old = await compiled(`
 params: { node: { default: "\${{ paths.work }}" } }
 modules:
@@ -56,18 +55,13 @@ modules:
     cache: true
     env: { A: "node.os \${{ params.node }} \${{ 'x }} module.name' }}" }
     run: node paths.js`);
-  assert.equal(unknownAt(4, old), undefined);
   assert.equal(hasNewerFields(old, 0), false);
   assert.equal(cacheScope(old, 0).namesModule, false);
   const named = await compiled(
     'env: { A: "${{ module.name }}" }\nmodules: { a: { run: a, cache: true } }',
   );
-  assert.match(unknownAt(4, named)!, /`module`/);
   assert.equal(hasNewerFields(named, 0), true);
   assert.equal(cacheScope(named, 0).namesModule, true);
-  const open =
-    'modules: { a: { run: a }, b: { run: b, needs: a, if: "equals(needs.a.result, 1)" } }';
-  assert.match(unknownAt(4, await compiled(open))!, /equals/);
 });
 
 test('a secret used in an expression does not fall back to an environment variable', async () => {

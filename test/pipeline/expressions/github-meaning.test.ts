@@ -4,7 +4,6 @@ import path from 'node:path';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { reducedTo } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { CANCELLED } from '../../../src/core/cell/state/conditions.ts';
 import { needEnd, neverStarted } from '../../../src/core/cell/state/dependency-results.ts';
 import { combinationsOfValue } from '../../../src/core/lib/matrix/combinations.ts';
@@ -69,7 +68,7 @@ test('matrix `include` extends partially matching combinations without overwriti
   ]);
 });
 
-test('a matrix from an output uses partial matching, except on a cluster below level 5', async () => {
+test('a matrix from an output uses partial matching', async () => {
   const spec = await compileRun(
     await load(`
 modules:
@@ -81,12 +80,9 @@ modules:
     {},
   );
   const all = JSON.stringify({ cc: [gcc, tcc], exclude: [{ cc: { name: 'tcc' } }] });
-  const counts = [LEVEL, 4].map((level) => {
-    const { cell, run, claim } = submitted(reducedTo(level, spec));
-    cell.result(run.number, 0, claim(0), succeeded({ all }));
-    return run.expansions.get(1)!.count;
-  });
-  assert.deepEqual(counts, [1, 2]);
+  const { cell, run, claim } = submitted(spec);
+  cell.result(run.number, 0, claim(0), succeeded({ all }));
+  assert.equal(run.expansions.get(1)!.count, 1);
 });
 
 test("a module's matrix list is available in `if`, but not in its command", async () => {

@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { pipelineToJson } from '../../../src/pipeline/print/to-json.ts';
 import { failure, load, problemsOf } from '../helpers.ts';
@@ -31,7 +30,6 @@ test('expressions in module settings are resolved from parameters and matrix val
       [excusedItems, continueOnError, timeoutMs, foreach?.failFast, foreach?.parallelMax],
       [[1], undefined, 300_000, true, 0],
     );
-    assert.match(unknownAt(2, usual) ?? '', /differs between items/);
     const [lenient] = (await compileRun(each, { lenient: true, jobs: '3' })).modules;
     assert.deepEqual(
       [

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { PACKAGES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { packageRequestWith } from '../../../src/executor/node/package-request.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
@@ -42,7 +41,6 @@ modules:
     ],
   );
   assert.deepEqual(spec.modules[0]!.requires.tools, { [PACKAGES_TOOL]: '*' });
-  assert.equal(unknownAt(5, spec), '`packages`');
 });
 
 test('explains a version range that YAML cannot read', async () => {

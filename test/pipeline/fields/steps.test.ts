@@ -4,7 +4,6 @@ import path from 'node:path';
 import test from 'node:test';
 import { seesItsPlace } from '../../../src/upgrade/state/cache/legacy-key.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { runSpecSchema } from '../../../src/http/server/schemas.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
@@ -75,7 +74,6 @@ modules:
     [own!.name, own!.command],
     ["make ${{ '${{' }} 1 }}", 'cd -- "."; make ${SKEIN_EXPR_1}'],
   );
-  assert.deepEqual([unknownAt(4, spec), unknownAt(5, spec)], ['`steps`', undefined]);
   assert.ok('skein:steps' in spec.modules[0]!.requires.tools);
 });
 

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { planResume } from '../../../src/pipeline/compile/partial-runs/resume-plan.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
@@ -31,7 +30,6 @@ test('`wait` modules have no default timeout and survive serialisation', async (
       ['duration', '', 90_000, '', 0],
     ],
   );
-  assert.equal(unknownAt(4, spec), '`wait`');
   const printed = await loadPipeline({ text: JSON.stringify(pipelineToJson(pipeline)) });
   assert.deepEqual((await compileRun(printed)).modules, spec.modules);
   const modules = Array.from({ length: 257 }, (_, at) => ({ ...spec.modules[0]!, name: `m${at}` }));

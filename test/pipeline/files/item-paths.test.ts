@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { exactPaths, namesIn, pathsIn } from '../../../src/core/cell/spec/files/file-names.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { findFiles } from '../../../src/pipeline/files/params/find-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
@@ -52,7 +51,6 @@ modules:
     spec.modules.map(({ files }) => files?.outputs[0]?.pattern),
     ["${{ item.os }}/${{ fromJSON('3.10') }}", "${{ 'tool' }}.zip"],
   );
-  assert.match(unknownAt(4, spec) ?? '', /expression in `outputs`/);
   assert.ok(spec.modules.every(({ requires }) => 'skein:item-paths' in requires.tools));
 });
 

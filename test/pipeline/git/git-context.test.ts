@@ -4,7 +4,6 @@ import path from 'node:path';
 import test from 'node:test';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { reducedTo, unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
 import { attachedFilesOf } from '../../../src/pipeline/compile/origin.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
@@ -98,8 +97,6 @@ modules:
     assert.equal(foreach?.source.type === 'list' && foreach.source.values.length, 2);
   assert.deepEqual(values(d!.env), [facts.commit, 'v1']);
   assert.deepEqual(decodeSpec(encodeSpec(spec)).git, facts);
-  assert.equal(unknownAt(4, spec), undefined);
-  assert.equal(reducedTo(4, spec).git, undefined);
   const [problem] = await problemsOf('modules: { a: { run: "echo ${{ git.brnch }}" } }');
   assert.match(problem!.hint, /branch/);
   const list = compiled('modules: { a: { run: a, foreach: "${{ git.tags }}" } }', { git: facts });
@@ -131,7 +128,8 @@ test('missing git metadata is reported, and a rerun uses the original metadata',
   const inside = await compiled(text, { git: facts });
   for (const spec of [outside, inside])
     assert.deepEqual(await compiled(text, { beside: attachedFilesOf(spec) }), spec);
-  const beside = attachedFilesOf(reducedTo(4, inside));
+  const { git: _git, ...withoutFacts } = inside;
+  const beside = attachedFilesOf(withoutFacts);
   const { message } = await failure(compiled(text, { beside }), 'PIPELINE_INVALID');
   assert.match(message, /the earlier run did not record them/);
 });

@@ -4,7 +4,6 @@ import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { TASK_EXPORT } from '../../../src/core/cell/spec/task-modules.ts';
 import type { Reply, RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { areAllRunsParked } from '../../../src/core/cell/waits/status.ts';
 import { runToCompletion } from '../../../src/core/lib/slice.ts';
@@ -90,12 +89,6 @@ test("a job adds to its task's limits, and cannot loosen them", () => {
   const limited = task('mail', { policy: { limits: [own] } });
   const { modules } = job({ mutex: '${{ a }}', limit: { key: 'api', max: 9 } }, limited);
   assert.deepEqual(modules[0]!.policy!.limits, [own, { key: '${{ a }}', max: 1 }]);
-});
-
-test('an older cluster refuses only debounce and unique', () => {
-  assert.equal(unknownAt(8, job({ delay: '1s', mutex: 'user' })), undefined);
-  assert.equal(unknownAt(8, job(DEBOUNCED)), '`debounce`');
-  assert.equal(unknownAt(9, job({ unique: 'page' })), '`unique`');
 });
 
 test('a delay counts from the submission, and a time in the past is due at once', () => {

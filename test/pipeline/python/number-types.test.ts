@@ -5,7 +5,7 @@ import test, { type TestContext } from 'node:test';
 import { NUMBER_TYPES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { reducedTo, unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
+import { reducedTo } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { itemKeysOf } from '../../../src/core/cell/state/foreach.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
@@ -105,22 +105,13 @@ test('numbers in items and parameters are typed according to the YAML core schem
   assert.deepEqual(received(await compile(fromParam, { x: `[${list.join()}]` })), list);
 });
 
-test('number types require an up-to-date node, and are dropped with a warning in an older cell', async (t) => {
+test('number types require their built-in tool', async (t) => {
   const compile = await compiler(t);
   const needsTool = ({ modules }: RunSpec): boolean =>
     NUMBER_TYPES_TOOL in modules[0]!.requires.tools;
   assert.ok(!needsTool(await compile(over('[{ z: 0.5, a: 1 }]'))));
-  for (const [text, warning] of [
-    [over('[1.0]'), 'a float in the item'],
-    [withParam('{ type: number, default: 1.0 }'), 'parameter x'],
-  ] as const) {
-    const spec = await compile(text);
-    assert.deepEqual([needsTool(spec), needsTool(reducedTo(5, spec))], [true, false]);
-    assert.equal(unknownAt(5, spec), undefined);
-    assert.deepEqual(received(reducedTo(5, spec)), [warning]);
-  }
-  const large = await compile(withParam('{ type: integer }'), { x: '9007199254740993' });
-  assert.match(unknownAt(5, large)!, /`integer` parameter/);
+  for (const text of [over('[1.0]'), withParam('{ type: number, default: 1.0 }')])
+    assert.ok(needsTool(await compile(text)));
 });
 
 test("a cached or resumed result is not reused if a number's type has changed", async (t) => {

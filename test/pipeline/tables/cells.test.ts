@@ -19,7 +19,6 @@ import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ShareAccess } from '../../../src/pipeline/files/params/param-files.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { isSameRun } from '../../../src/upgrade/requests/same-run.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
 import { cell as cellId } from '../../protocol/samples.ts';
@@ -277,9 +276,7 @@ test('only nodes that know the type read a boolean column of an output', async (
     return (await compile([], {}, { modules: { m: { run: 'x', outputs } } })).spec;
   };
   const spec = await withColumn('boolean');
-  assert.match(unknownAt(6, spec)!, /`boolean`/);
   assert.notDeepEqual(spec.modules[0]!.requires, (await withColumn('number')).modules[0]!.requires);
-  assert.equal(unknownAt(6, await withColumn('number')), undefined);
 });
 
 test('reads NA in an optional column as null, unless it can be a text or names a file', async () => {

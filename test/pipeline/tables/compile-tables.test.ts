@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { filesOfRow, hasShareRows, submittedRows } from '../../../src/core/cell/spec/lists/rows.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { rowNames } from '../../../src/core/cell/state/names/value-names.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
@@ -97,7 +96,6 @@ test('each row requires only the shares of its own files', async () => {
   );
   assert.deepEqual(shares, [['share:lab'], [], ['share:nas'], []]);
   assert.ok(hasShareRows(spec));
-  assert.equal(unknownAt(5, spec), 'a table');
 });
 
 test('resolves the paths of a table on a share within that share', async () => {
@@ -168,14 +166,4 @@ test('warns if each row of a written table gets all rows of a dependency', async
     assert.doesNotMatch(await warningsOf(align, foreach), /all rows/);
   }
   assert.doesNotMatch(await warningsOf({ run: 'echo ${{ needs.list.result }}' }), /all rows/);
-});
-
-test('an older cluster refuses an output whose settings it would ignore', async () => {
-  const unknownWith = async (settings: object): Promise<string | undefined> => {
-    const outputs = { out: { path: 'out.csv', type: 'table', ...settings } };
-    return unknownAt(6, await compile('id\na', { run: 'x', outputs }));
-  };
-  for (const settings of [{ sheet: 'A' }, { section: 'Data' }, { comments: true }])
-    assert.match((await unknownWith(settings)) ?? '', /`sheet`, `section`, `comments`/);
-  assert.equal(await unknownWith({ columns: { sheet: 'string', comments: 'string' } }), undefined);
 });

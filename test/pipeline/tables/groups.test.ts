@@ -5,7 +5,6 @@ import test, { type TestContext } from 'node:test';
 import { requiresOf } from '../../../src/core/cell/spec/lists/foreach-spec.ts';
 import { submittedRows } from '../../../src/core/cell/spec/lists/rows.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { planResume } from '../../../src/pipeline/compile/partial-runs/resume-plan.ts';
@@ -41,13 +40,12 @@ async function compile(
   return { ...spec, warnings };
 }
 
-test('groups rows that are not adjacent, and keeps the module from older nodes', async (t) => {
+test('groups rows that are not adjacent, and requires a built-in tool', async (t) => {
   const spec = await compile(t, { m: bySample });
   assert.deepEqual(submittedRows(spec.modules[0]!), [
     { sample: 'a', lane: ['1', '2'] },
     { sample: 'b', lane: ['1'] },
   ]);
-  assert.equal(unknownAt(6, spec), '`group-by`');
   assert.ok('skein:groups' in requiresOf(spec.modules[0]!)[0]!.tools);
 });
 

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { csv } from '../../../../src/cli/output/csv.ts';
-import { LEVEL, featureLevels } from '../../../../src/core/cell/spec/level.ts';
 import { paramSummary } from '../../../../src/core/cell/spec/param-text.ts';
 import type { Json } from '../../../../src/core/cell/spec/types.ts';
 import { answerQuery } from '../../../../src/runtime/client/queries.ts';
 import { module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 import { cids, end, list, over, valueOf } from '../../../core/cell/support/foreach-cells.ts';
 import { FakeNode } from '../../../support/fake-node.ts';
+import type { RunResults } from '../../../../src/runtime/api.ts';
 import { TestBed } from '../../harness.ts';
 
 /** Runs the modules to their end with the given values, and returns a way to call `runs results`. */
@@ -16,19 +16,25 @@ async function finished(
   t: TestContext,
   modules: ReturnType<typeof module>[],
   values: Record<number, Record<string, Json>>,
-  level: number = LEVEL,
+  edit: (results: RunResults) => RunResults = (same) => same,
 ) {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
   const session = cell.open('a');
   const number = cell.submit(modules);
   for (const [index, own] of Object.entries(values))
     end(cell, number, Number(index), session, { ...succeeded(), durationMs: 1500, values: own });
   assert.equal(cell.state.runs.get(number)!.phase, 'succeeded');
-  const results = async (run: string) =>
-    answerQuery(cell.state, () => assert.fail('no context is needed'), 'results', run);
+  const withResults = async (run: string, _options: unknown, use: (all: RunResults) => unknown) => {
+    const results = answerQuery(
+      cell.state,
+      () => assert.fail('no context is needed'),
+      'results',
+      run,
+    );
+    return use(edit(results as unknown as RunResults));
+  };
   const bed = new TestBed(t);
-  await bed.serve(Object.assign(new FakeNode(), { results }));
+  await bed.serve(Object.assign(new FakeNode(), { withResults }));
   return (...args: string[]) => bed.run(['runs', 'results', 'latest', ...args]);
 }
 
@@ -79,14 +85,15 @@ test("the `runs results` table has key columns for items generated from another 
   ]);
 });
 
-test('`runs results` reports how many rows lost their output values under an older Skein version', async (t) => {
-  const items = Array.from({ length: 80 }, (_, at) => at);
-  const values = Object.fromEntries(items.map((at) => [at + 1, { text: 'x'.repeat(4000) }]));
-  const modules = [module('wide', [], over(list(...items)))];
-  const results = await finished(t, modules, values, featureLevels.packs - 1);
+test('`runs results` reports how many rows lost their output values', async (t) => {
+  const modules = [module('wide', [], over(list(1, 2)))];
+  const results = await finished(t, modules, { 1: {}, 2: { a: 1 } }, (all) => ({
+    ...all,
+    rows: all.rows.map((row, at) => ({ ...row, valuesDropped: at === 0 })),
+  }));
   const { code, stderr } = await results('-o', 'csv');
   assert.equal(code, 1);
-  assert.match(stderr, /^The values of 15 of 80 rows are missing/);
+  assert.match(stderr, /^The values of 1 of 2 rows are missing/);
 });
 
 test('CSV output escapes spreadsheet formulas for any separator', () => {

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { stop } from 'esbuild';
 import { anyRequires, lacking, requirementOf } from '../../../../src/core/cell/spec/matching.ts';
-import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
+import { requiresNpmPackages } from '../../../../src/records/npm-packages.ts';
+import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { probeCapabilities } from '../../../../src/executor/capabilities/capabilities.ts';
 import { UnpackedPackages } from '../../../../src/executor/drivers/function/npm/unpacked-packages.ts';
@@ -26,6 +27,8 @@ const TOWNS: Files = {
   'steps.ts': "import { town } from 'towns'; export const look = () => ({ town: town() });",
 };
 
+const needsFiles = ({ modules }: RunSpec): boolean => modules.some(requiresNpmPackages);
+
 test('a suspected package gets its files, and changes neither keys nor placement', async (t) => {
   const { compile, call } = project(t, TOWNS);
   const [sent, whole] = [await compile(), await compile(undefined, {})];
@@ -37,7 +40,7 @@ test('a suspected package gets its files, and changes neither keys nor placement
     '47c6b1d9dc6d694d6c441beaa2eba3a606dc8fa6be623fa948293f54fb5c11e4',
   );
   assert.ok(runToCompletion((slice) => isSameRun(sent, whole, slice)));
-  assert.equal(unknownAt(7, sent), undefined);
+  assert.ok(!needsFiles(sent));
   assert.deepEqual(await call(sent), { town: 'Lindau' });
   assert.match(String(await call(whole)), /"skein": \{ "external": \["towns"\] \}/);
 });
@@ -55,7 +58,7 @@ test('keys cover the files of a named package, which an edit does not send again
   const edited = await compile();
   write({ 'node_modules/towns/town.txt': 'Bregenz' });
   assert.notDeepEqual((await compile()).modules[0]!.action, edited.modules[0]!.action);
-  assert.match(unknownAt(7, first) ?? '', /npm package/);
+  assert.ok(needsFiles(first));
   await assert.rejects(compile(undefined, {}), /needs the installed files of towns/);
   write({ 'package.json': '{ "skein": { "external": "towns" } }' });
   await assert.rejects(compile(), /`skein.external` must be a list/);
@@ -83,7 +86,7 @@ test('a package is probed only after it changes, and never for a followed reposi
   assert.deepEqual((await compile()).modules[0]!.npmPackages?.names, ['towns']);
   assert.equal(fs.statSync(log).size, 2);
   write({ 'node_modules/roads/index.js': '__dirname.length;' });
-  assert.match(unknownAt(7, await compile()) ?? '', /npm package/);
+  assert.ok(needsFiles(await compile()));
 });
 
 test('a probe that lacks resources fails the compilation, and is not cached [full]', async (t) => {
@@ -97,7 +100,7 @@ test('a probe that lacks resources fails the compilation, and is not cached [ful
   });
   await assert.rejects(compile(), /whether the package towns needs its files: EMFILE/);
   fs.rmSync(busy);
-  assert.equal(unknownAt(7, await compile()), undefined);
+  assert.ok(!needsFiles(await compile()));
 });
 
 test('a bundle that is submitted again keeps the files that its key covers [full]', async (t) => {
