@@ -119,6 +119,11 @@ export class Cluster {
   violation: Violation | undefined;
   /** If set, the reason why invariants are no longer guaranteed. */
   excuse: string | undefined;
+  /**
+   * Whether the nodes start from disks that another build has written. The checkers that follow a log
+   * from its first entry then see nothing, so the script must check the outcome itself.
+   */
+  hasRecordedDisks = false;
   /** The number of violations that each exemption has excused, by `exemptionId`. */
   readonly exemptions: Record<string, number> = {};
   /** Nodes that have belonged to a cell and whose disk has not been lost since. */
@@ -298,8 +303,10 @@ export class Cluster {
     const timing = node.timing ?? this.init.timing;
     const mutants = node.mutants ?? this.init.mutants;
     if (mutants?.has('damage-cut') === true) cutDamage(node.disk.platter);
-    const { probe } = this.checkers;
-    const disk = new ProcessDisk(node.disk, process, (step) => this.checkers.logStep(node, step));
+    const probe = this.hasRecordedDisks ? {} : this.checkers.probe;
+    const disk = new ProcessDisk(node.disk, process, (step) => {
+      if (!this.hasRecordedDisks) this.checkers.logStep(node, step);
+    });
     const runtime = new NodeRuntime({
       ports: {
         clock: process,

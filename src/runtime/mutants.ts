@@ -18,8 +18,6 @@ export type RuntimeMutant =
   | 'unanswered-run-accepted-again'
   | 'uncommitted-entries-inherited'
   | 'minority-reports-others'
-  | 'old-members-ignored'
-  | 'old-members-not-awaited'
   | 'damaged-log-has-no-heir'
   | 'damaged-voters-trusted'
   | 'cut-off-voter-counted'

@@ -10,11 +10,16 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { imageReader } from '../../sim/ports/disk.ts';
 import { scenarios } from '../../sim/scenarios/list.ts';
 import { playScenario } from '../../sim/scenarios/play.ts';
-import { apply, skip } from '../../src/core/cell/cell.ts';
 import { toSections } from '../../src/core/cell/snapshot/snapshot.ts';
-import { decodeCommand } from '../../src/protocol/command-codec.ts';
-import { restoreImage } from '../../src/runtime/member/snapshot-image.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
+import { commandType } from '../../src/protocol/command-codec.ts';
+import { decodeSnapshotValue } from '../../src/protocol/snapshot-value-codec.ts';
+import { replayLog, type StoredLog } from '../../src/runtime/member/replay-log.ts';
+import type { DiskReader } from '../../src/runtime/storage/names.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
+import { isOldLog } from '../../src/upgrade/replay/old-data.ts';
+import { OldLog } from '../../src/upgrade/replay/old-log.ts';
+import { imageOf } from '../upgrade/recorded-disks.ts';
 
 interface Recorded {
   readonly story: string;
@@ -36,24 +41,29 @@ const STORIES = [
 ];
 const folder = new URL('released/', import.meta.url);
 
-function replay(files: Recorded['files']): { state: unknown; commands: Set<string> } {
-  const image = Object.entries(files).map(
-    ([name, text]) => [name, Uint8Array.from(Buffer.from(text, 'base64'))] as const,
-  );
-  const { snapshot, entries, damage } = recoverLog(imageReader(new Map(image)));
+function logOf(files: Recorded['files']): StoredLog & { readonly disk: DiskReader } {
+  const disk = imageReader(imageOf(files));
+  const { snapshot, entries, damage } = recoverLog(disk);
   assert.equal(damage, undefined);
-  const state = restoreImage(snapshot?.sections);
-  const commands = new Set<string>();
-  for (const entry of entries.filter(({ index }) => index > state.appliedIndex)) {
-    if (entry.kind === 'noop' || entry.kind === 'config') skip(state, entry.index);
-    else {
-      const command = decodeCommand(entry.data);
-      commands.add(command.type);
-      apply(state, entry.index, command);
-    }
-  }
+  return { snapshot, entries, disk };
+}
+
+/** The recorded states have no terms. */
+function replay(files: Recorded['files']): unknown {
+  const { disk, ...log } = logOf(files);
+  const { state } = runToCompletion((slice) => replayLog(log, { disk, hasGaps: true }, slice));
   const { header, runs } = toSections(state);
-  return { state: JSON.parse(JSON.stringify([header, runs.map((run) => run.encode())])), commands };
+  return JSON.parse(JSON.stringify([header, runs.map((run) => run.encode())]));
+}
+
+/** Returns the state at the log's own level. */
+function replayAsOld(files: Recorded['files']): unknown {
+  const { disk, snapshot, entries } = logOf(files);
+  const log = new OldLog({ sections: snapshot?.sections, level: 0 }, disk);
+  for (const entry of entries.filter(({ index }) => index > (snapshot?.meta.index ?? 0)))
+    runToCompletion((slice) => log.apply(entry, undefined, slice));
+  const [header, ...runs] = runToCompletion((slice) => log.encode(slice)).map(decodeSnapshotValue);
+  return JSON.parse(JSON.stringify([header, runs]));
 }
 
 function record(story: string): Recorded {
@@ -66,7 +76,7 @@ function record(story: string): Recorded {
       Buffer.from(bytes).toString('base64'),
     ]),
   );
-  return { story, files, state: replay(files).state };
+  return { story, files, state: replay(files) };
 }
 
 const [flag, commit] = process.argv.slice(2);
@@ -81,10 +91,14 @@ for (const file of readdirSync(folder).filter((name) => name.endsWith('.cells.gz
     const all = JSON.parse(
       gunzipSync(readFileSync(new URL(file, folder))).toString(),
     ) as Recorded[];
-    const seen = all.flatMap(({ story, files, state }) => {
-      const now = replay(files);
-      assert.deepEqual(now.state, state, story);
-      return [...now.commands];
-    });
-    for (const type of ['adopt', 'rival', 'claimBatch']) assert.ok(seen.includes(type), type);
+    const seen = new Set<string | undefined>();
+    for (const { story, files, state } of all) {
+      const log = logOf(files);
+      for (const { kind, data } of log.entries) if (kind === 'command') seen.add(commandType(data));
+      assert.deepEqual(isOldLog(log) ? replayAsOld(files) : replay(files), state, story);
+      // Today's code can read what the frozen reducer hands over, and no run is lost on the way.
+      const runsOf = (one: unknown): number => (one as unknown[][])[1]!.length;
+      assert.equal(runsOf(replay(files)), runsOf(state), story);
+    }
+    for (const type of ['adopt', 'rival', 'claimBatch']) assert.ok(seen.has(type), type);
   });

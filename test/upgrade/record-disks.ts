@@ -39,6 +39,7 @@ interface Story {
 const storage = { snapshotEntries: 25, snapshotLogBytesMax: 0, tailEntriesMax: 3 };
 const TWO_SIDES = { nodes: 5, absent: 2, takeover: 'two', slots: 16, storage } as const;
 const MERGES_LEVEL = 3;
+const ROAMING_LEVEL = 6;
 
 /** Submits chains of three modules, of which the later ones are still in progress afterwards. */
 function work(scene: Scene, node: SimNode, runs = 8): void {
@@ -61,6 +62,17 @@ const STORIES = {
   three: { scenery: { nodes: 3, storage }, play: (scene) => work(scene, scene.leader) },
   'without a snapshot': { scenery: { nodes: 3 }, play: (scene) => work(scene, scene.leader) },
   two: { scenery: { nodes: 2, storage }, play: (scene) => work(scene, scene.leader) },
+  'with a laptop': {
+    scenery: { nodes: 2, absent: 1, storage },
+    levelMin: ROAMING_LEVEL,
+    play(scene) {
+      const [laptop] = scene.others(scene.leader);
+      laptop!.capabilities = { roaming: true };
+      scene.boot(laptop!);
+      scene.run(15_000);
+      work(scene, scene.leader);
+    },
+  },
   'behind the snapshot': {
     scenery: { nodes: 3, storage },
     play(scene) {

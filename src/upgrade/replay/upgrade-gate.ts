@@ -4,7 +4,6 @@
  * continue by itself, and the cluster would split. See ../DESIGN.md.
  */
 import { nodeOfMember, type CellId, type NodeId, type Term } from '../../core/lib/ids.ts';
-import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import type { NodeContext } from '../../runtime/context.ts';
 import { baseStalledMs } from '../../runtime/init.ts';
@@ -81,13 +80,12 @@ export class UpgradeGate {
   #awaitsMembers(replica: Replica | undefined): boolean {
     const context = this.#context;
     if (context.now() - context.startedAt >= baseStalledMs(context.timing)) return false;
-    if (mutant(context.init, 'old-members-not-awaited')) return false;
     return this.#otherMembers(replica).some((node) => !context.isConnected(node));
   }
 
   #refusedNodes(): NodeId[] {
     const refused = this.#context.incompatiblePeers.list();
-    if (refused.length === 0 || mutant(this.#context.init, 'old-members-ignored')) return [];
+    if (refused.length === 0) return [];
     const members = new Set(this.#otherMembers(this.#hooks.replica()));
     const previous = this.#hooks.previous();
     const leadsTarget = (node: NodeId): boolean =>
