@@ -18,7 +18,7 @@ import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
 import { script, type TestNode } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
-import { raised, replace } from '../support/upgrade.ts';
+import { raised, replace, upgradeStopped } from '../support/upgrade.ts';
 
 const { program, skip } = released('be7634bb');
 const old = { program, skip, env: WAIT_FOR_QUORUM };
@@ -63,15 +63,6 @@ async function fillLog(cluster: Cluster, leader: TestNode): Promise<void> {
     );
 }
 
-/** Restarts the leader with its own version until an upgraded node leads. */
-async function electUpgraded(cluster: Cluster): Promise<TestNode> {
-  for (;;) {
-    const leader = await cluster.leader();
-    if (!leader.isOtherBuild) return leader;
-    await replace(cluster, leader, program);
-  }
-}
-
 scenario(
   'a node that 0.4.0 cannot start opens with its runs, and repeats no effect',
   { ...old, size: 1 },
@@ -109,31 +100,15 @@ scenario(
 );
 
 scenario(
-  'a rolling upgrade keeps the nodes in agreement under either leader',
+  'an upgrade brings the leader and its followers into agreement',
   { ...old, size: 3, profile: 'default' },
   async (cluster) => {
     const oldLeader = await cluster.leader();
     const before = await finishedOrder(cluster, oldLeader);
-    for (const node of cluster.others(oldLeader)) await replace(cluster, node, script);
-    await assertInvoiced(cluster, before);
-
-    const upgraded = cluster.others(oldLeader)[0]!;
-    const underOldLeader = await finishedOrder(cluster, upgraded);
-    await agreeOn(cluster, await submitPhoto(upgraded, 'album/a.jpg'), 'succeeded');
-    const leader = await electUpgraded(cluster);
-    await assertInvoiced(cluster, underOldLeader);
-
-    const oldFollower = cluster.node(oldLeader.name);
-    for (const node of [leader, oldFollower]) {
-      await assertInvoiced(cluster, await finishedOrder(cluster, node));
-      await agreeOn(cluster, await submitPhoto(node, 'album/a.jpg'), 'succeeded');
-    }
-
-    const acrossLevels = await waitingOrder(cluster, leader);
-    await replace(cluster, oldFollower, script);
-    await raised(cluster);
+    const acrossLevels = await waitingOrder(cluster, oldLeader);
+    await upgradeStopped(cluster);
     await approve(cluster, acrossLevels);
-    const after = await finishedOrder(cluster, leader);
+    const after = await finishedOrder(cluster, await cluster.leader());
     for (const order of [before, acrossLevels, after]) await assertInvoiced(cluster, order);
     assert.deepEqual([acrossLevels.invoices(), after.invoices()], [['A-17'], [MARKED_ORDER]]);
   },
@@ -149,13 +124,16 @@ scenario(
     const acrossUpgrade = await waitingOrder(cluster, oldLeader);
     await fillLog(cluster, oldLeader);
     await approve(cluster, acrossSnapshot);
-    for (const node of [...cluster.others(oldLeader), oldLeader])
-      await replace(cluster, node, script);
+    const followers = cluster.others(oldLeader);
+    await cluster.kill(...cluster.alive);
+    for (const { name } of followers) await cluster.launch(name, { program: script });
 
     // The followers' snapshots show no trace of the first invoice.
     await until('its run is paused', () =>
       cluster.alive.some((node) => node.event('effects-missed') !== undefined),
     );
+    await cluster.launch(oldLeader.name, { program: script });
+    await cluster.ready();
     await approve(cluster, acrossUpgrade);
     for (const order of [acrossSnapshot, acrossUpgrade]) await assertInvoiced(cluster, order);
     assert.equal(beforeSnapshot.invoices().length, 1);

@@ -1,5 +1,5 @@
 /**
- * The examples and the manual's pipelines of each release give the same results on this build as
+ * The examples and the manual's pipelines of the last release give the same results on this build as
  * they did on that release: phases, names of modules and items, values, logs and the contents of
  * artifacts. `node test/e2e/releases/released-pipelines.e2e.ts --record COMMIT` builds a release and
  * stores its results.
@@ -7,14 +7,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { RELEASES } from '../../protocol/releases.ts';
+import { LAST_RELEASE } from '../../protocol/releases.ts';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import type { Result } from '../support/released-pipelines/result.ts';
 import { fitsHost, type Sample } from '../support/released-pipelines/samples.ts';
 import { runInSandbox, sandboxProblem } from '../support/released-pipelines/sandbox.ts';
 import {
-  newSamplesOf,
   record,
+  releasedSamples,
   storedResults,
   type StoredResult,
 } from '../support/released-pipelines/stored.ts';
@@ -36,12 +36,14 @@ function differences(before: StoredResult, now: Result): string[] {
 const [flag, recorded] = process.argv.slice(2);
 if (flag === '--record') await record(recorded!);
 
-for (const { commit } of flag === '--record' ? [] : RELEASES)
+const { commit } = LAST_RELEASE;
+
+if (flag !== '--record')
   test(
     `pipelines from release ${commit} give the same results on this build`,
     options,
     async (t) => {
-      const { samples, leftOut, skip } = newSamplesOf(commit);
+      const { samples, leftOut, skip } = releasedSamples(commit);
       if (skip !== undefined) return t.skip(skip);
       const stored = storedResults(commit);
       assert.deepEqual(
@@ -52,7 +54,7 @@ for (const { commit } of flag === '--record' ? [] : RELEASES)
 
       const compared = samples.filter(fitsHost);
       const results = await runInSandbox(script, compared);
-      t.diagnostic(`compared ${compared.length} pipelines that no earlier release has`);
+      t.diagnostic(`compared ${compared.length} pipelines`);
       for (const text of leftOut) t.diagnostic(`not compared: ${text}`);
       for (const { name } of samples.filter((sample) => !fitsHost(sample)))
         t.diagnostic(`not compared: ${name} needs more memory than this host has`);

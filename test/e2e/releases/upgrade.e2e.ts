@@ -1,6 +1,6 @@
 /**
  * A cluster of the last release is upgraded one node at a time, with runs in progress. Earlier
- * releases are in old-upgrades.e2e.ts.
+ * releases are in stopped-upgrade.e2e.ts.
  */
 import assert from 'node:assert/strict';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';

@@ -1,5 +1,6 @@
-/** The steps of a rolling upgrade, in which nodes change their version one at a time. */
+/** The steps of an upgrade, in which nodes change their version one at a time or all at once. */
 import assert from 'node:assert/strict';
+import { runCli } from './cli.ts';
 import { withClients } from './clients.ts';
 import type { Cluster } from './cluster.ts';
 import { HeldRun } from './held-run.ts';
@@ -25,6 +26,20 @@ export async function replace(cluster: Cluster, node: TestNode, next: string): P
   const after = await cluster.launch(node.name, { program: next });
   await cluster.ready();
   return after;
+}
+
+/** Stops all nodes without waiting for their modules, and starts this build on their data. */
+export async function upgradeStopped(cluster: Cluster, how: 'killed' | 'stopped' = 'killed'): Promise<void> {
+  const nodes = cluster.alive;
+  if (how === 'killed') await cluster.kill(...nodes);
+  else
+    for (const node of nodes) {
+      const { code, stderr } = await runCli(cluster, ['stop', '--now', '--data-dir', node.dataDir]);
+      assert.equal(code, 0, stderr);
+      await node.exited;
+    }
+  for (const { name } of nodes) await cluster.launch(name, { program: script });
+  await cluster.ready();
 }
 
 export const raised = (cluster: Cluster): Promise<unknown> =>

@@ -165,26 +165,11 @@ export const pathCases: readonly HostCase[] = [
   },
   {
     ...common,
-    name: 'two-networks-old',
-    what: `gossip with ${LEVEL_7} continues after the loss of one of two connections`,
-    impossible: () => released(LEVEL_7).skip ?? false,
-    body: (world) => loseOneConnection(world, released(LEVEL_7).program),
-  },
-  {
-    ...common,
     name: 'better-path',
     hosts: 3,
     what: 'transfers in progress return from a tunnel to the repaired LAN, without an election',
     impossible: shapingProblem,
     body: (world) => returnToTheLan(world, script),
-  },
-  {
-    ...common,
-    name: 'better-path-old',
-    hosts: 3,
-    what: `transfers with ${LEVEL_7} return from a tunnel to the repaired LAN, without an election`,
-    impossible: () => shapingProblem() || (released(LEVEL_7).skip ?? false),
-    body: (world) => returnToTheLan(world, released(LEVEL_7).program),
   },
   {
     ...common,

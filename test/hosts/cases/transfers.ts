@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { released } from '../../e2e/support/released.ts';
 import { script, type TestNode } from '../../e2e/support/test-node.ts';
 import { until } from '../../e2e/support/until.ts';
+import { LAST_RELEASE } from '../../protocol/releases.ts';
 import { firewall, skein } from '../support/commands.ts';
 import { connected } from '../support/connections.ts';
 import {
@@ -20,8 +21,6 @@ import {
 } from '../support/transfers.ts';
 import type { HostCase } from '../support/world.ts';
 
-/** The last release without blob streams. */
-const LEVEL_6 = '9dafa073';
 /** At this rate, a transfer of 32 MiB lasts long enough to be interrupted on a slow machine. */
 const PACED_MBIT = 8;
 const FAST_MBIT = 1000;
@@ -36,12 +35,12 @@ function streamsOf(node: TestNode): number {
 
 const mixedVersions: HostCase = {
   name: 'mixed-transfers',
-  what: `this build and ${LEVEL_6} exchange files directly, through a relay and during a key rotation`,
+  what: `this build and the last release exchange files directly, through a relay and during a key rotation`,
   hosts: 4,
   size: 0,
   profile,
   env,
-  impossible: () => shapingProblem() || (released(LEVEL_6).skip ?? false),
+  impossible: () => shapingProblem() || (released(LAST_RELEASE.commit).skip ?? false),
   async body(world) {
     const { cluster, lan } = world;
     const args = ['--no-mdns', '--bootstrap', lan.host(0).address];
@@ -51,7 +50,7 @@ const mixedVersions: HostCase = {
       return node;
     };
     for (const index of [1, 2, 3]) firewall(world, index);
-    const old = await launch('n1', released(LEVEL_6).program);
+    const old = await launch('n1', released(LAST_RELEASE.commit).program);
     const [hub, near, far] = [await launch('n0'), await launch('n2'), await launch('n3')];
     for (const [one, other, transport] of [
       [old, hub, 'tcp'],

@@ -1,4 +1,4 @@
-/** Invitations and clones between this version and the previous release, which runs on tower. */
+/** Invitations and clones between this version and the last release, which runs on tower. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { released } from '../../e2e/support/released.ts';

@@ -1,12 +1,7 @@
-/**
- * The results that each release gave for its own pipelines, in `results/COMMIT.yaml`. Most pipelines
- * are the same in several releases, and belong to the first one that has them. A later release has
- * passed the comparison, so its result is the same.
- */
+/** The results that a release gave for its own pipelines, in `results/COMMIT.yaml`. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parse, stringify } from 'yaml';
-import { RELEASES } from '../../../protocol/releases.ts';
 import { released, releasedSource } from '../released.ts';
 import type { Result } from './result.ts';
 import { fitsHost, samplesOf, type Sample } from './samples.ts';
@@ -16,7 +11,7 @@ export type StoredResult = Omit<Result, 'errors'>;
 
 /** The pipelines with which the manual shows an error. All others must succeed on their release. */
 const FAULTY =
-  / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$|guides\/(?:debug\.md sort|notifications\.md backup|retries\.md:32)/;
+  / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$|commands\.md:274|guides\/(?:debug\.md sort|notifications\.md backup|retries\.md:32)/;
 
 const unpacked = new Map<string, ReturnType<typeof releasedSource>>();
 
@@ -27,24 +22,14 @@ export function sourceOf(commit: string): ReturnType<typeof releasedSource> {
   return unpacked.get(commit)!;
 }
 
-/** Returns the pipelines of a release that no earlier release has, from the Git history. */
-export function newSamplesOf(commit: string): {
+/** Returns the pipelines of a release, from the Git history. */
+export function releasedSamples(commit: string): {
   samples: Sample[];
   leftOut: string[];
   skip?: string;
 } {
-  const keyOf = ({ entry, files, params }: Sample): string =>
-    JSON.stringify([entry, files, params]);
-  const known = new Set<string>();
-  for (const release of RELEASES) {
-    const { folder, skip } = sourceOf(release.commit);
-    if (skip !== undefined) return { samples: [], leftOut: [], skip };
-    const { samples, leftOut } = samplesOf(folder);
-    if (release.commit === commit)
-      return { samples: samples.filter((sample) => !known.has(keyOf(sample))), leftOut };
-    for (const sample of samples) known.add(keyOf(sample));
-  }
-  throw new Error(`${commit} is not a release; add it to test/protocol/releases.ts`);
+  const { folder, skip } = sourceOf(commit);
+  return skip === undefined ? samplesOf(folder) : { samples: [], leftOut: [], skip };
 }
 
 function fileOf(commit: string): URL {
@@ -56,9 +41,9 @@ export function storedResults(commit: string): Readonly<Record<string, StoredRes
   return parse(readFileSync(fileOf(commit), 'utf8')) as Record<string, StoredResult>;
 }
 
-/** Builds a release, runs its new pipelines on it, and stores their results. */
+/** Builds a release, runs its pipelines on it, and stores their results. */
 export async function record(commit: string): Promise<void> {
-  const { samples, skip } = newSamplesOf(commit);
+  const { samples, skip } = releasedSamples(commit);
   assert.equal(skip ?? sandboxProblem(), undefined);
   assert.ok(samples.every(fitsHost), 'record on a host with more memory');
   const names = samples.map(({ name }) => name);

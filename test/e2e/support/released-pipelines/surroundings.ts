@@ -80,6 +80,7 @@ const FICTIONAL =
 export const STAND_INS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(`${FICTIONAL} df java npx torchrun`.split(' ').map((name) => [name, ECHO])),
   // The arguments of these are paths that differ between runs.
+  samtools: 'cat "$2"',
   align: 'cat "$@"',
   trim: 'cat "$@"',
   // Warnings depend on the compiler's version.
@@ -89,7 +90,7 @@ export const STAND_INS: Readonly<Record<string, string>> = {
   git: `[ "$1" = clone ] || ${REAL}; ${ECHO}`,
   sleep: `[ "$1" = 3600 ] || ${REAL}`,
   make: `if [ -e Makefile ] || [ "$1" = --version ]; then ${REAL}; fi; ${ECHO}`,
-  python3: `case "$*" in --version) echo Python 3.13.0;; train.py | '-m trainer') ${ECHO};; *) ${REAL};; esac`,
+  python3: `case "$*" in --version) echo Python 3.13.0;; fit.py | train.py | '-m trainer') ${ECHO};; *) ${REAL};; esac`,
   // The first manual splits a file that no module has made, and has a fictional `split` too.
   // Where `-n` cuts a file depends on the version of coreutils.
   split: `[ $# = 0 ] && exit; [ -e words.txt ] || seq 1000 > words.txt

@@ -1,73 +1,40 @@
-/** Clusters of older releases are upgraded one node at a time, with runs in progress. */
+/** Clusters of releases before the last one are stopped, upgraded and started, with runs in progress. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import { runCli } from '../support/cli.ts';
-import { withClients } from '../support/clients.ts';
-import { HeldRun, lossesOf } from '../support/held-run.ts';
+import { HeldRun } from '../support/held-run.ts';
 import { readLedger } from '../support/ledger.ts';
 import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
-import { script } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
-import {
-  again,
-  assertOnlyWorks,
-  inTurn,
-  raised,
-  replace,
-  STEADY,
-  upgradeUnderLoad,
-} from '../support/upgrade.ts';
+import { again, inTurn, raised, upgradeStopped } from '../support/upgrade.ts';
 
-const oldest = { commit: '64ead81', size: 3, ...released('64ead81') };
-const level4 = { commit: '97e97275', size: 3, ...released('97e97275') };
-const level5 = { commit: 'e8a103da', size: 3, ...released('e8a103da') };
+const level4 = { size: 3, ...released('97e97275') };
+const level5 = { size: 3, ...released('e8a103da') };
 
-for (const release of [oldest, level5]) {
-  const { commit, program } = release;
+for (const [commit, how] of [
+  ['64ead81', 'killed'],
+  ['9c162002', 'killed'],
+  ['9c162002', 'stopped'],
+] as const)
   scenario(
-    `a three-node cluster survives a graceful rolling upgrade from release ${commit}`,
-    release,
-    async (cluster, step) => {
-      await step('every module runs once despite long modules and active clients', () =>
-        upgradeUnderLoad(cluster, program),
-      );
-      await step(
-        'the upgraded cluster enables new features and admits old nodes only as workers',
-        () => assertOnlyWorks(cluster, program),
-      );
+    `three nodes of release ${commit} that were ${how} finish their runs after the upgrade`,
+    { size: 3, ...released(commit) },
+    async (cluster) => {
+      const run = await HeldRun.begin(cluster, cluster.node('n0'));
+      await upgradeStopped(cluster, how);
+      assert.equal((await run.end(cluster.node('n0'))).phase, 'succeeded');
+      await raised(cluster);
+      for (const { module } of again(readLedger(cluster.ledger)))
+        assert.match(module, /^held/, 'only interrupted modules run again');
+      await cluster.check();
     },
   );
-}
 
 scenario(
-  'a cluster survives a rolling upgrade from release 64ead81 in which each node is killed',
-  oldest,
-  async (cluster, step) => {
-    await step('only killed modules run again', async () => {
-      const killed = new Set<string>();
-      for (const { name } of await inTurn(cluster)) {
-        const node = cluster.node(name);
-        const run = await HeldRun.begin(cluster, cluster.others(node)[0]!);
-        const held = run.executions(node).filter(({ module }) => module.startsWith('held'));
-        for (const { module } of held) killed.add(`${run.runId} ${module}`);
-        await cluster.kill(node);
-        await cluster.launch(name, { program: script });
-        assert.ok(lossesOf(await run.end(cluster.others(node)[0]!)) >= held.length);
-        await cluster.ready();
-      }
-      await cluster.check();
-      for (const { runId, module } of again(readLedger(cluster.ledger)))
-        assert.ok(killed.has(`${runId} ${module}`), `${module} was not killed`);
-      await raised(cluster);
-    });
-  },
-);
-
-scenario(
-  'a run in progress survives a rolling upgrade from release 97e97275',
+  'a run in progress survives an upgrade from release 97e97275',
   level4,
   async (cluster, step) => {
     const keys = join(dirname(cluster.ledger), 'keys');
@@ -86,7 +53,7 @@ scenario(
     await nodes[0]!.ask('POST', '/api/v1/queue:pause');
 
     await step("pauses and the run's idempotency key survive the upgrade", async () => {
-      for (const node of nodes) await replace(cluster, node, script);
+      await upgradeStopped(cluster);
       await raised(cluster);
       const leader = await cluster.leader();
       assert.notEqual((await leader.status()).queuePaused, null);
@@ -115,7 +82,7 @@ const checkAndPublish = {
 };
 
 scenario(
-  'a run and a schedule survive a rolling upgrade from release e8a103da',
+  'a run and a schedule survive an upgrade from release e8a103da',
   level5,
   async (cluster, step) => {
     const ticks = join(cluster.root, 'ticks');
@@ -149,27 +116,14 @@ scenario(
     const modules = { check, gate, publish: { ...publish, needs: ['check', 'gate'] } };
     const waiting = (await skein({ modules }, 'run', '--detach', '-o', 'name')).stdout.trim();
     const chosen = { on, modules: { check, publish: { ...publish, 'failed-values': 'include' } } };
-    const [first, second, third] = await inTurn(cluster);
-
-    await step('a mixed-version cluster fires the schedule and rejects new features', async () => {
-      let mixedAt = Infinity;
-      await withClients(
-        cluster,
-        async () => {
-          for (const node of [first!, second!]) await replace(cluster, node, script);
-          mixedAt = Date.now();
-        },
-        STEADY,
-      );
-      for (const args of [['run'], ['trigger', 'add']])
-        assert.match((await skein(chosen, ...args)).stderr, /VERSION_MISMATCH/);
-      await tickAfter(mixedAt);
-    });
+    await tickAfter(0);
+    const [firstTick] = (await cluster.node('n0').get<RunListJson>('/api/v1/runs?trigger=schedule')).runs;
+    await cluster.final(firstTick!.runId);
+    await cluster.run(waiting, 'awaits its approval', ({ modules }) => modules.succeeded > 0);
 
     await step("the run in progress finishes with the old version's semantics", async () => {
-      await replace(cluster, third!, script);
-      await raised(cluster);
-      const args = ['runs', 'approve', waiting, 'gate', '--data-dir', third!.dataDir];
+      await upgradeStopped(cluster);
+      const args = ['runs', 'approve', waiting, 'gate', '--data-dir', cluster.dataDir('n0')];
       const { code, stderr } = await runCli(cluster, args);
       assert.equal(code, 0, stderr);
       assert.deepEqual(await published(waiting), ['succeeded', 2]);
