@@ -547,12 +547,16 @@ export class CellFinder {
 
   #dueTakeover(cell: CellId, now: number): DueTakeover | undefined {
     const { host, cutOff, forks } = this.#parts();
+    if (host.upgradeGate.forbidsTakeover) {
+      // Once the last node is upgraded, the voters get the usual time to elect a leader.
+      this.#awakeSince = now;
+      return undefined;
+    }
     const isLeaderGone =
       this.#silentMs(now) > this.#context.timing.stalledMs ||
       (forks.hasLostVoter && !host.hasLiveLeader());
     // A node that is cut off stays so across a pause, or it would turn its clients away again.
     if (!cutOff.isWaiting && !isLeaderGone) return undefined;
-    if (host.upgradeGate.forbidsTakeover) return undefined;
     if (host.restorable !== undefined) return this.#logTransition.dueTakeover(cell);
     if (host.replica === undefined || host.busy) return undefined;
     const outcome = decideTakeover(takeoverFacts(this.#factSources(), host.replica));

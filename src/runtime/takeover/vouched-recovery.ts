@@ -33,6 +33,7 @@ export function* recoverAndVouch(
     send(audited({ type: 'delete', table: 'pauses', key: '', row: '', write }, given));
   if (runtime.replica === undefined && runtime.host.restorable === undefined && !runtime.host.busy)
     return withoutLog();
+  if (runtime.host.upgradeGate.forbidsTakeover) return runtime.host.upgradeGate.refusal();
   // A request that was completed in an earlier outage says nothing about the nodes in this one.
   const completion = writeId(key, VOUCHED_RECOVERY);
   if (isRecorded(runtime, completion)) return undefined;

@@ -47,7 +47,7 @@ export class UpgradeGate {
 
   /** Returns the error for a request to take over while that is forbidden. */
   refusal(): SkeinError {
-    return new SkeinError('VERSION_MISMATCH', this.#describe(this.#refusedNodes()));
+    return new SkeinError('REQUEST_INVALID', this.#describe(this.#refusedNodes()), { hint: '' });
   }
 
   /** Call this before a replica starts, and at each tick. */

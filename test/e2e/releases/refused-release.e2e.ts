@@ -6,6 +6,7 @@ import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { HeldRun } from '../support/held-run.ts';
 import { readLedger } from '../support/ledger.ts';
+import { working } from '../support/pipelines.ts';
 import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
 import { script, type TestNode } from '../support/test-node.ts';
@@ -30,7 +31,7 @@ scenario(
   { size: 3, ...old },
   async (cluster, step) => {
     const [first, second, third] = await inTurn(cluster);
-    const finished = await cluster.submit(first!, { ledger: cluster.ledger, modules: { a: { run: 'true' } } });
+    const finished = await cluster.submit(first!, { ledger: cluster.ledger, modules: { a: { run: working(0.05) } } });
     await cluster.final(finished);
     const upgraded = await install(cluster, first!, script);
 
@@ -53,10 +54,10 @@ scenario(
       await install(cluster, second!, script);
       await messageOf(cluster.node(second!.name), 'upgrade-waits');
       await cluster.leader([third!]);
-      const run = await cluster.submit(third!, { ledger: cluster.ledger, modules: { b: { run: 'true' } } });
+      const run = await cluster.submit(third!, { ledger: cluster.ledger, modules: { b: { run: working(0.05) } } });
       await cluster.final(run, third);
       const refused = await runCli(cluster, ['cluster', 'recover', '--data-dir', upgraded.dataDir]);
-      assert.match(refused.stderr, /VERSION_MISMATCH/);
+      assert.match(refused.stderr, /neither leads nor takes over/);
       for (const node of cluster.others(third!))
         for (const event of ['leader-elected', 'cell-succeeded', 'log-upgraded'])
           assert.equal(node.event(event), undefined, `${node.name}: ${event}`);

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { run } from '../../../sim/hosts/shell.ts';
 import type { NodeListJson } from '../../../src/http/views/cluster.ts';
 import { WAIT_FOR_QUORUM } from '../../e2e/support/cluster.ts';
-import { released } from '../../e2e/support/released.ts';
-import { script, type TestNode } from '../../e2e/support/test-node.ts';
+import type { TestNode } from '../../e2e/support/test-node.ts';
 import { never, until } from '../../e2e/support/until.ts';
 import { firewall, skein } from '../support/commands.ts';
 import {
@@ -18,8 +17,6 @@ import {
 } from '../support/transfers.ts';
 import type { HostCase, World } from '../support/world.ts';
 
-/** The last release that neither ranks paths nor repairs gossip. */
-const LEVEL_7 = 'be7634bb';
 const SECOND_NETWORK = '10.78.0';
 /** These name both addresses of `n1`. */
 const JOIN_ARGS = ['--no-mdns', '--bootstrap', '10.77.0.2', '--bootstrap', `${SECOND_NETWORK}.2`];
@@ -28,10 +25,10 @@ const RETURN_MS = 45_000;
 
 type Pair = readonly [TestNode, TestNode];
 
-/** Starts `program` and then this build, which dials both of its addresses, as after `skein join`. */
-async function startPair({ lan, cluster }: World, device: string, program: string): Promise<Pair> {
+/** Starts one node and then another, which dials both of its addresses, as after `skein join`. */
+async function startPair({ lan, cluster }: World, device: string): Promise<Pair> {
   lan.connect(lan.host(0), lan.host(1), device, SECOND_NETWORK);
-  const inviter = await cluster.launch('n1', { program, args: ['--no-mdns'] });
+  const inviter = await cluster.launch('n1', { args: ['--no-mdns'] });
   await cluster.ready();
   const joiner = await cluster.launch('n0', { args: JOIN_ARGS });
   await cluster.ready();
@@ -71,8 +68,8 @@ async function assertGossip(world: World, pair: Pair): Promise<void> {
   for (const node of pair) assert.equal((await peerOf(node)).state, 'alive');
 }
 
-async function loseOneConnection(world: World, program: string): Promise<void> {
-  const pair = await startPair(world, 'wlan0', program);
+async function loseOneConnection(world: World): Promise<void> {
+  const pair = await startPair(world, 'wlan0');
   const [joiner, inviter] = pair;
   await until('both networks have a connection', () => connectionCount(world, joiner) >= 2);
   const before = (await peerOf(joiner)).addressInUse!;
@@ -87,12 +84,12 @@ async function loseOneConnection(world: World, program: string): Promise<void> {
   await assertGossip(world, pair);
 }
 
-async function returnToTheLan(world: World, program: string): Promise<void> {
+async function returnToTheLan(world: World): Promise<void> {
   const { lan, cluster } = world;
   // Only three voters can hold an election, and all their connections will move.
   for (const index of [0, 1])
     lan.connect(lan.host(index), lan.host(2), `wg1${index}`, `10.79.${index}`);
-  const pair = await startPair(world, 'wg0', program);
+  const pair = await startPair(world, 'wg0');
   await cluster.launch('n2', { args: JOIN_ARGS });
   await cluster.ready();
   const [joiner, inviter] = pair;
@@ -161,7 +158,7 @@ export const pathCases: readonly HostCase[] = [
     ...common,
     name: 'two-networks',
     what: 'gossip continues after the loss of one of two connections',
-    body: (world) => loseOneConnection(world, script),
+    body: loseOneConnection,
   },
   {
     ...common,
@@ -169,7 +166,7 @@ export const pathCases: readonly HostCase[] = [
     hosts: 3,
     what: 'transfers in progress return from a tunnel to the repaired LAN, without an election',
     impossible: shapingProblem,
-    body: (world) => returnToTheLan(world, script),
+    body: returnToTheLan,
   },
   {
     ...common,

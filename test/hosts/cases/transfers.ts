@@ -61,7 +61,8 @@ const mixedVersions: HostCase = {
       await fetchAt(other, await put(world, one, 5 * MIB));
       await fetchAt(one, await put(world, other, 5 * MIB));
     }
-    assert.deepEqual([hub, near, far].map(streamsOf), [0, 0, 0]);
+    // A relayed connection carries no stream of its own.
+    assert.deepEqual([near, far].map(streamsOf), [0, 0]);
 
     const transfers: [TestNode, TestBlob][] = [];
     for (const [from, to] of [

@@ -38,10 +38,11 @@ function demandWait(upgrade: Upgrade, nodes: readonly SimNode[], old: SimNode, o
   upgrade.writeTo(...nodes);
   upgrade.run(300_000);
   assert.deepEqual(stored(), before);
-  assert.deepEqual(refusals, nodes.map(() => 'VERSION_MISMATCH'));
+  assert.deepEqual(refusals, nodes.map(() => 'REQUEST_INVALID'));
   for (const node of nodes) assert.match(conditionOf(node)!, new RegExp(`too old on ${old.name}:`));
   install(upgrade, old);
   upgrade.demandUpgraded();
+  assert.ok(upgrade.notes.every(({ event }) => event !== 'cell-succeeded'));
   assert.deepEqual(nodes.map(conditionOf), nodes.map(() => undefined));
 }
 
