@@ -130,7 +130,13 @@ function record(name: StoryName, level: number): RecordedCluster {
       files.map(([file, bytes]) => [file, Buffer.from(bytes).toString('base64')]),
     );
   });
-  return { story: name, level, at: cluster.kernel.now, disks, succeeded: Object.fromEntries(succeeded) };
+  return {
+    story: name,
+    level,
+    at: cluster.kernel.now,
+    disks,
+    succeeded: Object.fromEntries(succeeded),
+  };
 }
 
 const [commit, ...levels] = process.argv.slice(2);

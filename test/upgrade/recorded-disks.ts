@@ -30,7 +30,10 @@ export function recordedCluster(story: StoryName, level: number): RecordedCluste
 
 export function imageOf(files: Readonly<Record<string, string>>): Map<string, Uint8Array> {
   return new Map(
-    Object.entries(files).map(([name, text]) => [name, Uint8Array.from(Buffer.from(text, 'base64'))]),
+    Object.entries(files).map(([name, text]) => [
+      name,
+      Uint8Array.from(Buffer.from(text, 'base64')),
+    ]),
   );
 }
 
@@ -66,7 +69,11 @@ export class Upgrade extends Scene {
     }
     const { story, level } = this.recorded;
     const where = `${story}, level ${level}, seed ${this.cluster.init.seed}`;
-    assert.equal(this.cluster.violation?.message, undefined, `${where}: ${this.cluster.violation?.message}`);
+    assert.equal(
+      this.cluster.violation?.message,
+      undefined,
+      `${where}: ${this.cluster.violation?.message}`,
+    );
   }
 
   /** Asserts that the nodes form one current cell, which finishes every run and repeats no success. */

@@ -31,7 +31,10 @@ scenario(
   { size: 3, ...old },
   async (cluster, step) => {
     const [first, second, third] = await inTurn(cluster);
-    const finished = await cluster.submit(first!, { ledger: cluster.ledger, modules: { a: { run: working(0.05) } } });
+    const finished = await cluster.submit(first!, {
+      ledger: cluster.ledger,
+      modules: { a: { run: working(0.05) } },
+    });
     await cluster.final(finished);
     const upgraded = await install(cluster, first!, script);
 
@@ -47,14 +50,20 @@ scenario(
         );
       await messageOf(upgraded, 'upgrade-waits');
       const { stdout, stderr } = await runCli(cluster, ['status', '--data-dir', upgraded.dataDir]);
-      assert.match(stdout + stderr, /neither leads nor takes over, because Skein is too old on n\d/);
+      assert.match(
+        stdout + stderr,
+        /neither leads nor takes over, because Skein is too old on n\d/,
+      );
     });
 
     await step('the old nodes continue, and two upgraded ones do not', async () => {
       await install(cluster, second!, script);
       await messageOf(cluster.node(second!.name), 'upgrade-waits');
       await cluster.leader([third!]);
-      const run = await cluster.submit(third!, { ledger: cluster.ledger, modules: { b: { run: working(0.05) } } });
+      const run = await cluster.submit(third!, {
+        ledger: cluster.ledger,
+        modules: { b: { run: working(0.05) } },
+      });
       await cluster.final(run, third);
       const refused = await runCli(cluster, ['cluster', 'recover', '--data-dir', upgraded.dataDir]);
       assert.match(refused.stderr, /neither leads nor takes over/);
@@ -96,7 +105,7 @@ scenario(
       await messageOf(upgraded, 'log-upgraded');
       await replace(cluster, cluster.node('n1'), script);
       await until('the current level', () =>
-        cluster.alive.some((node) => node.event('level-raised')?.['level'] === LEVEL),
+        cluster.alive.some((node) => node.event('level-raised')?.msg?.includes(`level ${LEVEL};`)),
       );
       await cluster.check();
       assert.deepEqual(again(readLedger(cluster.ledger)), []);

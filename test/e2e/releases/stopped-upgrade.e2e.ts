@@ -117,7 +117,8 @@ scenario(
     const waiting = (await skein({ modules }, 'run', '--detach', '-o', 'name')).stdout.trim();
     const chosen = { on, modules: { check, publish: { ...publish, 'failed-values': 'include' } } };
     await tickAfter(0);
-    const [firstTick] = (await cluster.node('n0').get<RunListJson>('/api/v1/runs?trigger=schedule')).runs;
+    const [firstTick] = (await cluster.node('n0').get<RunListJson>('/api/v1/runs?trigger=schedule'))
+      .runs;
     await cluster.final(firstTick!.runId);
     await cluster.run(waiting, 'awaits its approval', ({ modules }) => modules.succeeded > 0);
 

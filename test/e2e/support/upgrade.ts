@@ -29,7 +29,10 @@ export async function replace(cluster: Cluster, node: TestNode, next: string): P
 }
 
 /** Stops all nodes without waiting for their modules, and starts this build on their data. */
-export async function upgradeStopped(cluster: Cluster, how: 'killed' | 'stopped' = 'killed'): Promise<void> {
+export async function upgradeStopped(
+  cluster: Cluster,
+  how: 'killed' | 'stopped' = 'killed',
+): Promise<void> {
   const nodes = cluster.alive;
   if (how === 'killed') await cluster.kill(...nodes);
   else

@@ -51,7 +51,10 @@ test('a node that returns with an old disk takes over, and merges with the upgra
 
 test('every recorded cluster continues its runs [both]', () => {
   const all = recordedClusters();
-  for (const recorded of byTier(all.filter(({ level }) => level === 4), all))
+  for (const recorded of byTier(
+    all.filter(({ level }) => level === 4),
+    all,
+  ))
     new Upgrade(recorded).play((upgrade) => {
       upgrade.bootAll();
       upgrade.demandUpgraded();
@@ -67,7 +70,11 @@ function crashAtWrite(upgrade: Upgrade, nth: number): void {
     node.onDiskWrite = () => void (cluster.leader() !== undefined && writes++);
   upgrade.bootAll();
   upgrade.until('the writes', () => writes >= nth, 60_000, 0.1);
-  const victims = random.pick([cluster.nodes, [upgrade.cluster.leader() ?? cluster.nodes[0]!], [random.pick(cluster.nodes)]]);
+  const victims = random.pick([
+    cluster.nodes,
+    [upgrade.cluster.leader() ?? cluster.nodes[0]!],
+    [random.pick(cluster.nodes)],
+  ]);
   for (const node of victims) upgrade.crash(node, random.pick(['power', 'process'] as const));
   upgrade.pause(3000);
   upgrade.bootAll();

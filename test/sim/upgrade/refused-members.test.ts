@@ -25,8 +25,14 @@ function install(upgrade: Upgrade, node: SimNode): void {
 }
 
 /** Asserts that the nodes wait for `old` and change nothing, and then upgrades that node too. */
-function demandWait(upgrade: Upgrade, nodes: readonly SimNode[], old: SimNode, oldAfterMs = 0): void {
-  const stored = () => nodes.map(logOf).map(({ hard, snapshot, entries }) => [hard, snapshot?.meta, entries.length]);
+function demandWait(
+  upgrade: Upgrade,
+  nodes: readonly SimNode[],
+  old: SimNode,
+  oldAfterMs = 0,
+): void {
+  const stored = () =>
+    nodes.map(logOf).map(({ hard, snapshot, entries }) => [hard, snapshot?.meta, entries.length]);
   const before = stored();
   upgrade.bootAll(nodes);
   upgrade.run(oldAfterMs);
@@ -38,12 +44,18 @@ function demandWait(upgrade: Upgrade, nodes: readonly SimNode[], old: SimNode, o
   upgrade.writeTo(...nodes);
   upgrade.run(300_000);
   assert.deepEqual(stored(), before);
-  assert.deepEqual(refusals, nodes.map(() => 'REQUEST_INVALID'));
+  assert.deepEqual(
+    refusals,
+    nodes.map(() => 'REQUEST_INVALID'),
+  );
   for (const node of nodes) assert.match(conditionOf(node)!, new RegExp(`too old on ${old.name}:`));
   install(upgrade, old);
   upgrade.demandUpgraded();
   assert.ok(upgrade.notes.every(({ event }) => event !== 'cell-succeeded'));
-  assert.deepEqual(nodes.map(conditionOf), nodes.map(() => undefined));
+  assert.deepEqual(
+    nodes.map(conditionOf),
+    nodes.map(() => undefined),
+  );
 }
 
 function voterAndStandby({ cluster: { nodes } }: Upgrade): readonly [SimNode, SimNode] {

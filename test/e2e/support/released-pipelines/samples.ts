@@ -31,7 +31,10 @@ const OBSTACLES: readonly (readonly [RegExp, string])[] = [
   [/share:nas\//, 'needs the share nas'],
   [/createNode\(/, 'is a program'],
   [/\bpnpm\b/, 'needs pnpm and a workspace'],
-  [/\bnotes\.txt\b.*\n.*archive\.yaml|archive\.yaml.*\bnotes\.txt\b/, 'needs files that the page does not show'],
+  [
+    /\bnotes\.txt\b.*\n.*archive\.yaml|archive\.yaml.*\bnotes\.txt\b/,
+    'needs files that the page does not show',
+  ],
   [/^export default definePipeline\(\{\n {2}params: \{ target/m, 'has no file name'],
 ];
 
