@@ -1,4 +1,4 @@
-/** Goal: the logs and failures of services survive every encoding, and older levels never see them. */
+/** Goal: the logs and failures of services survive every encoding. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encodeLogRef, readLogRef } from '../../src/core/cell/spec/files/files.ts';
@@ -7,6 +7,7 @@ import { blobsOfLog } from '../../src/core/cell/state/files/execution-log.ts';
 import type { EncodedValue } from '../../src/core/lib/encoded-value.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { blobMessages, workMessages } from './samples.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 
 const { cid } = blobMessages.find((message) => message.type === 'find')!;
 const own = { cid, size: 1, cut: 0, cutAt: 0 };
@@ -28,16 +29,16 @@ const outcome: Outcome = {
   log,
 };
 
-function received(level: number, sent = outcome): Outcome | undefined {
+function received(sent = outcome): Outcome | undefined {
   const sample = workMessages.find((message) => message.type === 'results')!;
   const message = decodeWork(
-    encodeWork({ ...sample, items: [{ ...sample.items[0]!, outcome: sent }] }, level),
+    encodeWork({ ...sample, items: [{ ...sample.items[0]!, outcome: sent }] }, LEVEL),
   );
   return message.type === 'results' ? message.items[0]?.outcome : undefined;
 }
 
 test("service logs round-trip through messages and snapshots, and are listed among a log's blobs", () => {
-  assert.deepEqual(received(5), outcome);
+  assert.deepEqual(received(), outcome);
   assert.deepEqual(readLogRef(encodeLogRef(log) as EncodedValue[]), log);
   assert.deepEqual(
     blobsOfLog(log).map(({ size }) => size),
@@ -45,16 +46,10 @@ test("service logs round-trip through messages and snapshots, and are listed amo
   );
 });
 
-test('a level 4 leader receives a service failure as exit code 1, without service logs', () => {
-  const error = { code: 'MODULE_EXIT', message: 'service db exited' };
-  assert.deepEqual(received(4), { ...outcome, error, exitCode: 1, log: own });
-});
-
-test("a summary is among a log's blobs, and is encoded only from level 6 on", () => {
+test("a summary is among a log's blobs, and survives every encoding", () => {
   for (const rest of [own, log]) {
     const whole = { ...rest, summary: { cid, size: 5 } };
-    assert.deepEqual(received(6, { ...outcome, log: whole })?.log, whole);
-    assert.deepEqual(received(5, { ...outcome, log: whole })?.log, rest);
+    assert.deepEqual(received({ ...outcome, log: whole })?.log, whole);
     assert.deepEqual(readLogRef(encodeLogRef(whole) as EncodedValue[]), whole);
     assert.ok(blobsOfLog(whole).includes(whole.summary));
   }

@@ -41,14 +41,3 @@ test('a result that lists 100,000 files arrives in parts, and is not resent mean
   assert.ok(received.type === 'results');
   assert.deepEqual(received.items[0]!.outcome, outcome);
 });
-
-test('an older leader gets such a result in one message, without its digests and names', () => {
-  const worker = new FakeContext();
-  worker.connected.add(leader);
-  worker.levels.set(leader, 5);
-  worker.context.sendWork(leader, results);
-  const outcomes = worker
-    .takeWork()
-    .map(({ message }) => message.type === 'results' && message.items[0]!.outcome);
-  assert.deepEqual(outcomes, [{ ...succeeded(), files }]);
-});

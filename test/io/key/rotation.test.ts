@@ -37,7 +37,7 @@ class World {
     });
   }
 
-  async start(name: string, level?: number, hasKeyFile = false): Promise<Node> {
+  async start(name: string, hasKeyFile = false): Promise<Node> {
     const dataDir = join(this.#root, name);
     mkdirSync(dataDir, { recursive: true });
     const keyFile = join(dataDir, 'cluster.key');
@@ -46,7 +46,7 @@ class World {
     const privateKey = this.#identities.get(name) ?? (await generateKeyPair('Ed25519'));
     this.#identities.set(name, privateKey);
     const { psk } = chosen.key;
-    const transport = await makeTransport({ privateKey, psk, ...(level && { level }) });
+    const transport = await makeTransport({ privateKey, psk });
     const nodes = (): unknown[] =>
       Array.from(this.nodes.values(), (node) => ({
         nodeId: node.transport.self,
@@ -134,7 +134,7 @@ test('key rotation keeps connections open and is idempotent [full]', async (t) =
 });
 
 test('the old cluster key is saved to a private file before a key rotation takes effect', async (t) => {
-  const { keyring, rotator } = await new World(t).start('a', undefined, true);
+  const { keyring, rotator } = await new World(t).start('a', true);
   const retired = `${keyring.keyFile}.retired-${fingerprintOf(OLD)}`;
   const commit = keyring.commit.bind(keyring);
   let saved = '';
@@ -164,14 +164,6 @@ test('only one of two concurrent key rotations takes effect', async (t) => {
   assert.match(String(refused[0]?.reason), /another rotation is in progress/);
   assert.equal(world.keys.length, 1);
   assert.deepEqual(a.keyring.earlierKeys, [OLD]);
-});
-
-test('a node on an older version blocks even a forced key rotation', async (t) => {
-  const world = new World(t);
-  const a = await world.start('a');
-  await connect(a, await world.start('old', 4));
-  await assert.rejects(a.rotator.rotate({ force: true }), /Skein on old is too old/);
-  assert.deepEqual(world.keys, [OLD]);
 });
 
 test('no node switches keys unless all nodes can store the new key', async (t) => {

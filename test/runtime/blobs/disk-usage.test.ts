@@ -175,12 +175,6 @@ test('keeps the files of a deleted run that the other side of a partition has [f
   assert.equal(lab.holders(shared.cid).length, 0);
 });
 
-test('an older node is reported instead of being sent a message that it does not know', async () => {
-  const lab = new DiskLab('older', 2, { level: 6 });
-  const statuses = (await lab.survey(true)).map(({ status }) => status);
-  assert.deepEqual(statuses.toSorted(), ['ok', 'outdated']);
-});
-
 test('a report on very many runs names the largest and keeps the total', () => {
   const sizes = Array.from({ length: 10 * HOLDINGS_MAX }, (_, at) => at + 1);
   const groups = summarise(

@@ -293,23 +293,19 @@ test('the node that received the files counts as one of their two copies [full]'
     }
 });
 
-for (const [level, phases] of [
-  [7, 'r rrrrrr'],
-  [8, 'r rrrrrs'],
-] as const)
-  test(`an outlier that arrives first ${level < 8 ? 'waits' : 'starts'} at level ${level} [full]`, () => {
-    const lab = new Lab({ nodes: 3, level });
-    const node = lab.others(lab.leader)[0]!;
-    const large = simBlobOf(new Uint8Array(300_000));
-    lab.list = listOf(files.with(COUNT - 1, large));
-    const films = { kind: 'tree', cid: lab.list.cid, name: '', size: 300_030, count: COUNT };
-    lab.put(node, [lab.list]);
-    lab.report(node, 0);
-    lab.submitRun({ ...specOf(), params: { films } }, { key: KEY, node });
-    lab.put(node, [large]);
-    lab.report(node, 0);
-    lab.run(2000);
-    assert.equal(lab.phases(), phases);
-    lab.finish(node);
-    lab.demandFirstAttempts();
-  });
+test('an outlier that arrives first starts [full]', () => {
+  const lab = new Lab({ nodes: 3 });
+  const node = lab.others(lab.leader)[0]!;
+  const large = simBlobOf(new Uint8Array(300_000));
+  lab.list = listOf(files.with(COUNT - 1, large));
+  const films = { kind: 'tree', cid: lab.list.cid, name: '', size: 300_030, count: COUNT };
+  lab.put(node, [lab.list]);
+  lab.report(node, 0);
+  lab.submitRun({ ...specOf(), params: { films } }, { key: KEY, node });
+  lab.put(node, [large]);
+  lab.report(node, 0);
+  lab.run(2000);
+  assert.equal(lab.phases(), 'r rrrrrs');
+  lab.finish(node);
+  lab.demandFirstAttempts();
+});

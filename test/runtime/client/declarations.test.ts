@@ -41,15 +41,13 @@ test('the numeric IDs of client request types are consecutive and unique', () =>
   assert.deepEqual(positions.toSorted(ascending), [...positions.keys()]);
 });
 
-test('rejects unknown queries, malformed arguments and queries that need a higher cluster level', () => {
+test('rejects unknown queries and malformed arguments', () => {
   const { state } = new TestCell();
-  state.level = 4;
   for (const [name, argument, code] of [
     ['constructor', null, 'REQUEST_INVALID'],
     ['module', null, 'REQUEST_INVALID'],
     ['modulePositions', { run: 'a', modules: [1] }, 'REQUEST_INVALID'],
     ['modulePositions', { run: 'a', modules: ['b'], newer: true }, 'RUN_NOT_FOUND'],
-    ['tokens', null, 'VERSION_MISMATCH'],
   ] as const) {
     const answer = answerQuery(state, () => ({}), name, argument);
     assert.ok(isSkeinError(answer, code), name);

@@ -5,11 +5,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decode, encode } from 'cborg';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import { nodeId, type CellId, type NodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import type { Command, Json, Reply } from '../../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../../src/errors.ts';
-import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 import type { LeaderHint, WorkMessage } from '../../../src/protocol/messages.ts';
 import { runRest } from '../../../src/records/run.ts';
 import { encodeSpec, type EncodedSpec } from '../../../src/protocol/spec-codec.ts';
@@ -20,7 +19,6 @@ import { answerQuery } from '../../../src/runtime/client/queries.ts';
 import { ReadFloor } from '../../../src/runtime/client/read-floor.ts';
 import { SLICE_BYTES } from '../../../src/runtime/paced-sender.ts';
 import { cellName, module, spec, TestCell } from '../../core/cell/support/cells.ts';
-import { ref } from '../../core/cell/support/files-cells.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const [one, two] = [nodeId('one'), nodeId('two')];
@@ -392,7 +390,7 @@ test('a large submission is converted for older nodes without blocking the event
     acceptedBy: () => undefined,
     duties: { beforeRequest: () => undefined },
     agreedClock: { now: () => 0 },
-    level: 0,
+    level: LEVEL_MIN,
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
   const large = spec(Array.from({ length: 10_000 }, (_, index) => module(`m${index}`)));
@@ -405,42 +403,10 @@ test('a large submission is converted for older nodes without blocking the event
   assert.equal(commands[0]?.type, 'submitPart');
   // The same applies to an older leader.
   fixture.node = two;
-  fixture.fake.levels.set(two, 0);
+  fixture.fake.levels.set(two, LEVEL_MIN);
   fixture.gateway.submit(large, 'other', 30_000, () => undefined);
   assert.equal(fixture.fake.sent.length, 0);
   assert.equal(fixture.take('forward')[0]?.to, two);
-});
-
-test('a level 0 log omits file attributes that its members do not support', () => {
-  const fixture = new Fixture();
-  const commands: Command[] = [];
-  fixture.leader = {
-    stamp: () => 1,
-    acceptedBy: () => undefined,
-    duties: { beforeRequest: () => undefined },
-    agreedClock: { now: () => 0 },
-    level: 0,
-    command: (list: readonly Command[]) => void commands.push(...list),
-  } as unknown as Leader;
-  fixture.node = nodeId('self');
-  const file = {
-    kind: 'file',
-    cid: cidOf('raw', new Uint8Array(32)),
-    name: 'x',
-    size: 1,
-    count: 1,
-  };
-  const marked = { ...file, marks: { mode: 0o600, changedUs: 5 } };
-  fixture.gateway.submit(
-    { ...spec([module('a')]), params: { key: marked, note: 'x' } },
-    'key',
-    30_000,
-    () => undefined,
-  );
-  fixture.fake.pass();
-  const [command] = commands;
-  assert.ok(command?.type === 'submit');
-  assert.deepEqual(command.spec.params, { key: file, note: 'x' });
 });
 
 test('rejects an undecodable request without throwing', () => {
@@ -624,41 +590,6 @@ test('queries return JSON and reject malformed peer input', () => {
   );
   assert.equal(code(ask('runs', null)), 'REQUEST_INVALID');
   assert.equal(code(ask('other', null)), 'REQUEST_INVALID');
-});
-
-test('refuses a rerun with files on a share from a node that cannot list them again', () => {
-  const rerun = (level: number, reads: Json): string | undefined => {
-    const fixture = new Fixture();
-    fixture.fake.levels.set(one, level);
-    fixture.leader = {
-      stamp: () => 1,
-      duties: { beforeRequest: () => undefined },
-      agreedClock: { now: () => 0 },
-      level: LEVEL,
-      run: () => ({
-        spec: spec([]),
-        source: encodeSpec({ ...spec([module('one')]), params: { reads } }),
-      }),
-      command: (_list: unknown, done: (reply: Reply) => void) => done(answerOk),
-    } as unknown as Leader;
-    fixture.gateway.desk.forwarded(one, {
-      type: 'forward',
-      id: 1,
-      cell: cellName,
-      request: { type: 'rerun', requestKey: 'k', run: 4, failedOnly: false, modules: [] },
-      part: 0,
-      parts: 1,
-      bytes: new Uint8Array(0),
-    });
-    const { reply } = fixture.take('forwardReply')[0]!.message;
-    return reply?.type === 'error' ? reply.code : reply?.type;
-  };
-  const uploaded = { kind: 'file', cid: ref.cid, name: 'a', size: 1, count: 1 };
-  const shared = { ...uploaded, share: { name: 'lab', path: 'a' } };
-  assert.deepEqual(
-    [rerun(5, shared), rerun(6, shared), rerun(5, uploaded)],
-    ['VERSION_MISMATCH', 'run', 'run'],
-  );
 });
 
 /** Returns a gateway on a leader that commits only when a test calls the entries of `appended`. */

@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import test from 'node:test';
-import { reducedTo } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { withBuiltinTools } from '../../../src/pipeline/compile/builtin-tools.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
@@ -61,7 +60,7 @@ test('duplicate request detection ignores fields that older clusters omitted', a
   assert.ok(isSame(spec, { ...spec, modules: [{ ...described, condition }] }));
 });
 
-test('a run with an `env-file` or a reusable pipeline is the same at every level, unless a file has changed', async (t) => {
+test('a run with an `env-file` or a reusable pipeline is the same without `origin.authored`, unless a file has changed', async (t) => {
   const files = {
     'p.yaml': 'env-file: a.env\nmodules: { a: { uses: ./part.yaml }, b: { uses: ./f.ts } }',
     'a.env': 'A=1',
@@ -74,14 +73,16 @@ test('a run with an `env-file` or a reusable pipeline is the same at every level
     return withOrigin(await compileRun(pipeline), pipeline, {}, undefined);
   };
   const spec = await specWith({});
-  assert.notEqual(spec.origin?.authored, undefined);
-  assert.ok(isSame(spec, reducedTo(5, spec)));
+  const { authored, ...origin } = spec.origin!;
+  assert.notEqual(authored, undefined);
+  const stored = { ...spec, origin };
+  assert.ok(isSame(spec, stored));
   for (const changes of [
     { 'a.env': 'A=2' },
     { 'part.yaml': 'modules: { make: { run: make all } }' },
     { 'f.ts': 'export default () => 2;' },
   ])
-    assert.ok(!isSame(await specWith(changes), reducedTo(5, spec)), JSON.stringify(changes));
+    assert.ok(!isSame(await specWith(changes), stored), JSON.stringify(changes));
 });
 
 test('a script whose `#!` line an older version ignored is the same in the same pipeline', async () => {

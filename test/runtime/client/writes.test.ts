@@ -143,13 +143,3 @@ test('a cluster recovery request can be retried on any node with the same reques
   await within(stage.cluster, apiOf(b).recoverCluster(key));
   await assert.rejects(within(stage.cluster, api.recoverCluster()), { code: 'REQUEST_INVALID' });
 });
-
-test('a level 4 cluster rejects reads and writes of replicated tables', async () => {
-  const stage = new Stage({ seed: 'level', mutants: new Set() }, { nodes: 1, level: 4 });
-  stage.form();
-  const { cluster, leader } = stage;
-  const api = apiOf(leader);
-  const refusal = { code: 'VERSION_MISMATCH', message: /replicated tables need/ };
-  await assert.rejects(within(cluster, api.listRows('drains')), refusal);
-  await assert.rejects(within(cluster, api.putRow('pauses', 'queue', { reason: '' })), refusal);
-});

@@ -19,16 +19,15 @@ for (const [obstacle, isConnected] of [
     const merge = { report: () => ({ forMs: now }), blocked: nothing, advanced: nothing };
     const context = {
       now: () => now,
-      level: 5,
+      level: state.level,
       init: {},
       note: nothing,
       nameOf: String,
       newWriteId: () => 'write',
       defer: (task: () => void) => queue.push(task),
       merges: { of: () => merge },
-      ports: { transport: { isConnected: () => isConnected, levelOf: () => 5 } },
+      ports: { transport: { isConnected: () => isConnected } },
     };
-    Object.assign(state, { level: 5 });
     const leader = {
       stamp: () => now,
       command([{ senior }]: [{ senior: string }], done: (reply: object) => void) {
@@ -40,7 +39,7 @@ for (const [obstacle, isConnected] of [
     const hooks = {
       leader: () => leader,
       replica: () => ({ cell: state.cellId, state, config, mayPlan: () => true, stamp: () => now }),
-      leaderOf: () => ({ id: 'target', leader: 'node', term: 1, level: 5 }),
+      leaderOf: () => ({ id: 'target', leader: 'node', term: 1, level: state.level }),
       envoy: {
         hasLargeRequest: () => false,
         bytesLeft: () => 0,

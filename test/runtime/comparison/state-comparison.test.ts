@@ -153,19 +153,6 @@ test('the members agree after a merge [full]', () => {
   awaitComparison();
 });
 
-test('states are compared only when the last member has been upgraded [full]', () => {
-  const { scene, work, states, awaitComparison } = stage({ nodes: 3, level: 7 });
-  for (const node of scene.cluster.nodes) {
-    scene.run(COMPARISON_MS);
-    work();
-    assert.equal(states.comparisons, 0);
-    scene.crash(node);
-    node.level = LEVEL;
-    scene.boot(node);
-  }
-  awaitComparison();
-});
-
 test('a later version that encodes its state differently raises no alarm [full]', () => {
   const { scene, plant, reportedBy, awaitComparison } = stage({ nodes: 3 });
   const [leader, newer] = scene.three();

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import { memberId, nodeId } from '../../../src/core/lib/ids.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { CellLevel } from '../../../src/runtime/leader/cell-level.ts';
@@ -50,7 +50,7 @@ class Fixture {
 
 test("the leader raises the cell's level once all members are upgraded and have been online for a while", () => {
   const fixture = new Fixture();
-  fixture.fake.levels.set(two, 0);
+  fixture.fake.levels.set(two, LEVEL_MIN);
   assert.equal(fixture.pass(60_000), false);
   fixture.fake.levels.delete(two);
   assert.equal(fixture.pass(5_000), false);
@@ -59,7 +59,7 @@ test("the leader raises the cell's level once all members are upgraded and have 
   fixture.fake.connected.add(one);
   assert.equal(fixture.pass(11_000), true);
   assert.equal(fixture.open.length, 1);
-  assert.equal(fixture.cell.state.level, 0);
+  assert.equal(fixture.cell.state.level, LEVEL_MIN);
   fixture.open.pop()!();
   assert.equal(fixture.cell.state.level, LEVEL);
   assert.equal(fixture.pass(60_000), false);
@@ -68,9 +68,9 @@ test("the leader raises the cell's level once all members are upgraded and have 
 
 test('a node that is too old for the log format cannot replicate the log, and is reported once', () => {
   const fixture = new Fixture();
-  fixture.fake.levels.set(two, 0);
+  fixture.fake.levels.set(two, LEVEL_MIN);
   assert.ok(fixture.level.isUnderstoodBy(two));
-  fixture.cell.apply({ type: 'level', level: 1 });
+  fixture.cell.apply({ type: 'level', level: LEVEL });
   assert.equal(fixture.level.isUnderstoodBy(two, '0.0.1'), false);
   assert.equal(fixture.level.isUnderstoodBy(two, '0.0.1'), false);
   assert.ok(fixture.level.isUnderstoodBy(one));

@@ -1,7 +1,6 @@
 /** The delay before a cell's only voter schedules work after a restart. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { featureLevels } from '../../../src/core/cell/spec/level.ts';
 import { SHORT_LIVED_MS } from '../../../src/core/cell/spec/limits.ts';
 import { resolveOptions } from '../../../src/options.ts';
 import type { NodeContext } from '../../../src/runtime/context.ts';
@@ -27,7 +26,6 @@ test('a restarted voter waits for a standby that may have a shorter quorum timeo
 test('after a clean stop, the only voter waits for former members, but not for itself', () => {
   const isOverWith = (...nodes: string[]): boolean => {
     const cell = new TestCell();
-    cell.apply({ type: 'level', level: featureLevels.tables });
     cell.submit([module('deploy', [], { effectful: true })]);
     for (const node of nodes) {
       const session = cell.open(node);

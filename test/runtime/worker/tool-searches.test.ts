@@ -6,7 +6,7 @@ import { decodeWork } from '../../../src/protocol/work-codec.ts';
 import { ToolSearches } from '../../../src/runtime/worker/tool-searches.ts';
 import { FakeContext } from '../fake-context.ts';
 
-const [peer, old, lost] = [nodeId('peer'), nodeId('old'), nodeId('lost')];
+const [peer, unconnected, lost] = [nodeId('peer'), nodeId('unconnected'), nodeId('lost')];
 const tools = ['php', 'ruby', 'java', ENGINE_TOOL].map((name) => ({ name, withVersion: true }));
 const result = { found: [{ name: 'php', version: '8.3' }], missing: ['ruby'] };
 
@@ -21,13 +21,12 @@ test('a failed probe and a built-in tool are not reported as missing', () => {
   assert.deepEqual(decodeWork(sent[0]!.bytes), { type: 'foundTools', id: 1, ...result });
 });
 
-test('a search omits older and lost nodes, and ignores a repeated answer', () => {
-  const { context, connected, levels, sent } = new FakeContext();
-  for (const node of [peer, old, lost]) connected.add(node);
-  levels.set(old, 5);
+test('a search omits unconnected and lost nodes, and ignores a repeated answer', () => {
+  const { context, connected, sent } = new FakeContext();
+  for (const node of [peer, lost]) connected.add(node);
   const searches = new ToolSearches(context);
   const answers: unknown[] = [];
-  searches.ask([peer, old, lost], tools, (all) => answers.push(...all));
+  searches.ask([peer, unconnected, lost], tools, (all) => answers.push(...all));
   assert.deepEqual(
     sent.map(({ to }) => to),
     [peer, lost],

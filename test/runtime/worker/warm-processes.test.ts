@@ -1,7 +1,6 @@
 /** Which runs have the same submitter, and which GPU an executor's next call gets. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { encodeMergeFields } from '../../../src/core/cell/snapshot/merge-fields.ts';
 import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
@@ -22,11 +21,11 @@ import {
   TestCell,
 } from '../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../../core/cell/support/halves.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 
 const action = { type: 'bundle', bundle: 'b', export: 'f', sourceName: 'f.ts' } as const;
 
-function cluster(level = 6, cell = new TestCell()) {
-  cell.apply({ type: 'level', level });
+function cluster(cell = new TestCell()) {
   const value = encodeValue('tokens', { role: 'runner', sha256: 'a'.repeat(64), by: '' });
   const setTokens = (name: string, ...writes: string[]): void =>
     void cell.state.tables.tokens.rows.set(
@@ -96,7 +95,7 @@ test('a retried submission keeps its original submitter after the token is repla
 test('after a merge, runs share a submitter only if they were submitted with the same token', () => {
   const source = cluster();
   source.cell.open('a');
-  const target = cluster(6, copyOf(source.cell));
+  const target = cluster(copyOf(source.cell));
   goOn(target.cell, ['a'], { agreed: source.cell.index });
   for (const [name, side] of Object.entries({ source, target })) {
     side.setTokens('ann', name);
@@ -112,25 +111,16 @@ test('after a merge, runs share a submitter only if they were submitted with the
   );
 });
 
-test('at level 5, runs submitted with the same token have distinct submitters', () => {
-  const { cell, submit } = cluster(5);
-  const [first, second] = [submit('ci'), submit('ci')];
-  assert.deepEqual(encodeMergeFields(first), ['', 0, null, [], 'ci']);
-  assert.notEqual(submitterOf(cell.state, first), submitterOf(cell.state, second));
-});
-
-test('a worker uses the run ID as the submitter if an older leader sends no submitter', () => {
+test('a worker gets the submitter with its claim', () => {
   const { cell, submit } = cluster();
   const run = submit('ci');
   const items = [assignItemOf(cell.state, run.modules[0]!, 1)];
-  const received = [6, 5].map((level) => {
-    const sent = decodeWork(
-      encodeWork({ type: 'assign', cell: cellName, session: 1, items }, level),
-    );
-    assert.ok(sent.type === 'assign');
-    return executionOf(sent.items[0]!, run.runId, run.spec).submitter;
-  });
-  assert.deepEqual(received, [submitterOf(cell.state, run), run.runId]);
+  const sent = decodeWork(encodeWork({ type: 'assign', cell: cellName, session: 1, items }, LEVEL));
+  assert.ok(sent.type === 'assign');
+  assert.equal(
+    executionOf(sent.items[0]!, run.runId, run.spec).submitter,
+    submitterOf(cell.state, run),
+  );
 });
 
 test('a reused process gets the same GPU again, and other modules prefer a different one of the same size', () => {

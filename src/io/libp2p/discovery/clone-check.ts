@@ -8,8 +8,6 @@
  * Uptimes are read at slightly different moments, so two connections could disagree about a close
  * call. Therefore only the end with the lower boot ID decides. It sends the boot ID that must stop as
  * a second line, and never changes its verdict.
- *
- * Before level 8 the line had no uptime. If either line lacks it, both ends compare the start times.
  */
 import type {
   ConnectionEncrypter,
@@ -22,10 +20,10 @@ import { CLONE_CHECK_MS, CLONE_PROBES_MAX, HELLO_BYTES_MAX } from '../limits.ts'
 /** Identifies one process. */
 interface Boot {
   readonly bootId: string;
-  /** When the process started, in ms since 1970. */
+  /** When the process started, in ms since 1970. It is sent, but decides nothing. */
   readonly startedAt: number;
   /** How long the process has run, by its monotonic clock. */
-  readonly uptimeMs?: number;
+  readonly uptimeMs: number;
 }
 
 export interface CloneCheckInit {
@@ -71,7 +69,7 @@ export function withCloneCheck<Encrypter extends ConnectionEncrypter>(
 
 /**
  * Returns the boot ID that must stop. The result is undefined if the other end is this very process,
- * or does not respond, as with versions that lack this check.
+ * or does not respond.
  */
 async function negotiate(
   stream: MessageStream,
@@ -87,8 +85,6 @@ async function negotiate(
     stream.send(Buffer.from(`${formatBoot(own)}\n`));
     const other = parseBoot((await lines.next()).value ?? '');
     if (other === undefined || other.bootId === own.bootId) return undefined;
-    if (own.uptimeMs === undefined || other.uptimeMs === undefined)
-      return laterByWallClock(own, other).bootId;
     if (own.bootId > other.bootId) return (await lines.next()).value;
 
     const younger = own.uptimeMs < other.uptimeMs ? own : other;
@@ -107,23 +103,18 @@ async function negotiate(
   }
 }
 
-function laterByWallClock(a: Boot, b: Boot): Boot {
-  if (a.startedAt === b.startedAt) return a.bootId > b.bootId ? a : b;
-  return a.startedAt > b.startedAt ? a : b;
-}
-
 function formatBoot({ bootId, startedAt, uptimeMs }: Boot): string {
-  return uptimeMs === undefined ? `${bootId} ${startedAt}` : `${bootId} ${startedAt} ${uptimeMs}`;
+  return `${bootId} ${startedAt} ${uptimeMs}`;
 }
 
 /** Ignores further fields, which a later version may add. */
 function parseBoot(line: string): Boot | undefined {
-  const [, bootId, startedAt, uptimeMs] = /^(\S+) (\d+)(?: (\d+))?(?: |$)/.exec(line) ?? [];
+  const [, bootId, startedAt, uptimeMs] = /^(\S+) (\d+) (\d+)(?: |$)/.exec(line) ?? [];
   if (bootId === undefined) return undefined;
   return {
     bootId,
     startedAt: Number(startedAt),
-    ...(uptimeMs !== undefined && { uptimeMs: Number(uptimeMs) }),
+    uptimeMs: Number(uptimeMs),
   };
 }
 

@@ -23,7 +23,6 @@ function lead(
   const fake = new FakeContext();
   const { context } = fake;
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: 5 });
   const sessions = new LeaderSessions();
   for (const name of ['a', 'b']) {
     const session = sessions.open(cell.state, cell.open(name), 0)!;
@@ -71,7 +70,6 @@ test('nodes take turns running the --on-backlog command', () => {
 test('a module that must run alone is a backlog unless a node is empty', () => {
   const isBacklog = (losses: number, isBusy: boolean): boolean =>
     lead({ backlog: { afterMs: 0, cooldownMs: 4000 } }, (cell, run) => {
-      cell.apply({ type: 'level', level: 8 });
       Object.assign(cell.module(run, 0), { losses });
       const session = cell.open('c', { capabilities: { slots: 4 } });
       if (isBusy) cell.claim(cell.submit([module('server')]), 0, session);

@@ -25,7 +25,6 @@ class Bench {
   constructor(...holders: NodeId[]) {
     this.holders = new Set(holders);
     const { cell } = this;
-    cell.apply({ type: 'level', level: 5 });
     const session = cell.open('server');
     cell.open('desk');
     cell.open('runner', { capabilities: { temporary: true } });

@@ -11,7 +11,6 @@ import { leading } from './leading.ts';
 test('a module that must run alone is reported once if no node becomes empty', () => {
   const clock = new Schedules('2026-05-01T00:00');
   const { cell } = clock;
-  cell.apply({ type: 'level', level: 8 });
   const value = encodeValue('receivers', {
     sealed: '0.key.url',
     display: '',

@@ -8,12 +8,10 @@ import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { queuedBehind } from '../../../../src/core/cell/state/trigger-runs.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { triggerProblems } from '../../../../src/features/triggers/core/trigger-problems.ts';
-import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';
-import { encodeDefinition } from '../../../../src/features/triggers/runtime/trigger-api.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver } from '../../../core/cell/support/halves.ts';
 import { cron, HOUR } from '../../triggers/runtime/schedules.ts';
-import { branch, Following, pipeline, pull, settings } from './following.ts';
+import { branch, Following, pipeline, pull } from './following.ts';
 
 const polled = (): Following => new Following().follow();
 const unpolled = (): Following => new Following().follow({ pollMs: 0 });
@@ -271,20 +269,11 @@ test('after a restore, effectful runs of the commits that the first poll finds s
   ci.work().hasRuns('b paused', 'c');
 });
 
-test('an older node or cluster cannot start or store the stand-in', () => {
+test('the stand-in cannot be started, or stored without its repository', () => {
   const ci = polled();
   assert.match(JSON.stringify(ci.fire('x', { kind: 'manual' })), /refused/);
   assert.match(JSON.stringify(ci.put({}, standInRun('t'))), /no pipeline of its own/);
   ci.hasRuns();
-  const value = encodeDefinition('t', {
-    on: { ...ci.view().on, repository: settings },
-    spec: standInRun('t'),
-    by: '',
-  });
-  assert.equal(
-    supportedAt(5, { type: 'trigger', action: 'put', name: 't', row: '', value }),
-    undefined,
-  );
 });
 
 test('a cell that yields queues deliveries, and builds nothing before the merge', () => {

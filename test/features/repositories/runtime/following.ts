@@ -105,10 +105,10 @@ export class Following extends Schedules {
   readonly #answers = new Map<() => void, keyof Repositories>();
   #followers: Runner | undefined;
 
-  constructor(server = new FakeServer(), cell?: TestCell, level = LEVEL) {
+  constructor(server = new FakeServer(), cell?: TestCell) {
     super('2026-05-01T02:00', cell);
     this.server = server;
-    this.cell.apply({ type: 'level', level });
+    this.cell.apply({ type: 'level', level: LEVEL });
     this.newLeader();
   }
 

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { triggerRow } from '../../../../src/core/cell/occasions/rows.ts';
 import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { statusAt } from '../../../../src/features/notifications/core/statuses.ts';
 import { repositoryStateOf } from '../../../../src/features/repositories/core/build-queue.ts';
@@ -20,8 +19,8 @@ const FILTERED: BuildOutcome = { type: 'ignored', reason: 'filtered' };
 const INVALID: BuildOutcome = { type: 'invalid', problem: 'unknown key' };
 const POLL_MS = 5000;
 
-function follow(pollMs = POLL_MS, level = LEVEL): Following {
-  const ci = new Following(new FakeServer(), undefined, level);
+function follow(pollMs = POLL_MS): Following {
+  const ci = new Following(new FakeServer());
   const value = encodeValue('secrets', { sealed: '000000.key.token', by: '', at: 0 });
   ci.cell.apply({ type: 'put', table: 'secrets', key: 'TOKEN', row: '', value });
   return ci.follow({ pollMs, tokenSecret: 'TOKEN' });
@@ -163,14 +162,6 @@ test('a commit whose fetch is slow does not run after the manual build of a newe
   ci.push(branch('d'), 'c').work().hasRuns('c', 'd');
 });
 
-test('after an upgrade, the verdict comes from the runs that are left', () => {
-  const ci = follow(POLL_MS, 6);
-  end(push(ci, branch('b')), 0);
-  assert.equal(tested(push(ci, branch('c'), INVALID)), undefined);
-  ci.cell.apply({ type: 'level', level: LEVEL });
-  assert.equal(tested(ci), 'b');
-});
-
 test('a pull request runs for each new base, but not for a late delivery', () => {
   for (const pollMs of [0, POLL_MS]) {
     const ci = push(follow(pollMs), request('lower'), pipeline('skip'));
@@ -231,20 +222,6 @@ test('a pull request that two sides built for different bases runs again after t
   handOver(b.cell.state, a.cell);
   assert.equal(statuses(a.work()), 'running');
   assert.match(bases(a), /main$/);
-});
-
-test('an upgrade builds a pull request only if it has moved since its run', () => {
-  for (const [base, expected] of [
-    ['lower', 'lower'],
-    ['main', 'lower,main'],
-  ] as const) {
-    const ci = push(follow(POLL_MS, 6), request('lower'));
-    ci.server.push(request(base));
-    assert.equal(bases(ci.work(8)), 'lower');
-    ci.cell.apply({ type: 'level', level: LEVEL });
-    assert.equal(bases(ci.work(8)), expected);
-    assert.equal(ci.cell.index, ci.work(12).cell.index);
-  }
 });
 
 test('a head whose fetch gave up runs when the server is back, even under a new leader', () => {

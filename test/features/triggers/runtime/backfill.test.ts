@@ -14,6 +14,9 @@ import { listBackfills } from '../../../../src/features/triggers/runtime/backfil
 import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../../../core/cell/support/halves.ts';
 import { cron, DAY, HOUR, iso, MINUTE, Schedules } from './schedules.ts';
+import { storeCombined } from '../../../../src/core/cell/tables/combined.ts';
+import { type TriggerTimes } from '../../../../src/records/automation/backfill.ts';
+import { ranTimesOf } from '../../../../src/features/triggers/core/occasions/ran-times.ts';
 
 const START = Date.parse('2026-05-01T00:00Z');
 
@@ -124,6 +127,13 @@ class Backfills extends Schedules {
     state.tables.removedRuns.rows.clear();
   }
 
+  /** Stores times as a cell has them that has lost a part of the trigger's history. */
+  storeTimes(times: Partial<TriggerTimes>): void {
+    const { state } = this.cell;
+    const { id } = this.view();
+    storeCombined(state, 'triggerTimes', id, { ...ranTimesOf(state, id), ...times });
+  }
+
   statuses(times: readonly number[]): string[] {
     return times.map(timeStatuses(this.cell.state, this.view().id));
   }
@@ -164,39 +174,34 @@ test('a time that may have been forgotten is unknown, and never missing', () => 
   assert.deepEqual(side.statuses([irregular[0]! - 1, START]), ['missing', 'missing']);
 });
 
-test('after an upgrade, the times before the history are unknown', () => {
-  const side = new Backfills(iso(START));
-  side.put(cron('0 * * * *'));
-  side.pass(30 * HOUR, HOUR);
-  assert.equal(side.cell.state.tables.triggerTimes.rows.size, 0);
-  assert.equal(side.add('early', hours(0, 1)).type, 'error');
-  side.cell.apply({ type: 'level', level: LEVEL });
-  side.pass(HOUR);
-  side.forget();
+test('forgotten times are unknown, and stored times without a result are unrecorded', () => {
+  const side = Backfills.hourly();
+  side.storeTimes({
+    ran: seriesOf(hours(6, 30)),
+    forgottenFrom: START,
+    forgottenTo: START + 6 * HOUR - 1,
+  });
   assert.deepEqual(side.statuses(hours(4, 8)), ['unknown', 'unknown', 'unrecorded', 'unrecorded']);
 });
 
-/** Returns two sides of a partition that began at level 5, of which only the first has fired. */
-function firedAtLevel5(count: number): [old: Backfills, upgraded: Backfills] {
-  const old = new Backfills(iso(START));
-  old.put(cron('0 * * * *'));
-  const upgraded = old.copy();
-  goOn(upgraded.cell, ['a'], { agreed: old.cell.index });
-  upgraded.cell.apply({ type: 'level', level: LEVEL });
-  upgraded.fire('any', { kind: 'manual' });
-  upgraded.drain();
-  old.pass(count * HOUR, HOUR);
-  old.forget();
-  return [old, upgraded];
+/** Returns two sides of a partition, of which only the first has fired. */
+function firedOnOneSide(count: number): [fired: Backfills, other: Backfills] {
+  const fired = Backfills.hourly();
+  const other = fired.copy();
+  goOn(other.cell, ['a'], { agreed: fired.cell.index });
+  other.fire('any', { kind: 'manual' });
+  other.drain();
+  fired.pass(count * HOUR, HOUR);
+  fired.forget();
+  return [fired, other];
 }
 
-test('a merge keeps the times that a cell has fired at level 5, in either direction', () => {
-  const [old, upgraded] = firedAtLevel5(3);
-  const late = old.copy();
-  late.cell.apply({ type: 'level', level: LEVEL });
-  late.merge(upgraded);
-  upgraded.merge(old);
-  for (const side of [late, upgraded]) {
+test('a merge keeps the times that a cell has fired, in either direction', () => {
+  const [fired, other] = firedOnOneSide(3);
+  const late = fired.copy();
+  late.merge(other);
+  other.merge(fired);
+  for (const side of [late, other]) {
     side.add('first', hours(0, 5));
     assert.deepEqual(side.drain(), [...hours(0, 1), ...hours(4, 5)]);
   }
@@ -204,21 +209,17 @@ test('a merge keeps the times that a cell has fired at level 5, in either direct
 
 for (const includeUnknown of [false, true])
   test(`a time that a merge makes unknown needs the user's choice (${includeUnknown})`, () => {
-    const [old, upgraded] = firedAtLevel5(30);
-    upgraded.add('first', hours(0, 8), 1, { includeUnknown });
-    upgraded.merge(old);
-    assert.deepEqual(upgraded.drain(), hours(0, includeUnknown ? 6 : 1));
-    assert.equal(/no longer knows/.test(upgraded.latest().problem ?? ''), !includeUnknown);
+    const [fired, other] = firedOnOneSide(30);
+    fired.storeTimes({
+      ran: seriesOf(hours(6, 31)),
+      forgottenFrom: START + 1,
+      forgottenTo: START + 6 * HOUR - 1,
+    });
+    other.add('first', hours(0, 8), 1, { includeUnknown });
+    other.merge(fired);
+    assert.deepEqual(other.drain(), hours(0, includeUnknown ? 6 : 1));
+    assert.equal(/no longer knows/.test(other.latest().problem ?? ''), !includeUnknown);
   });
-
-test('after an upgrade, the times before a full list of skips are unknown', () => {
-  const side = new Backfills(iso(START));
-  side.put(cron('0 * * * *'));
-  side.change('pause');
-  side.pass(30 * HOUR, HOUR);
-  side.cell.apply({ type: 'level', level: LEVEL });
-  assert.deepEqual(side.statuses(hours(6, 8)), ['unknown', 'missing']);
-});
 
 for (const isExpired of [false, true])
   test(`failed times run again until they succeed (expired: ${isExpired})`, () => {
@@ -244,25 +245,22 @@ for (const isExpired of [false, true])
     );
   });
 
-for (const level of [5, LEVEL])
-  test(`a time does not count as failed during or after a successful rerun (level ${level})`, () => {
-    const side = Object.assign(new Backfills(iso(START)), { endsRuns: false });
-    side.cell.apply({ type: 'level', level });
-    side.put(cron('0 * * * *'));
-    for (const _ of hours(1, 4)) {
-      side.pass(HOUR);
-      side.execute(side.live()[0]!, failed());
-    }
-    const [first, second] = side.cell.state.finished.keys();
-    side.rerun(first!);
-    side.complete();
-    side.rerun(second!);
-    const upgraded = side.copy();
-    goOn(upgraded.cell, ['a'], { agreed: side.cell.index });
-    upgraded.cell.apply({ type: 'level', level: LEVEL });
-    upgraded.forget();
-    assert.deepEqual(upgraded.statuses(hours(1, 4)), ['ran', 'ran', 'failed']);
-  });
+test('a time does not count as failed during or after a successful rerun', () => {
+  const side = Object.assign(new Backfills(iso(START)), { endsRuns: false });
+  side.put(cron('0 * * * *'));
+  for (const _ of hours(1, 4)) {
+    side.pass(HOUR);
+    side.execute(side.live()[0]!, failed());
+  }
+  const [first, second] = side.cell.state.finished.keys();
+  side.rerun(first!);
+  side.complete();
+  side.rerun(second!);
+  const successor = side.copy();
+  goOn(successor.cell, ['a'], { agreed: side.cell.index });
+  successor.forget();
+  assert.deepEqual(successor.statuses(hours(1, 4)), ['ran', 'ran', 'failed']);
+});
 
 test('only a repeat with the same parameters repairs a failed time', () => {
   const side = Object.assign(Backfills.hourly(), { endsRuns: false });

@@ -1,13 +1,9 @@
 /** A trigger that uses a share starts only runs that were compiled for their occasion. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
-import { sourceParam } from '../../../../src/core/cell/spec/files/source.ts';
+import { LEVEL, LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';
-import { supportedAt } from '../../../../src/runtime/client/request-handler.ts';
-import { encodeDefinition } from '../../../../src/features/triggers/runtime/trigger-api.ts';
-import { settingsOf } from '../io/watch/watch-bench.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 import { cron, HOUR, MINUTE, Schedules } from './schedules.ts';
 
@@ -46,7 +42,7 @@ test('a slow listing does not make a time late, and new files are not other work
   assert.deepEqual([run!.spec.params, run!.spec.occasion!.work], [listed('new').params, '']);
 });
 
-test('a scheduled run has only the fields that every member can read', () => {
+test('a scheduled run keeps the fields that every member can read', () => {
   const warningsAt = (level: number): RunSpec['tableWarnings'] => {
     const clock = due({}, listed('stored'), level);
     answer(clock, { ...listed('new'), tableWarnings: ['skipped a title'] });
@@ -54,7 +50,7 @@ test('a scheduled run has only the fields that every member can read', () => {
     return run!.spec.tableWarnings;
   };
   assert.deepEqual(warningsAt(LEVEL), ['skipped a title']);
-  assert.equal(warningsAt(6), undefined);
+  assert.deepEqual(warningsAt(LEVEL_MIN), ['skipped a title']);
 });
 
 test('a time that overlaps is skipped without a listing', () => {
@@ -122,24 +118,7 @@ test('a new schedule leaves a time alone that has its run', () => {
   assert.equal(clock.cell.state.tables.outbox.rows.size, 0);
 });
 
-test('an older cluster refuses only the triggers that it would run with stand-ins', () => {
-  const isAccepted = (settings: Partial<TriggerSettings>, more: object = {}): boolean => {
-    const on = { schedule: [], overlap: 'default', catchUpMs: 0, ...settings } as const;
-    const value = encodeDefinition('t', { on, spec: spec([module('a')]), by: '', ...more });
-    const put = { type: 'trigger', action: 'put', name: 't', row: '', value, write: 'w' } as const;
-    return supportedAt(5, put) !== undefined;
-  };
-  const remote = { placeholders: [sourceParam('')] };
-  const hourly = cron('0 * * * *');
-  assert.ok(isAccepted(hourly));
-  assert.ok(isAccepted({}, remote));
-  assert.ok(isAccepted({ files: settingsOf('/in') }));
-  assert.ok(!isAccepted(hourly, remote));
-  assert.ok(!isAccepted({ files: settingsOf('share:lab/in') }));
-  assert.ok(!isAccepted(hourly, { spec: listed('stored') }));
-});
-
-test('a run that an older node prepared is refused if it has a stand-in or has lost a field', () => {
+test('a prepared run is refused if it has a stand-in or has lost a field', () => {
   const outcome = (stored: RunSpec, given: RunSpec): string | undefined => {
     const clock = due({}, stored);
     answer(clock, given);

@@ -62,15 +62,13 @@ test('limits the number of unfinished runs per trigger', () => {
   runOf(clock, clock.fire('more', { name: 'u' }));
 });
 
-test('from level 9, manual runs that may overlap do not fill their trigger', () => {
+test('manual runs that may overlap do not fill their trigger', () => {
   const cases = [
-    [8, 'default', 'full'],
-    [9, 'queue', 'full'],
-    [9, 'default', 'run'],
+    ['queue', 'full'],
+    ['default', 'run'],
   ] as const;
-  for (const [level, overlap, expected] of cases) {
+  for (const [overlap, expected] of cases) {
     const clock = new Schedules(START);
-    clock.cell.apply({ type: 'level', level });
     clock.put({ overlap });
     for (let at = 0; at < LIVE_RUNS_PER_TRIGGER_MAX; at++)
       clock.fire(String(at), { kind: 'manual' });
@@ -81,7 +79,6 @@ test('from level 9, manual runs that may overlap do not fill their trigger', () 
 
 test('a backlog of jobs leaves capacity for other occasions, and a refused job queues no notification [full]', () => {
   const clock = new Schedules(START);
-  clock.cell.apply({ type: 'level', level: 9 });
   clock.put({});
   const value = encodeValue('receivers', {
     sealed: 'x',

@@ -6,11 +6,9 @@ import {
   skipSentence,
   triggerColumns,
 } from '../../../../src/features/triggers/cli/trigger-text.ts';
-import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Outcome, Reply } from '../../../../src/core/cell/spec/types.ts';
 import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
-import type { CellState } from '../../../../src/core/cell/state/state.ts';
 import { triggerIdOf } from '../../../../src/core/cell/state/trigger-runs.ts';
 import { presentTrigger } from '../../../../src/features/triggers/http/trigger-views.ts';
 import type { TriggerSettings } from '../../../../src/records/automation/trigger.ts';
@@ -19,9 +17,9 @@ import { copyOf, goOn, handOver, isWhole } from '../../../core/cell/support/halv
 import { cron, DAY, iso, MINUTE, Schedules } from './schedules.ts';
 
 /** Returns a nightly trigger whose first run has just started. */
-function nightly(on: Partial<TriggerSettings> = {}, level = LEVEL): Schedules {
+function nightly(on: Partial<TriggerSettings> = {}): Schedules {
   const clock = Object.assign(new Schedules('2026-05-01T02:59'), { endsRuns: false });
-  clock.cell.apply({ type: 'level', level });
+  clock.cell.apply({ type: 'level', level: LEVEL });
   clock.put({ ...cron('0 3 * * *'), ...on });
   clock.pass(MINUTE);
   return clock;
@@ -65,42 +63,6 @@ test('the history keeps each result and the last success after the runs have exp
   retireAll(clock);
   assert.deepEqual(results(copy(clock)), ['failed', 'cancelled', 'succeeded', 'replaced']);
   assert.equal(clock.view().succeededAt, finishedAt);
-});
-
-test('an upgrade records the results of the runs that are still kept', () => {
-  const clock = nightly({}, 5);
-  end(clock, succeeded());
-  assert.equal(clock.view().succeededAt, undefined);
-  clock.cell.apply({ type: 'level', level: LEVEL });
-  retireAll(clock);
-  assert.deepEqual(results(clock), ['succeeded']);
-  assert.ok(clock.view().succeededAt! >= clock.wall);
-});
-
-/** Upgrades a leader from level 5, and a member whose snapshot lists two runs in another order. */
-function upgradeBoth(level: number): CellState[] {
-  const leader = nightly({}, 5);
-  const first = newest(leader).number;
-  leader.put(cron('1 3 * * *'), undefined, 'other');
-  leader.pass(MINUTE);
-  // Both runs end in the same millisecond, so a snapshot does not tell which was first.
-  end(leader, succeeded());
-  end(leader, succeeded(), first);
-  const cells = [leader.cell, copy(leader).cell];
-  const [here, there] = cells.map(({ state }) => [...state.finished.keys()]);
-  assert.notDeepEqual(here, there);
-  for (const cell of cells) cell.apply({ type: 'level', level });
-  return cells.map(({ state }) => state);
-}
-
-test('an upgrade gives the same state on a member that has started from a snapshot', () => {
-  const [leader, member] = upgradeBoth(LEVEL).map((state) => stateHash(state));
-  assert.equal(member, leader);
-});
-
-test('a log that rose to level 9 records the results in the order that 0.6.0 used', () => {
-  for (const { tables, finished } of upgradeBoth(9))
-    assert.deepEqual([...tables.triggerTimes.rows.keys()], [...finished.values()].map(triggerIdOf));
 });
 
 test('a merge keeps the results of both sides and the later success', () => {

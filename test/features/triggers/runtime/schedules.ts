@@ -56,7 +56,6 @@ export class Schedules {
   constructor(at: string, cell = new TestCell()) {
     this.cell = cell;
     this.wall = Date.parse(`${at}Z`);
-    if (cell.state.level < 5) cell.apply({ type: 'level', level: 5 });
     this.elect();
   }
 

@@ -134,7 +134,6 @@ for (const dialer of ['sender', 'receiver'] as const) {
 
 const webSocket = { hosts: ['127.0.0.1'], port: 0, fixed: true, webSocket: true };
 for (const [what, init] of [
-  ['is at level 6', { level: 6 }],
   ['declines streams', { blobStream: false }],
   ['is connected by WebSocket', { listen: webSocket }],
 ] as const)

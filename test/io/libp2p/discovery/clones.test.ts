@@ -52,11 +52,9 @@ for (const way of ['address', 'address with node ID', 'report to the earlier one
   });
 }
 
-for (const [title, ofOriginal, ofCopy, survivor] of [
-  ['the original stays if it decides', { bootId: 'a' }, { bootId: 'b' }, 'original'],
-  ['the original stays if the copy decides', { bootId: 'b' }, { bootId: 'a' }, 'original'],
-  ['only one stops if the original is at level 7', { level: 7 }, {}, 'copy'],
-  ['only one stops if the copy is at level 7', {}, { level: 7 }, 'copy'],
+for (const [title, ofOriginal, ofCopy] of [
+  ['the original stays if it decides', { bootId: 'a' }, { bootId: 'b' }],
+  ['the original stays if the copy decides', { bootId: 'b' }, { bootId: 'a' }],
 ] as const)
   test(`when a copy starts with an old clock, ${title}`, async (t) => {
     const original = await clone(t, ofOriginal);
@@ -64,9 +62,8 @@ for (const [title, ofOriginal, ofCopy, survivor] of [
     const bootstrap = original.transport.addresses();
     const copy = await clone(t, { ...ofCopy, bootstrap }, -500 * HOUR_MS);
     for (const { transport } of [original, copy]) transport.start(silence);
-    const [staying, stopping] = survivor === 'original' ? [original, copy] : [copy, original];
-    await until(() => stopping.stops.length > 0 && staying.has('node-cloned'), 'both notice it');
-    assert.deepEqual(staying.stops, []);
+    await until(() => copy.stops.length > 0 && original.has('node-cloned'), 'both notice it');
+    assert.deepEqual(original.stops, []);
   });
 
 test('a second connection between two clones cannot reverse the verdict', async (t) => {

@@ -161,13 +161,3 @@ for (const how of ['process', 'power'] as const)
     lab.run(5000);
     lab.assertCopied();
   });
-
-test('a node of level 5 gets a plain request', () => {
-  const lab = new PushLab('older');
-  lab.crash(lab.to, 'process');
-  lab.from.runtime!.context.ports.transport.levelOf = () => 5;
-  lab.cluster.bootNode(lab.to);
-  lab.run(5000);
-  lab.assertCopied();
-  assert.deepEqual([lab.said[0], lab.said.includes('push')], ['keep', false]);
-});

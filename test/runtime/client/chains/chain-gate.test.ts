@@ -13,7 +13,7 @@ import { resumingSpec } from '../../../../src/runtime/client/chains/resuming-spe
 import { module, spec } from '../../../core/cell/support/cells.ts';
 import { list, over, valueOf } from '../../../core/cell/support/foreach-cells.ts';
 import { copyOf, goOn, handOver } from '../../../core/cell/support/halves.ts';
-import { Chain } from './support/chain.ts';
+import { Chain, FORMS } from './support/chain.ts';
 
 const effect = (name: string, needs: number[] = []): ModuleSpec =>
   module(name, needs, { effectful: true });
@@ -23,9 +23,9 @@ const send = (...names: string[]): ModuleSpec => {
   return { ...effect('send'), foreach: { ...foreach!, failFast: false } };
 };
 
-for (const level of [5, 6, 7]) {
-  test(`--failed on any run of a chain runs only what is left, at level ${level}`, () => {
-    const chain = new Chain(level);
+for (const form of FORMS) {
+  test(`--failed on any run of a chain runs only what is left, in the ${form} form`, () => {
+    const chain = Chain.inForm(form);
     const first = chain.ended(chain.submit([send('ada', 'bob', 'cy', 'dee')]), ...items(1, 2, 3));
     const second = chain.failed(first);
     assert.deepEqual(chain.finish(second, ...items(2, 3)), items(1, 2, 3));
@@ -36,8 +36,8 @@ for (const level of [5, 6, 7]) {
       assert.throws(() => chain.failed(run), RegExp(`RUN_SUCCEEDED: .* run ${chain.id(last)} has`));
   });
 
-  test(`a resume is refused after a later run has executed an effect, at level ${level}`, () => {
-    const chain = new Chain(level);
+  test(`a resume is refused after a later run has executed an effect, in the ${form} form`, () => {
+    const chain = Chain.inForm(form);
     const first = chain.ended(chain.submit(effects), 'b', 'c');
     chain.finish(chain.resume(first, effects, [0]), 'b', 'c');
     const third = chain.ended(chain.resume(first, effects, [0]), 'c');
@@ -52,12 +52,12 @@ function items(...indexes: number[]): string[] {
   return indexes.map((at) => `send[${at}]`);
 }
 
-test('a chain from level 6 is respected after the upgrade, even without its middle run', () => {
-  const chain = new Chain(6);
+test('a chain in the old form is respected, even without its middle run', () => {
+  const chain = Chain.inForm('old');
   const first = chain.ended(chain.submit(effects), 'a', 'b', 'c');
   const second = chain.ended(chain.failed(first), 'b', 'c');
   const third = chain.ended(chain.failed(second), 'c');
-  chain.cell.apply({ type: 'level', level: 7 });
+  chain.storesOldForm = false;
   const whole = new Chain(copyOf(chain.cell));
   assert.deepEqual(whole.finish(whole.failed(first)), ['c']);
   chain.cell.apply({ type: 'remove', run: second });
@@ -388,8 +388,8 @@ test('a resume is not refused for effects that it reuses, and is told all the ot
   assert.deepEqual(chain.finish(repeats), ['b', 'c']);
 });
 
-test('a rerun of a run without failures counts as explicit at level 6', () => {
-  const chain = new Chain(6);
+test('a rerun of a run without failures counts as explicit in the old form', () => {
+  const chain = Chain.inForm('old');
   const first = chain.ended(chain.submit(effects));
   chain.finish(chain.explicit(first));
   assert.deepEqual(chain.finish(chain.failed(chain.ended(chain.explicit(first), 'b'))), ['b']);
@@ -430,30 +430,25 @@ test('a run that never expanded a list neither hides nor adds an item', () => {
   assert.deepEqual(chain.finish(chain.resume(third, after('b'), [])), ['prep', ...items(0)]);
 });
 
-test('an older client learns that the advised `--rerun` may need an upgrade', () => {
+test('a resume on another side of a partition is advised to use `--rerun`', () => {
   const chain = new Chain();
   const first = chain.ended(chain.submit(effects), 'c');
   const other = apart(chain);
   assert.throws(() => other.resume(first, effects, [0, 1]), /--rerun c`$/);
-  other.isOldClient = true;
-  assert.throws(() => other.resume(first, effects, [0, 1]), /--rerun c` .*upgraded command line/);
 });
 
-test('an older client repeats a module by leaving out its entry', () => {
-  for (const level of [6, 7]) {
-    const chain = new Chain(level);
-    chain.isOldClient = true;
-    const first = chain.ended(chain.submit(effects), 'c');
-    chain.finish(chain.resume(first, effects, [1]), 'c');
-    const third = chain.resume(first, effects, [1]);
-    assert.deepEqual(chain.finish(third, 'a'), ['a', 'c']);
-    assert.throws(() => chain.resume(first, effects, [0, 1]), /c has already succeeded/);
-    assert.deepEqual(chain.finish(chain.failed(third)), ['a']);
-  }
+test('a resume without `repeated` repeats a module by leaving out its entry', () => {
+  const chain = Chain.inForm('old');
+  const first = chain.ended(chain.submit(effects), 'c');
+  chain.finish(chain.resume(first, effects, [1]), 'c');
+  const third = chain.resume(first, effects, [1]);
+  assert.deepEqual(chain.finish(third, 'a'), ['a', 'c']);
+  assert.throws(() => chain.resume(first, effects, [0, 1]), /c has already succeeded/);
+  assert.deepEqual(chain.finish(chain.failed(third)), ['a']);
 });
 
-test('a rerun that has discarded a success counts as explicit at level 6', () => {
-  const chain = new Chain(6);
+test('a rerun that has discarded a success counts as explicit in the old form', () => {
+  const chain = Chain.inForm('old');
   const first = chain.ended(chain.submit(effects), 'b');
   chain.finish(chain.explicit(first));
   assert.deepEqual(chain.finish(chain.failed(chain.ended(chain.explicit(first), 'a'))), ['a']);
@@ -517,7 +512,6 @@ test('a run in progress is refused by the check itself, because it may end befor
 function apart({ cell }: Chain): Chain {
   const other = copyOf(cell);
   goOn(other, ['a'], { yields: true });
-  other.apply({ type: 'level', level: 7 });
   other.open('b');
   return new Chain(other);
 }

@@ -12,7 +12,7 @@ import { plainValue } from '../../../../src/core/lib/values/output-values.ts';
 import { failed, module, succeeded } from '../../../core/cell/support/cells.ts';
 import { list, over, valueOf } from '../../../core/cell/support/foreach-cells.ts';
 import { byTier } from '../../../support/tiers.ts';
-import { Chain } from './support/chain.ts';
+import { Chain, type Form, FORMS } from './support/chain.ts';
 
 /** Items with this prefix have the same display name. */
 const LONG_PREFIX = `https://billing.example.com/${'invoices/'.repeat(10)}`;
@@ -125,11 +125,11 @@ class User {
   readonly #done = new Map<string, Set<string>>();
   readonly #history: string[] = [];
 
-  constructor(level: number, pipeline: readonly Sketch[], prefix: string) {
-    this.#chain = new Chain(level);
+  constructor(form: Form, pipeline: readonly Sketch[], prefix: string) {
+    this.#chain = Chain.inForm(form);
     this.#pipeline = pipeline;
     this.#prefix = prefix;
-    this.#history.push(`level ${level}`, ...pipeline.slice(1).map((one) => JSON.stringify(one)));
+    this.#history.push(`${form} form`, ...pipeline.slice(1).map((one) => JSON.stringify(one)));
     for (const { name } of pipeline) this.#done.set(name, new Set());
   }
 
@@ -307,12 +307,12 @@ class User {
 
 test('random reruns and resumes repeat no success unasked, and their advice works [both]', () => {
   const property = fc.property(
-    fc.constantFrom(7, 6),
+    fc.constantFrom(...FORMS),
     pipelines,
     fc.constantFrom('', LONG_PREFIX),
     fc.array(steps, { minLength: 4, maxLength: 9, size: 'max' }),
-    (level, pipeline, prefix, taken) => {
-      const user = new User(level, pipeline, prefix);
+    (form, pipeline, prefix, taken) => {
+      const user = new User(form, pipeline, prefix);
       for (const step of taken) user.take(step);
     },
   );

@@ -2,9 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
-import { conversionText } from '../../../../src/core/cell/spec/lists/cell-conversions.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
-import { NAME_LENGTH_MAX } from '../../../../src/protocol/limits.ts';
 import { decodeWork, encodeWork } from '../../../../src/protocol/work-codec.ts';
 import { Assigner } from '../../../../src/runtime/leader/claims/assigner.ts';
 import { INPUT_BYTES_PER_MESSAGE } from '../../../../src/runtime/leader/claims/claim-size.ts';
@@ -42,31 +40,6 @@ test('a claim that was granted ahead is marked as such, also if it is sent in pa
   }
 });
 
-test('an older node does not get a row whose FALSE it would test as text', () => {
-  const cell = new TestCell();
-  cell.apply({ type: 'level', level: LEVEL });
-  const session = cell.open('a');
-  const env = { SKIP: `\${{ !${conversionText('item.use', 'use', ['FALSE'], true)} }}` };
-  const each = { ...module('each', [0], over(valueOf(0))), env, rows: { param: '' } };
-  const run = cell.submit([module('make'), each]);
-  end(cell, run, 0, session, succeeded({ list: [{ use: 'TRUE' }, { use: 'FALSE' }] }));
-
-  const { context, connected, levels } = new FakeContext();
-  const node = nodeId('a');
-  connected.add(node);
-  levels.set(node, 6);
-  const soft = { id: session, node, specs: new Map(), assigned: new Map() } as SoftSession;
-  const refused: number[] = [];
-  const assigner = new Assigner({
-    context,
-    cell: cellName,
-    refused: (item) => void refused.push(item.module),
-  });
-  for (const index of [2, 3])
-    assigner.assign(cell.state, soft, cell.module(run, index), cell.claim(run, index, session));
-  assert.deepEqual(refused, [3]);
-});
-
 test('large items are sent in separate turns, unless their claims have ended meanwhile', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
@@ -91,38 +64,29 @@ test('large items are sent in separate turns, unless their claims have ended mea
   assert.deepEqual([...soft.assigned.keys()], [fences[0], fences[2]]);
 });
 
-for (const [level, length] of [
-  [LEVEL, 1000],
-  [8, NAME_LENGTH_MAX],
-] as const)
-  test(`a node of level ${level} can read a claim whose dependency has a long error`, () => {
-    const cell = new TestCell();
-    cell.apply({ type: 'level', level });
-    const session = cell.open('a');
-    const run = cell.submit([
-      module('first', [], { continueOnError: true }),
-      module('second', [0]),
-    ]);
-    const error = { code: 'MODULE_EXIT', message: `begin ${'x'.repeat(990)} end` };
-    end(cell, run, 0, session, { ...succeeded(), ok: false, error });
+test('a node can read a claim whose dependency has a long error', () => {
+  const cell = new TestCell();
+  const session = cell.open('a');
+  const run = cell.submit([module('first', [], { continueOnError: true }), module('second', [0])]);
+  const error = { code: 'MODULE_EXIT', message: `begin ${'x'.repeat(990)} end` };
+  end(cell, run, 0, session, { ...succeeded(), ok: false, error });
 
-    const leader = new FakeContext();
-    const node = nodeId('a');
-    leader.connected.add(node);
-    leader.levels.set(node, level);
-    const soft = { id: session, node, specs: new Map(), assigned: new Map() } as SoftSession;
-    const assigner = new Assigner({
-      context: leader.context,
-      cell: cellName,
-      refused: () => assert.fail(),
-    });
-    assigner.assign(cell.state, soft, cell.module(run, 1), cell.claim(run, 1, session));
-    leader.pass(1000);
-
-    const sent = leader.takeWork().find(({ message }) => message.type === 'assign')!;
-    const received = decodeWork(encodeWork(sent.message, level));
-    assert.ok(received.type === 'assign');
-    const [failure] = received.items[0]!.needEnds![0]!.failures;
-    assert.match(failure!, /^begin x.*x end$/);
-    assert.equal(failure!.length, length);
+  const leader = new FakeContext();
+  const node = nodeId('a');
+  leader.connected.add(node);
+  const soft = { id: session, node, specs: new Map(), assigned: new Map() } as SoftSession;
+  const assigner = new Assigner({
+    context: leader.context,
+    cell: cellName,
+    refused: () => assert.fail(),
   });
+  assigner.assign(cell.state, soft, cell.module(run, 1), cell.claim(run, 1, session));
+  leader.pass(1000);
+
+  const sent = leader.takeWork().find(({ message }) => message.type === 'assign')!;
+  const received = decodeWork(encodeWork(sent.message, LEVEL));
+  assert.ok(received.type === 'assign');
+  const [failure] = received.items[0]!.needEnds![0]!.failures;
+  assert.match(failure!, /^begin x.*x end$/);
+  assert.equal(failure!.length, 1000);
+});

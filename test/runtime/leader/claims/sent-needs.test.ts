@@ -1,7 +1,6 @@
 /** The long values of a dependency travel to a node once for all items of a `foreach`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL, supports } from '../../../../src/core/cell/spec/level.ts';
 import { UNSHARED_LIST_LENGTH_MAX } from '../../../../src/core/cell/spec/lists/shared-needs.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import type { AssignItem } from '../../../../src/protocol/messages.ts';
@@ -18,9 +17,8 @@ import { heldValues } from '../../../../src/core/lib/values/output-values.ts';
 const LENGTH = UNSHARED_LIST_LENGTH_MAX + 1;
 
 /** Returns a leader with a run of four items that depend on a long list. */
-function leaderOf(text: string, level = LEVEL) {
+function leaderOf(text: string) {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level });
   const session = cell.open('a');
   const values = { texts: Array.from({ length: LENGTH }, () => text) };
   const run = cell.submit([module('first'), module('each', [0], over(list(1, 2, 3, 4)))]);
@@ -29,7 +27,6 @@ function leaderOf(text: string, level = LEVEL) {
   const { context } = leader;
   const node = nodeId('a');
   leader.connected.add(node);
-  context.ports.transport.levelOf = () => level;
   const soft = { id: session, node, specs: new Map(), assigned: new Map() } as SoftSession;
   const assigner = new Assigner({ context, cell: cellName, refused: () => assert.fail() });
 
@@ -47,7 +44,7 @@ function leaderOf(text: string, level = LEVEL) {
       return whole.type === 'assign' ? whole.items : [];
     });
   }
-  return { send, needs: [supports(level, 'opaqueValues') ? heldValues(values) : values] };
+  return { send, needs: [heldValues(values)] };
 }
 
 const carried = (claims: readonly AssignItem[]): boolean[] =>
@@ -76,8 +73,4 @@ test('a node that missed the values starts nothing, and gets them when the claim
     received.complete(resent).map((claim) => claim.needs),
     [needs, needs],
   );
-});
-
-test('a level 5 node gets the values with every claim', () => {
-  assert.deepEqual(carried(leaderOf('x', 5).send(0, 1)), [true, true]);
 });

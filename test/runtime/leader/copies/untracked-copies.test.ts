@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { nodeId, type Cid, type NodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
-import type { FilesRef, LogRef } from '../../../../src/core/cell/spec/types.ts';
+import type { FilesRef, LogRef, ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { CopyOutcome, CopyRequest } from '../../../../src/runtime/blobs/copy-requests.ts';
 import {
   UNTRACKED_RETRY_MS,
@@ -71,24 +71,28 @@ class Bench {
   }
 }
 
-/** A run on node a whose module failed once and then succeeded; both executions left a log. */
-function ended(): Bench {
+/**
+ * A module on node a has failed once and then succeeded, and both executions left a log.
+ * @param others The other modules, which keep the run unfinished.
+ */
+function ended(...others: ModuleSpec[]): Bench {
   const bench = new Bench();
   const { cell } = bench;
   const session = cell.open('a');
   for (const name of ['b', 'c']) cell.open(name);
   const run = cell.submit([
     { ...module('m'), retry: { attempts: 2, backoffMs: 0, factor: 1, jitter: false, capMs: 0 } },
+    ...others,
   ]);
   cell.result(run, 0, cell.claim(run, 0, session), { ...failed(), log: log(1) });
   cell.now += 1000;
   cell.result(run, 0, cell.claim(run, 0, session), { ...succeeded(), log: log(2) });
-  assert.equal(cell.state.runs.get(run)!.phase, 'succeeded');
+  assert.equal(cell.state.runs.get(run)!.modules[0]!.phase, 'succeeded');
   return bench;
 }
 
-test('re-replicates the logs of all attempts if a node is lost just after the run ends', () => {
-  const bench = ended();
+test('re-replicates the logs of all attempts if a node is lost during the run', () => {
+  const bench = ended(module('last'));
   bench.goes('a');
   const told = bench.told();
   assert.deepEqual(new Set(told.map(({ to }) => to)), new Set([nodeId('b'), nodeId('c')]));
@@ -98,6 +102,9 @@ test('re-replicates the logs of all attempts if a node is lost just after the ru
 });
 
 test('a new leader repeats replication requests for unfinished runs only', () => {
+  const unfinished = ended(module('last'));
+  unfinished.loose.rebuild();
+  assert.equal(unfinished.told().length, 4);
   const bench = ended();
   bench.loose.rebuild();
   assert.deepEqual(bench.told(), []);
@@ -149,7 +156,7 @@ test('replicates files when a second node joins, but not when a third joins', ()
   const bench = new Bench();
   const { cell } = bench;
   const session = cell.open('a');
-  const run = cell.submit([module('m')]);
+  const run = cell.submit([module('m'), module('last')]);
   cell.result(run, 0, cell.claim(run, 0, session), { ...succeeded(), log: log(1) });
   bench.loose.ended(cell.state.runs.get(run)!.modules[0]!);
   assert.deepEqual(

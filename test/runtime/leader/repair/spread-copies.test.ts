@@ -1,7 +1,6 @@
 /** Tests the copies of a long list's files and the placement of its items, on simulated nodes. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { featureLevels } from '../../../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { decodeBlob } from '../../../../src/protocol/blobs/blob-codec.ts';
 import { PACK_FILE_BYTES_MAX } from '../../../../src/runtime/blobs/limits.ts';
@@ -17,7 +16,6 @@ import { listOf, simBlobOf, storeSimBlob, type SimBlob } from '../../../../sim/w
 const KEY = 'films';
 const COUNT = 60;
 const FILE_BYTES = 8;
-const OLDER_LEVEL = featureLevels.stripes - 1;
 const files = Array.from({ length: COUNT }, (_, at) =>
   simBlobOf(new TextEncoder().encode(`film ${100 + at}`)),
 );
@@ -169,30 +167,6 @@ test('the stripes of a full node go to the others at once [full]', () => {
   lab.begin();
   lab.untilTwoCopies(900);
   assert.deepEqual(lab.counts(), [0, 30, 30, 60]);
-});
-
-test('a cell of older nodes keeps a list whole [full]', () => {
-  const lab = new Lab({ level: OLDER_LEVEL });
-  lab.pauseQueue(true);
-  lab.begin();
-  lab.demandRepaired();
-  assert.deepEqual(lab.counts(), [0, 60, 60]);
-});
-
-test('an older worker keeps no stripe, but runs items and answers audits [full]', () => {
-  const lab = new Lab({ nodes: 4, absent: 1 });
-  const older = lab.cluster.nodes[3]!;
-  older.level = OLDER_LEVEL;
-  lab.boot(older);
-  lab.run(5000);
-  lab.pauseQueue(true);
-  lab.begin();
-  lab.demandRepaired();
-  assert.deepEqual(lab.counts(), [0, 30, 30, 60]);
-  lab.pauseQueue(false);
-  assert.ok(lab.demandSuccess(KEY, 10_000).modules.some(({ nodeId }) => nodeId === older.id));
-  lab.crash(lab.origin, 'power');
-  lab.demandRepaired();
 });
 
 for (const role of ['origin', 'keeper', 'leader'] as const) {

@@ -277,36 +277,27 @@ test('a large failure that has ended its module does not enter the log again', (
   );
 });
 
-test('results whose values hold maps keep their key order, but only from level 7 on', () => {
-  for (const level of [6, 7]) {
-    const cell = new TestCell();
-    cell.apply({ type: 'level', level });
-    const { fake, intake, proposed } = intakes(cell);
-    const items = [[{ b: 1, a: 2 }], ['{']].map((list, at) => ({
-      ...item(at + 1),
-      outcome: succeeded({ list }),
-    }));
-    intake.add(items, () => undefined);
-    fake.pass(10);
-    assert.deepEqual(
-      proposed[0]!.items.map(({ outcome }) => outcome.keepsOrder),
-      [level === 7 || undefined, undefined],
-    );
-  }
+test('results whose values hold maps keep their key order', () => {
+  const cell = new TestCell();
+  const { fake, intake, proposed } = intakes(cell);
+  const items = [[{ b: 1, a: 2 }], ['{']].map((list, at) => ({
+    ...item(at + 1),
+    outcome: succeeded({ list }),
+  }));
+  intake.add(items, () => undefined);
+  fake.pass(10);
+  assert.deepEqual(
+    proposed[0]!.items.map(({ outcome }) => outcome.keepsOrder),
+    [true, undefined],
+  );
 });
 
-test('the outputs of a result are sorted by name below level 8', () => {
-  for (const [level, names] of [
-    [7, ['a', 'b']],
-    [8, ['b', 'a']],
-  ] as const) {
-    const cell = new TestCell();
-    cell.apply({ type: 'level', level });
-    const { fake, intake, proposed } = intakes(cell);
-    intake.add([{ ...item(1), outcome: succeeded({ b: 1, a: 2 }) }], () => undefined);
-    fake.pass(10);
-    assert.deepEqual(Object.keys(proposed[0]!.items[0]!.outcome.values), names);
-  }
+test('the outputs of a result keep their order', () => {
+  const cell = new TestCell();
+  const { fake, intake, proposed } = intakes(cell);
+  intake.add([{ ...item(1), outcome: succeeded({ b: 1, a: 2 }) }], () => undefined);
+  fake.pass(10);
+  assert.deepEqual(Object.keys(proposed[0]!.items[0]!.outcome.values), ['b', 'a']);
 });
 
 test('a large result that the state already holds does not enter the log again', () => {

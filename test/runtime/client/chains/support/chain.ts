@@ -11,6 +11,11 @@ import { runToCompletion } from '../../../../../src/core/lib/slice.ts';
 import type { Resumes } from '../../../../../src/records/run.ts';
 import { decide } from '../../../../../src/runtime/client/chains/chain-gate.ts';
 import { failed, spec, succeeded, TestCell } from '../../../../core/cell/support/cells.ts';
+import { decodeValue, encodeValue } from '../../../../../src/core/cell/tables/values.ts';
+import type { Row } from '../../../../../src/core/cell/tables/table.ts';
+
+export const FORMS = ['current', 'old'] as const;
+export type Form = (typeof FORMS)[number];
 
 type Request = Parameters<typeof decide>[1];
 
@@ -19,14 +24,16 @@ export class Chain {
   readonly cell: TestCell;
   /** The output values of every success. */
   values: Record<string, Json> = { v: 1 };
-  /** Whether resumes lack `repeated`, as those of version 0.3.0 do. */
-  isOldClient = false;
+  /** Whether new resumes lack `repeated` and new reruns lack their kind, as some stored ones do. */
+  storesOldForm = false;
 
-  constructor(level: number | TestCell = 7) {
-    this.cell = typeof level === 'number' ? new TestCell() : level;
-    if (typeof level !== 'number') return;
-    this.cell.apply({ type: 'level', level });
-    this.cell.open('a');
+  constructor(cell?: TestCell) {
+    this.cell = cell ?? new TestCell();
+    if (cell === undefined) this.cell.open('a');
+  }
+
+  static inForm(form: Form): Chain {
+    return Object.assign(new Chain(), { storesOldForm: form === 'old' });
   }
 
   id(run: number): string {
@@ -57,7 +64,7 @@ export class Chain {
       modules: kept.map((at) =>
         typeof at === 'number' ? { module: at, earlier: at, forced: false } : at,
       ),
-      ...(!this.isOldClient && { repeated: [] }),
+      ...(!this.storesOldForm && { repeated: [] }),
       ...more,
     };
     return this.#send({ type: 'submit', requestKey }, { ...spec(modules), resumes });
@@ -110,6 +117,21 @@ export class Chain {
       : cell.apply(verdict.type === 'submit' ? { ...verdict, spec: given! } : verdict);
     if (reply.type === 'error') throw new Error(`${reply.code}: ${reply.message}`);
     assert.ok(reply.type === 'run');
+    if (this.storesOldForm) this.#forgetKinds();
     return reply.run;
+  }
+
+  #forgetKinds(): void {
+    const { rows } = this.cell.state.tables.runReruns;
+    for (const [key, all] of rows) {
+      const kept = all.flatMap((row): Row[] => {
+        const [version] = row.versions;
+        const { kind: _kind, isLinkOnly, ...rest } = decodeValue('runReruns', version.value)!;
+        const value = encodeValue('runReruns', rest);
+        return isLinkOnly ? [] : [{ ...row, versions: [{ ...version, value }] }];
+      });
+      if (kept.length === 0) rows.delete(key);
+      else rows.set(key, kept);
+    }
   }
 }
