@@ -3,7 +3,7 @@
  * bundles, so it may be older or newer than the node: only add to this interface.
  */
 
-/** The key of the `TaskHost` in a function's context. Nodes below level 9 have none. */
+/** The key of the `TaskHost` in a function's context. */
 export const TASK_HOST = Symbol.for('skein.taskHost');
 
 export interface TaskHost {

@@ -55,7 +55,7 @@ export interface AssignItem {
     readonly template: number;
     readonly number: number;
     readonly source: ItemSource;
-    /** The JSON text of a large value, which is sent in its place from level 7 on. */
+    /** The JSON text of a large value, which is sent in its place. */
     readonly text?: string;
   } | null;
   /**
@@ -75,26 +75,26 @@ export interface AssignItem {
   readonly idempotencyKey?: string;
   /** The encrypted secrets that the module names, and their `secretsVersion`. */
   readonly secrets?: { readonly version: string; readonly list: readonly SealedSecret[] };
-  /** The digests of installed packages for which there is a cached result, from level 6 on. */
+  /** The digests of installed packages for which there is a cached result. */
   readonly reusablePackages?: readonly string[];
-  /** The run's `submitterOf`, for a function that runs in a warm process, from level 6 on. */
+  /** The run's `submitterOf`, for a function that runs in a warm process. */
   readonly submitter?: string;
   /**
-   * Identifies `needs` if all items of a `foreach` share them, from level 6 on. `needs` is empty if
+   * Identifies `needs` if all items of a `foreach` share them. `needs` is empty if
    * an earlier claim has carried them.
    */
   readonly needsKey?: string;
-  /** When the run was accepted, in the log's time, for a publisher, from level 6 on. */
+  /** When the run was accepted, in the log's time, for a publisher. */
   readonly submittedAt?: number;
-  /** For a publisher, the name of the item that made each of its own `inputs`, from level 7 on. */
+  /** For a publisher, the name of the item that made each of its own `inputs`. */
   readonly inputItems?: ReadonlyArray<readonly string[]>;
-  /** For a row of a written table, the columns that are tested as booleans, from level 7 on. */
+  /** For a row of a written table, the columns that are tested as booleans. */
   readonly booleanColumns?: readonly string[];
-  /** Set if an item of `skein exec` on a share cannot have run before, from level 8 on. */
+  /** Set if an item of `skein exec` on a share cannot have run before. */
   readonly isFirstExecution?: true;
-  /** For a publisher in a run that streams, what it does with each of its `inputs`, from level 9 on. */
+  /** For a publisher in a run that streams, what it does with each of its `inputs`. */
   readonly round?: Round;
-  /** Set for the other modules of a run that streams, from level 9 on. */
+  /** Set for the other modules of a run that streams. */
   readonly streams?: true;
   /** Set if the job's code has been updated. The worker needs the spec with this `codeEditOf`. */
   readonly codeEdit?: number;
@@ -102,7 +102,7 @@ export interface AssignItem {
 
 export function assignFields(item: AssignItem): unknown[] {
   const needs = item.needs.map((values) => valuesFields(values));
-  // An older node discards a publisher's fields if the fields of a row follow them.
+  // No claim has both the fields of a publisher and those of a row.
   assert(
     item.submittedAt === undefined ||
       (item.booleanColumns ?? item.isFirstExecution ?? item.streams) === undefined,

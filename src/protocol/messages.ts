@@ -438,7 +438,7 @@ export const workMessage = union({
   backlog: struct({ cell, facts: backlogFacts }),
   /** Makes the recipient send a Wake-on-LAN packet to the named node. There is no reply. */
   wake: struct({ name, address: wakeAddress }),
-  /** One part of an encoded message that exceeds `MESSAGE_BYTES_MAX`, from level 6 on. */
+  /** One part of an encoded message that exceeds `MESSAGE_BYTES_MAX`. */
   messagePart: struct({ id: count, part: count, parts: count, bytes: bytes(MESSAGE_BYTES_MAX) }),
   /** Reports that claims from the node's queue have started. There is no reply. */
   started: struct({ cell, starts: queuedStarts }),
@@ -460,7 +460,7 @@ export const workMessage = union({
     found: list(struct({ name, version: name }), WANTED_TOOLS_MAX),
     missing: values(name, WANTED_TOOLS_MAX),
   }),
-  /** Asks a member for its terms, to extend a lease during an election. From level 7 on. */
+  /** Asks a member for its terms, to extend a lease during an election. */
   pollVoter: struct({ id: count, cell }),
   /** See `VoterReport` in `core/raft/leader-poll.ts`. */
   voterReport: struct({
@@ -474,13 +474,13 @@ export const workMessage = union({
     voters: values(member, ADDRESSES_MAX),
     outgoing: values(member, ADDRESSES_MAX),
   }),
-  /** Tells a node without a log that its cell has merged into `target`. From level 7 on. */
+  /** Tells a node without a log that its cell has merged into `target`. */
   cellClosed: struct({ cell, target: cell }),
-  /** Requests the digest of a member's state once it has applied entry `index`. From level 8 on. */
+  /** Requests the digest of a member's state once it has applied entry `index`. */
   askDigest: struct({ cell, index: count }),
   /** See `MemberDigest` in `runtime/comparison/verdict.ts`. */
   stateDigest: struct({ cell, member, index: count, build: name, digest: name }),
-  /** The terms of the sender's committed entries (`runtime/forks`). From level 9 on. */
+  /** The terms of the sender's committed entries (`runtime/forks`). */
   termHistory: struct({
     cell,
     /** Whether the sender leads `cell`, and has committed an entry of its own term. */
@@ -569,7 +569,7 @@ const cellSighting = struct({
    * @default none
    */
   former: trailing(list(formerCell, BEACON_FORMER_CELLS_MAX)),
-  /** The protocol level of the cell. Absent below level 5. */
+  /** The protocol level of the cell. */
   level: trailing(count),
   /** Whether this node is cut off, and serves the clients of nodes without a log. */
   cutOff: trailing(flag),

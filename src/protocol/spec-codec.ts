@@ -209,7 +209,7 @@ export function* decodeSpecInSlices(
   // Do not cache bytes with unknown fields from a later version. They do not match the decoded
   // specification and must not enter the log.
   if (surplus.found) return spec;
-  // Nor do the bytes match if an older version has written a byte order mark only once.
+  // Nor do the bytes match if they were stored with a byte order mark written only once.
   if (containsMarkBytes(bytes)) yield* encodeSpecInSlices(spec, slice);
   else {
     encodedSpecs.set(spec, bytes);

@@ -1,5 +1,5 @@
 /**
- * The wire form of output values. From level 7 on, a large value is the bytes of its JSON text. No
+ * The wire form of output values. A large value is the bytes of its JSON text. No
  * other value is bytes, so the two forms need no tag.
  */
 import type { Json } from '../core/cell/spec/types.ts';

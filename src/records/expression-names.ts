@@ -1,6 +1,6 @@
 /**
- * Finds the names in expressions, above all the contexts and functions that level 5 added. The reducer
- * never parses an expression, so this file only scans the text, in linear time.
+ * Finds the names in expressions, above all the contexts and functions that need a built-in tool. The
+ * reducer never parses an expression, so this file only scans the text, in linear time.
  */
 import type { ModuleSpec } from './module.ts';
 

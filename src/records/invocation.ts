@@ -1,6 +1,6 @@
 /**
  * Declares the command of `skein exec` as data. A node that knows the record ignores the module's
- * `run` command, which does the same in shell code for older nodes.
+ * `run` command, which does the same in shell code.
  */
 import { COMMAND_LENGTH_MAX, NAME_LENGTH_MAX, SHARE_RESULTS_MAX } from './limits.ts';
 import { flag, list, struct, text, values, whole, type Infer, trailing } from './shape.ts';

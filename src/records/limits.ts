@@ -55,7 +55,7 @@ export const PATTERN_LENGTH_MAX = 1_024;
  * result.
  */
 export const FOREACH_ITEMS_MAX = 100_000;
-/** The same limit below level 6. */
+/** Stored names, digests and cache keys have another form in a list that is longer than this. */
 export const LEGACY_FOREACH_ITEMS_MAX = 10_000;
 /** Combinations in one `matrix`. @limit pipeline */
 export const MATRIX_COMBINATIONS_MAX = 10_000;

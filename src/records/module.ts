@@ -68,14 +68,14 @@ const action = union({
   bundle: bundledFunction,
   /** A function that an embedding program registered with `createNode({ modules })`. */
   registered: struct({ function: name }),
-  /** Shell commands that run one after another. It exists from level 5 on. */
+  /** Shell commands that run one after another. */
   steps: stepsAction,
   /**
    * A Python function. Its bundle is a JSON text with the path of the function's file (`entry`) and
-   * the sources by path (`files`). It exists from level 5 on.
+   * the sources by path (`files`).
    */
   python: bundledFunction,
-  /** Work for an HTTP worker, which no node runs. It exists from level 5 on. */
+  /** Work for an HTTP worker, which no node runs. */
   worker: workerAction,
 });
 
@@ -185,7 +185,7 @@ const input = either('param', ['param', 'output'], paramInput, outputInput);
 const output = struct({
   name,
   /**
-   * A glob relative to the working directory, with `/` as the separator. From level 5 on it may
+   * A glob relative to the working directory, with `/` as the separator. It may
    * contain expressions, whose values are matched literally.
    */
   pattern: text(limits.PATTERN_LENGTH_MAX),
@@ -295,8 +295,7 @@ const foreachSource = union({
     types: trailing(jsonList(limits.FOREACH_ITEMS_MAX)),
   }),
   /**
-   * One item per node that meets the module's requirements (`core/cell/rules/every-node`). It exists
-   * from level 6 on.
+   * One item per node that meets the module's requirements (`core/cell/rules/every-node`).
    */
   nodes: struct({ offline: choice(...offlinePolicies) }),
 });
@@ -347,7 +346,7 @@ const condition = struct({
  */
 const itemNames = trailing(values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX));
 
-/** The name that the module had below level 5, if it differs (`core/cell/state/names/legacy-names.ts`). */
+/** The name under which stored runs may have the module, if it differs (`upgrade/state/legacy-names.ts`). */
 const legacyName = trailing(name);
 /** The same for `itemNames`. Only a finished run needs them, because it has dropped its lists. */
 const legacyItemNames = trailing(

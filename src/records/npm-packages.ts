@@ -31,7 +31,7 @@ export const npmPackages = struct({
 export type NativePlatform = Infer<typeof nativePlatform>;
 export type NpmPackages = Infer<typeof npmPackages>;
 
-/** Whether a module has no bundle that an older node could run without the packages' files. */
+/** Whether a module has no bundle that runs without the packages' files. */
 export function requiresNpmPackages(module: {
   readonly action: { readonly type: string; readonly bundle?: string };
   readonly npmPackages?: NpmPackages;

@@ -234,7 +234,7 @@ export const tables = {
     keysMax: TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only a restore or a log recovery writes these rows, at level 6 (`src/features/triggers/core/holds.ts`). */
+  /** Only a restore or a log recovery writes these rows (`src/features/triggers/core/holds.ts`). */
   triggerHolds: {
     kind: 'object',
     key: 'trigger id',
@@ -265,7 +265,7 @@ export const tables = {
     keysMax: 1,
     isPrivate: true,
   },
-  /** Only the reducer writes the next three, from level 6 on (`core/cell/state/requests/facts.ts`). */
+  /** Only the reducer writes the next three (`core/cell/state/requests/facts.ts`). */
   runCancels: requestFacts,
   runPauses: requestFacts,
   runReruns: {
@@ -283,7 +283,7 @@ export const tables = {
       isLinkOnly: trailing(flag),
     }),
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/state/lineage/tombstones.ts`). */
+  /** Only the reducer writes these rows (`core/cell/state/lineage/tombstones.ts`). */
   removedRuns: {
     kind: 'object',
     key: 'start of a digest',
@@ -291,7 +291,7 @@ export const tables = {
     keysMax: 256,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`src/features/triggers/core/withdrawals.ts`). */
+  /** Only the reducer writes these rows (`src/features/triggers/core/withdrawals.ts`). */
   triggerWithdrawals: {
     kind: 'object',
     key: 'trigger id',
@@ -299,7 +299,7 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes the next two, from level 6 on (`src/features/triggers`). */
+  /** Only the reducer writes the next two (`src/features/triggers`). */
   triggerTimes: {
     kind: 'object',
     key: 'trigger id',
@@ -314,7 +314,7 @@ export const tables = {
     keysMax: BACKFILLS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/state/cache/epochs.ts`). */
+  /** Only the reducer writes these rows (`core/cell/state/cache/epochs.ts`). */
   epochs: {
     kind: 'object',
     key: 'digest of a work',
@@ -329,7 +329,7 @@ export const tables = {
     keysMax: 1,
     isSetting: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/rules/requests/uploads.ts`). */
+  /** Only the reducer writes these rows (`core/cell/rules/requests/uploads.ts`). */
   uploads: {
     kind: 'object',
     key: 'request key',
@@ -337,7 +337,7 @@ export const tables = {
     keysMax: REQUEST_FACTS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`src/features/triggers/core/alerts.ts`). */
+  /** Only the reducer writes these rows (`src/features/triggers/core/alerts.ts`). */
   triggerAlerts: {
     kind: 'object',
     key: 'trigger id and code',
@@ -345,7 +345,7 @@ export const tables = {
     keysMax: problemCodes.length * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`src/features/triggers/core/marks.ts`). */
+  /** Only the reducer writes these rows (`src/features/triggers/core/marks.ts`). */
   triggerMarks: {
     kind: 'object',
     key: 'trigger id and kind of mark',
@@ -353,7 +353,7 @@ export const tables = {
     keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes the next three, from level 6 on (`src/features/history`). */
+  /** Only the reducer writes the next three (`src/features/history`). */
   historySegments: {
     kind: 'object',
     key: 'CID',
@@ -377,7 +377,7 @@ export const tables = {
     isSetting: true,
     isPrivate: true,
   },
-  /** Only the reducer writes the next two, from level 6 on (`core/cell/retention`). */
+  /** Only the reducer writes the next two (`core/cell/retention`). */
   keptRuns: {
     kind: 'flag',
     key: 'run id and request key',
@@ -392,7 +392,7 @@ export const tables = {
     keysMax: RETENTION_OVERRIDES_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`src/features/notifications/core/summaries.ts`). */
+  /** Only the reducer writes these rows (`src/features/notifications/core/summaries.ts`). */
   burstSummaries: {
     kind: 'object',
     key: 'receiver id and burst',
@@ -400,7 +400,7 @@ export const tables = {
     keysMax: 1000,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/rules/rerun/approvals.ts`). */
+  /** Only the reducer writes these rows (`core/cell/rules/rerun/approvals.ts`). */
   approvalReruns: {
     kind: 'flag',
     key: 'position of an approval and request key',
@@ -409,7 +409,7 @@ export const tables = {
     keysMax: REQUEST_FACTS_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`src/features/notifications/core/statuses.ts`). */
+  /** Only the reducer writes these rows (`src/features/notifications/core/statuses.ts`). */
   commitStatuses: {
     kind: 'object',
     key: 'trigger id and digest of a commit and an event',
@@ -417,7 +417,7 @@ export const tables = {
     keysMax: COMMIT_STATUSES_MAX,
     isPrivate: true,
   },
-  /** Only the reducer writes the next two, from level 6 on (`src/features/repositories`). */
+  /** Only the reducer writes the next two (`src/features/repositories`). */
   repositories: {
     kind: 'object',
     key: 'trigger id',

@@ -104,7 +104,7 @@ export function isSameHost(a: LockHost, b: LockHost): boolean {
   return a.boot === b.boot || (a.name === b.name && a.machine === b.machine);
 }
 
-/** Reads a file that names a host. Returns undefined if there is none, as with older versions. */
+/** Reads a file that names a host. Returns undefined if there is none. */
 export function readHost(file: string): LockHost | undefined {
   try {
     const {

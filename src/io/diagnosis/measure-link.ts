@@ -5,7 +5,7 @@ import { CLOCK_PROTOCOL } from '../libp2p/clock-protocol.ts';
 /** A value is absent if it could not be measured. */
 export interface LinkMeasures {
   readonly roundTripMs?: number | undefined;
-  /** How far the node's clock is ahead of this host's. Older nodes do not report their time. */
+  /** How far the node's clock is ahead of this host's. */
   readonly skewMs?: number | undefined;
   /** The rate at which the node echoed data, which is a lower bound for each direction. */
   readonly bytesPerSecond?: number | undefined;

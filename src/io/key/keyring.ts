@@ -18,7 +18,7 @@ const outcomeSchema = z.object({
   nodeCount: z.number(),
   /** The names of the nodes that did not get the new key. */
   leftOut: z.array(z.string()),
-  /** When they were left out, in ms since the epoch. Older versions do not record it. */
+  /** When they were left out, in ms since the epoch. A stored keyring may lack it. */
   leftOutAt: z.number().optional(),
 });
 

@@ -1,6 +1,6 @@
 /**
  * The transport's part in a key rotation: it exchanges JSON requests and answers with other nodes,
- * and changes the keys that admit a connection.  
+ * and changes the keys that admit a connection.
  */
 import type { Connection, Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';

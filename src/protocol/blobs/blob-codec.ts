@@ -215,7 +215,6 @@ export const listedBlobMessage = union({
   }),
   /**
    * Requests the caches whose keys start with one of `keys`. An empty `scope` matches any scope.
-   * This message and all later ones in this union need protocol level 3 or higher.
    */
   findCaches: struct({ id: count, scope: cacheScope, keys: cacheKeys }),
   /** Deletes the caches stored under these keys. */
@@ -311,7 +310,7 @@ export const listedBlobMessage = union({
   }),
   /**
    * Stands for an urgent `keep` of each of `refs`, and carries small blobs that the recipient would
-   * otherwise fetch. It needs level 6.
+   * otherwise fetch.
    */
   push: struct({
     refs: list(struct({ cid, tree: flag }), PUSH_BLOBS_MAX),
@@ -320,7 +319,7 @@ export const listedBlobMessage = union({
   }),
   /**
    * Asks about files on one of the recipient's shares, and is repeated until it is answered. The
-   * question and the answer are blobs. Only nodes of level 6 have shares.
+   * question and the answer are blobs.
    */
   askShare: struct({ id: count, question: cid }),
   sharePending: struct({ id: count }),
@@ -328,7 +327,7 @@ export const listedBlobMessage = union({
   shareFailed: struct({ id: count, error: text(TEXT_LENGTH_MAX) }),
   /**
    * Asks what takes the recipient's disk space, and is repeated until it is answered. With `sweep`,
-   * the recipient first removes its expired blobs. It needs level 7.
+   * the recipient first removes its expired blobs.
    */
   askDisk: struct({ id: count, sweep: flag }),
   diskPending: struct({ id: count }),
@@ -340,7 +339,7 @@ export const listedBlobMessage = union({
     /** Where the directories of `--keep-failed` are, or '' if there are none. */
     keptPath: text(TEXT_LENGTH_MAX),
   }),
-  /** Raises the urgency of an open `want` or `wantPack`. It needs level 8, like `receipt`. */
+  /** Raises the urgency of an open `want` or `wantPack`. */
   hurry: struct({ id: count, urgency }),
   /** Reports how much has arrived from the recipient in the last `ms`, to measure its uplink. */
   receipt: struct({ bytes: whole(0, 2 ** 32), ms: whole(1, Number.MAX_SAFE_INTEGER) }),

@@ -141,7 +141,7 @@ export function* decodeDetailsInSlices(
 }
 
 /**
- * Repairs a tree from a Windows node of level 7 or lower. Those give every entry the mode of a
+ * Repairs a stored tree from Windows that gives every entry the mode of a
  * plain file, with which only root can enter a directory.
  */
 function withUsableFolders({ files, folders }: FileTree): FileTree {
@@ -201,7 +201,7 @@ function readFolder(reader: Reader): BlobFolder {
 }
 
 function marksOf(mode: number, writtenUs: number): FileMarks {
-  // Up to level 7, a time after the year 2255 was written as it was.
+  // A stored tree may have a time after the year 2255.
   const changedUs = Math.min(writtenUs, Number.MAX_SAFE_INTEGER);
   if (!isSoundMarks({ mode, changedUs }))
     throw invalid(`invalid mode ${mode} or modification time ${changedUs}`);

@@ -12,9 +12,6 @@ import { JSON_DEPTH_MAX, LIST_LENGTH_MAX, NAME_LENGTH_MAX, TEXT_LENGTH_MAX } fro
 import { NameTokenizer } from './names.ts';
 import { OpaqueJson, type OutputValue } from '../../core/lib/values/opaque-json.ts';
 
-/** This depth only protects the stack. The reducer has a lower limit. */
-const LENIENT_DEPTH_MAX = 256;
-
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export function invalid(message: string): SkeinError {
@@ -51,16 +48,6 @@ export function decodeWire(bytes: Uint8Array, surplus?: Surplus): Reader {
   return new Reader(decodeCbor(bytes, wireCbor), surplus);
 }
 
-/**
- * Like `decodeWire`, but checks only the types of fields, and not their lengths or ranges. It is
- * for data that an older version has written without reading it back.
- */
-export function decodeLeniently(bytes: Uint8Array): Reader {
-  // Two keys are read as equal if they differed only in a byte order mark.
-  const options = { ...wireCbor, rejectDuplicateMapKeys: false };
-  return new Reader(decodeCbor(bytes, options), undefined, true);
-}
-
 function decodeCbor(bytes: Uint8Array, options: DecodeOptions): unknown {
   try {
     return decode(bytes, { ...options, tokenizer: new NameTokenizer(bytes, options) });
@@ -76,19 +63,16 @@ function decodeCbor(bytes: Uint8Array, options: DecodeOptions): unknown {
 export class Reader {
   readonly #fields: readonly unknown[];
   readonly #surplus: Surplus | undefined;
-  readonly #isLenient: boolean;
   #position = 0;
 
   /**
    * @param surplus Records whether unknown trailing fields were found. If omitted, such fields are
    * an error.
-   * @param isLenient See `decodeLeniently`.
    */
-  constructor(value: unknown, surplus?: Surplus, isLenient = false) {
+  constructor(value: unknown, surplus?: Surplus) {
     if (!Array.isArray(value)) throw invalid('expected a list');
     this.#fields = value;
     this.#surplus = surplus;
-    this.#isLenient = isLenient;
   }
 
   get remaining(): number {
@@ -104,14 +88,9 @@ export class Reader {
     return invalid(`field ${this.#position - 1} is not ${expected}`);
   }
 
-  #exceeds(size: number, max: number): boolean {
-    return size > max && !this.#isLenient;
-  }
-
   /** Reads a non-negative safe integer. */
   int(): number {
     const value = this.#next();
-    if (this.#isLenient && typeof value === 'number') return value;
     if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0)
       throw this.#fail('a non-negative integer');
     return value;
@@ -120,7 +99,6 @@ export class Reader {
   intOrNull(): number | null {
     const value = this.#next();
     if (value === null) return null;
-    if (this.#isLenient && typeof value === 'number') return value;
     if (typeof value !== 'number' || !Number.isSafeInteger(value))
       throw this.#fail('an integer or null');
     return value;
@@ -129,7 +107,6 @@ export class Reader {
   /** Reads a finite number. */
   number(): number {
     const value = this.#next();
-    if (this.#isLenient && typeof value === 'number') return value;
     if (typeof value !== 'number' || !Number.isFinite(value)) throw this.#fail('a finite number');
     return value;
   }
@@ -149,8 +126,7 @@ export class Reader {
   string(lengthMax = NAME_LENGTH_MAX): string {
     const value = this.#next();
     if (typeof value !== 'string') throw this.#fail('a string');
-    if (this.#exceeds(value.length, lengthMax))
-      throw this.#fail(`a string of at most ${lengthMax} characters`);
+    if (value.length > lengthMax) throw this.#fail(`a string of at most ${lengthMax} characters`);
     return value;
   }
 
@@ -169,7 +145,7 @@ export class Reader {
   bytes(lengthMax: number): Uint8Array {
     const value = this.#next();
     if (!(value instanceof Uint8Array)) throw this.#fail('bytes');
-    if (this.#exceeds(value.length, lengthMax)) throw this.#fail(`at most ${lengthMax} bytes`);
+    if (value.length > lengthMax) throw this.#fail(`at most ${lengthMax} bytes`);
     return value;
   }
 
@@ -182,9 +158,8 @@ export class Reader {
   list<T>(item: (reader: Reader) => T, lengthMax = LIST_LENGTH_MAX): T[] {
     const value = this.#next();
     if (!Array.isArray(value)) throw this.#fail('a list');
-    if (this.#exceeds(value.length, lengthMax))
-      throw this.#fail(`a list of at most ${lengthMax} items`);
-    return value.map((entry) => item(new Reader(entry, this.#surplus, this.#isLenient)));
+    if (value.length > lengthMax) throw this.#fail(`a list of at most ${lengthMax} items`);
+    return value.map((entry) => item(new Reader(entry, this.#surplus)));
   }
 
   strings(countMax = 4096, lengthMax = NAME_LENGTH_MAX): string[] {
@@ -193,8 +168,7 @@ export class Reader {
 
   /** Reads all remaining fields as strings. */
   rest(countMax: number, lengthMax = NAME_LENGTH_MAX): string[] {
-    if (this.#exceeds(this.remaining, countMax))
-      throw this.#fail(`a list of at most ${countMax} items`);
+    if (this.remaining > countMax) throw this.#fail(`a list of at most ${countMax} items`);
     const out: string[] = [];
     while (this.remaining > 0) out.push(this.string(lengthMax));
     return out;
@@ -202,8 +176,7 @@ export class Reader {
 
   ints(countMax = LIST_LENGTH_MAX): number[] {
     const reader = this.sub();
-    if (this.#exceeds(reader.remaining, countMax))
-      throw this.#fail(`a list of at most ${countMax} items`);
+    if (reader.remaining > countMax) throw this.#fail(`a list of at most ${countMax} items`);
     const out: number[] = [];
     while (reader.remaining > 0) out.push(reader.int());
     return out;
@@ -212,15 +185,14 @@ export class Reader {
   sub(lengthMax = Infinity): Reader {
     const value = this.#next();
     if (!Array.isArray(value)) throw this.#fail('a list');
-    if (this.#exceeds(value.length, lengthMax))
-      throw this.#fail(`a list of at most ${lengthMax} items`);
-    return new Reader(value, this.#surplus, this.#isLenient);
+    if (value.length > lengthMax) throw this.#fail(`a list of at most ${lengthMax} items`);
+    return new Reader(value, this.#surplus);
   }
 
   /** Reads a nullable nested list. */
   maybe<T>(item: (reader: Reader) => T): T | null {
     const value = this.#next();
-    return value === null ? null : item(new Reader(value, this.#surplus, this.#isLenient));
+    return value === null ? null : item(new Reader(value, this.#surplus));
   }
 
   record<T>(value: (reader: Reader) => T, countMax = 4096): Record<string, T> {
@@ -238,13 +210,13 @@ export class Reader {
   }
 
   json(): Json {
-    return toJson(this.#next(), 0, this.#isLenient);
+    return toJson(this.#next(), 0);
   }
 
   /** Reads an output value. A large one is the bytes of its JSON text, which the caller must check. */
   outputValue(): OutputValue {
     const value = this.#next();
-    if (!(value instanceof Uint8Array)) return toJson(value, 0, this.#isLenient);
+    if (!(value instanceof Uint8Array)) return toJson(value, 0);
     try {
       return OpaqueJson.unchecked(strictUtf8.decode(value));
     } catch {
@@ -260,20 +232,19 @@ export class Reader {
   }
 }
 
-function toJson(value: unknown, depth: number, isLenient: boolean): Json {
-  const depthMax = isLenient ? LENIENT_DEPTH_MAX : JSON_DEPTH_MAX;
-  if (depth > depthMax) throw invalid(`a value is nested deeper than ${depthMax}`);
+function toJson(value: unknown, depth: number): Json {
+  if (depth > JSON_DEPTH_MAX) throw invalid(`a value is nested deeper than ${JSON_DEPTH_MAX}`);
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return value;
   if (typeof value === 'number') {
-    if (!Number.isFinite(value) && !isLenient) throw invalid('a number is not finite');
+    if (!Number.isFinite(value)) throw invalid('a number is not finite');
     return value;
   }
-  if (Array.isArray(value)) return value.map((item) => toJson(item, depth + 1, isLenient));
+  if (Array.isArray(value)) return value.map((item) => toJson(item, depth + 1));
   if (value instanceof Map) {
     const entries: Array<[string, Json]> = [];
     for (const [key, item] of value) {
       if (typeof key !== 'string') throw invalid('a key is not a string');
-      entries.push([key, toJson(item, depth + 1, isLenient)]);
+      entries.push([key, toJson(item, depth + 1)]);
     }
     return Object.fromEntries(entries);
   }

@@ -83,7 +83,7 @@ const summary = struct({
 export const occurrence = struct({
   /**
    * `replaced` means that a newer run replaced a run that was waiting behind an approval, and goes
-   * to the subscribers of `approval`. `test` is sent on request. `state-differs`, from level 8 on,
+   * to the subscribers of `approval`. `test` is sent on request. `state-differs`
    * goes to the subscribers of `stalled`, so that it reaches receivers that were added earlier.
    */
   event: choice(...eventNames, 'replaced', 'test', 'state-differs'),

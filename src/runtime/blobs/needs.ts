@@ -34,7 +34,7 @@ export interface Need {
   readonly tree: boolean;
   /** Set if the blob's run was deleted and no other run refers to it, so it need not be kept. */
   readonly removed?: true;
-  /** When the last of those runs was deleted.   */
+  /** When the last of those runs was deleted. */
   readonly removedAt?: number;
   /** Set for a log that lasts as long as its run. It does not expire, and is evicted last. */
   readonly lasting?: true;
@@ -63,7 +63,7 @@ export interface NeedsAnswer {
    * `run-ages.ts`.
    */
   readonly leaptMs: number;
-  /** When the latest diverged cell split off, if there is one.   */
+  /** When the latest diverged cell split off, if there is one. */
   readonly divergedAt?: number;
   readonly needs: readonly (readonly [Cid, Need])[];
 }

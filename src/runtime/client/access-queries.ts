@@ -16,7 +16,7 @@ export interface Token extends TokenValue {
   readonly createdAt: number;
 }
 
-/** An audit entry with what is known about its target.   */
+/** An audit entry with what is known about its target. */
 export interface AuditView extends Omit<AuditEntry, 'details'>, Partial<AuditDetails> {
   /** The command of a retained run of `skein exec`. It is not recorded, so it goes with the run. */
   readonly command?: string;

@@ -256,7 +256,7 @@ export class Mesh implements Connections {
     }
   }
 
-  /** Whether a connection stays although it is unused.   */
+  /** Whether a connection stays although it is unused. */
   #isKept(peer: NodeId): boolean {
     return this.#neighbours.has(peer) || this.#dials.has(peer) || this.#isMember(peer);
   }

@@ -89,7 +89,7 @@ export class RestoreReport {
   secondLeader(leader: NodeId): void {
     const name = this.#context.nameOf(leader);
     this.#condition.show(
-      `${name} came back from an older state, and leads on its own; upgrade Skein there, and a merge keeps the runs of both`,
+      `${name} came back from an older state, and leads on its own; a merge keeps the runs of both`,
     );
   }
 

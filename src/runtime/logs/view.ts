@@ -18,7 +18,7 @@ export interface ModuleLogs {
   readonly phase: ModulePhaseShown;
   /** Whether the module has finished and will not run again. */
   readonly final: boolean;
-  /** The services that have their own logs.   */
+  /** The services that have their own logs. */
   readonly services?: readonly string[];
   /**
    * For a publisher that works in rounds, the fence of the last one that has ended. The state keeps

@@ -38,7 +38,7 @@ export interface ClaimFiles {
   readonly checkpoint: FilesRef | null;
   /** Set for a publisher, which needs the patterns of other modules' outputs. */
   readonly run?: RunSpec;
-  /** When a publisher's run was accepted.   */
+  /** When a publisher's run was accepted. */
   readonly submittedAt?: number | undefined;
   readonly inputItems?: AssignItem['inputItems'];
   readonly round?: AssignItem['round'];

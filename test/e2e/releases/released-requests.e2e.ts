@@ -7,32 +7,28 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { main } from '../../../src/cli/main.ts';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { reducedTo, unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { LAST_RELEASE } from '../../protocol/releases.ts';
 import { isSameRequest } from '../../runtime/client/same-request.ts';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import { compileRequests } from '../support/released-requests/compile.ts';
 import { requestsOf } from '../support/released-requests/requests.ts';
 import { record, RECORDED_RELEASES, storedSpecs } from '../support/released-requests/stored.ts';
+import { storedAt } from '../../upgrade/stored-form.ts';
 
 /** A cell removes what its level lacks from each run, and its level rises only after the upgrade. */
 const LEVELS = [...new Set([...RECORDED_RELEASES.map(({ level }) => level), LEVEL])];
 
-function inCell(level: number, specs: readonly RunSpec[]): RunSpec[] {
-  const accepted = specs.filter((spec) => unknownAt(level, spec) === undefined);
-  return accepted.map((spec) => reducedTo(level, spec));
-}
-
 /** Describes the levels at which none of the repeated forms of a run finds the stored one. */
 function refusals(stored: RunSpec, repeated: readonly RunSpec[]): string[] {
   return LEVELS.flatMap((then) =>
-    inCell(then, [stored]).flatMap((made) =>
-      LEVELS.filter((now) => now >= then)
-        .filter((now) => !inCell(now, repeated).some((asked) => isSameRequest(asked, made)))
-        .map((now) => `stored at level ${then} and repeated at level ${now}`),
-    ),
+    LEVELS.filter((now) => now >= Math.max(then, LEVEL_MIN))
+      .filter(
+        (now) =>
+          !repeated.some((asked) => isSameRequest(storedAt(now, asked), storedAt(then, stored))),
+      )
+      .map((now) => `stored at level ${then} and repeated at level ${now}`),
   );
 }
 

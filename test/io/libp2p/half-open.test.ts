@@ -75,7 +75,10 @@ test('a node answers several concurrent pings from one peer', async (t) => {
       version: '0.0.0',
       listen: { hosts: ['127.0.0.1'], port: 0, fixed: true },
       announce: [],
-      clones: { boot: () => ({ bootId: 'boot', startedAt: 0 }), found: () => undefined },
+      clones: {
+        boot: () => ({ bootId: 'boot', startedAt: 0, uptimeMs: 0 }),
+        found: () => undefined,
+      },
       debug: undefined,
     });
     t.after(() => node.stop());

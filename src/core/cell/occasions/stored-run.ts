@@ -4,7 +4,8 @@ import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { encodeSpecInSlices, readSpec } from '../spec/encoding/spec-encoding.ts';
 import type { RunSpec } from '../spec/types.ts';
-import { reducedTo, unknownAt } from '../spec/versioned-fields.ts';
+import { unknownAt } from '../spec/versioned-fields.ts';
+import { specAtLevel } from '../../../records/run.ts';
 
 export function encodeStoredRun(run: RunSpec): string {
   // The reducer sets these fields for each run that it starts.
@@ -36,6 +37,6 @@ export function storedRunAt(level: number, text: string): string | undefined {
   const spec = text === '' ? undefined : decodeStoredRun(text);
   if (spec === undefined) return text;
   if (unknownAt(level, spec) !== undefined) return undefined;
-  const known = reducedTo(level, spec);
+  const known = specAtLevel(spec, level);
   return known === spec ? text : encodeStoredRun(known);
 }

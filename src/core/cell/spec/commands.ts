@@ -84,10 +84,7 @@ const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 const write = trailing(name);
 /** The audit entry of a client's write. It is recorded if, and only if, the write is applied. */
 const audit = trailing(change);
-/**
- * Set if any node in the cell runs an older version. The run then gets idempotency keys in the old
- * format, which that node can compute.
- */
+/** Gives the run idempotency keys that are derived from its ID. Only a stored log has it. */
 const legacyKeys = trailing(flag);
 /** Who started a run. It is not part of the run's specification or of any key. */
 const by = trailing(actor);
@@ -101,7 +98,7 @@ const agreedWall = trailing(whole(1, Number.MAX_SAFE_INTEGER));
 /** What a job adds to the stored run of its task. `spec` is then ''. */
 const job = trailing(jobSettings);
 
-/** Set if the client has the role `admin`. A node below level 6 never sets it. */
+/** Set if the client has the role `admin`. */
 const isAdmin = trailing(flag);
 
 /** Set if an ignored pull request gets the commit status of a success. */

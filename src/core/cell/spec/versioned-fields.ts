@@ -21,11 +21,6 @@ interface VersionedFeature {
   readonly usage: (spec: RunSpec) => unknown;
 }
 
-/** Below level 6, a list has at most 10,000 items, and fewer if their paths or digests are stored. */
-export const LONG_LISTS = 'a `foreach` over such a long list';
-
-export const EVERY_NODE_FEATURE = 'running on every node';
-
 const features: readonly VersionedFeature[] = [
   ...declaredRefusals(runRest, 'run'),
   ...declaredRefusals(moduleTemplate, 'module').map((refusal) => ({

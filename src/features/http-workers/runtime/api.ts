@@ -1,7 +1,7 @@
 /**
  * The operations of HTTP workers, which any node offers as `NodeRuntime.httpWorkers`. Every call is
  * safe to repeat, through the same node or another one. None calls back synchronously. Each can fail
- * with NO_LEADER, NO_QUORUM, NODE_STOPPING, VERSION_MISMATCH or REQUEST_INVALID.
+ * with NO_LEADER, NO_QUORUM, NODE_STOPPING or REQUEST_INVALID.
  */
 import type { FilesRef, Json, OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { Cid, RunId } from '../../../core/lib/ids.ts';

@@ -20,7 +20,7 @@ export interface RunPlace {
   /** Where the number is valid (`NodeRuntime.numbering`). */
   readonly cell: string;
   readonly number: RunNumber;
-  /** Identifies the run's tombstone. Older leaders do not report it. */
+  /** Identifies the run's tombstone. */
   readonly requestKey?: string;
 }
 

@@ -212,6 +212,7 @@ for (const includeUnknown of [false, true])
     const [fired, other] = firedOnOneSide(30);
     fired.storeTimes({
       ran: seriesOf(hours(6, 31)),
+      failed: [],
       forgottenFrom: START + 1,
       forgottenTo: START + 6 * HOUR - 1,
     });

@@ -36,9 +36,9 @@ interface Ledger {
   readonly runs: readonly Entry[];
   /** The latest `submittedAt` of the forgotten runs, or -1. */
   readonly forgottenAt: number;
-  /** Which module and item has published each file. An older node drops this. */
+  /** Which module and item has published each file. A stored ledger may lack it. */
   readonly results?: readonly SavedResult[];
-  /** The `publishedStamp` of each file that a streaming run has published. An older node drops this. */
+  /** The `publishedStamp` of each file that a streaming run has published. A stored ledger may lack it. */
   readonly stamps?: readonly (readonly [path: string, stamp: string])[];
 }
 

@@ -24,26 +24,26 @@ export function findLeftovers(
   const below = (path: string): string => pathBelow(destination.path, path);
   const record = ledgers.resultsIn(destination.path);
   const recorded = pathsOf(record);
-  const isFromOlderNode = (path: string): boolean =>
+  const isUnrecorded = (path: string): boolean =>
     !recorded.has(below(path)) && ledgers.has(destination.path, path);
   return updateRecord(
-    [...record, ...unrecordedResults(publication, view, ledgers, isFromOlderNode)],
+    [...record, ...unrecordedResults(publication, view, ledgers, isUnrecorded)],
     withoutPaths(results, new Set(Array.from(kept, below))),
-    new Set(intactFiles.filter((path) => !isFromOlderNode(path)).map(below)),
+    new Set(intactFiles.filter((path) => !isUnrecorded(path)).map(below)),
   );
 }
 
 /**
- * An older node records only which paths it has published together, as hashes. Those files can be
+ * A ledger without `results` records only which paths were published together, as hashes. Those files can be
  * found and named, but never removed.
  */
 function unrecordedResults(
   { destination, directories, files, intactFiles = [], results = [] }: Publication,
   view: ShareView,
   ledgers: Ledgers,
-  isFromOlderNode: (path: string) => boolean,
+  isUnrecorded: (path: string) => boolean,
 ): SavedResult[] {
-  const known = [...files, ...intactFiles].filter(isFromOlderNode);
+  const known = [...files, ...intactFiles].filter(isUnrecorded);
   const owner = results[0]?.owner;
   if (owner === undefined || known.length === 0) return [];
   const isCompanion = ledgers.publishedWith(destination.path, known);
@@ -54,7 +54,7 @@ function unrecordedResults(
       name: null,
       files: tryOr(() => view.children(directory), [])
         .map(({ name }) => joinPath(directory, name))
-        .filter((path) => isFromOlderNode(path) && isCompanion(path))
+        .filter((path) => isUnrecorded(path) && isCompanion(path))
         .map((path) => [pathBelow(destination.path, path), UNKNOWN_VERSION] as const),
     }));
 }
