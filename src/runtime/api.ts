@@ -310,7 +310,7 @@ export interface NodeApi {
   /**
    * Forgets an offline node. It is listed again if it returns.
    * @param node A node name, a peer ID or a unique prefix.
-   * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, VERSION_MISMATCH
+   * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE
    */
   removeNode(node: string, options?: WriteOptions): Promise<void>;
   /**
@@ -332,7 +332,7 @@ export interface NodeApi {
   /**
    * Lists the rows of a replicated table, sorted by key.
    * @param options.consistency Defaults to 'strong'.
-   * @throws SkeinError REQUEST_INVALID, VERSION_MISMATCH
+   * @throws SkeinError REQUEST_INVALID
    */
   listRows(table: string, options?: ReadOptions): Promise<RowView[]>;
   /** Returns the rows of one key: none, one, or several if both sides of a partition created one. */

@@ -96,8 +96,6 @@ function noteOf({ status, error }: NodeUsage): string {
       return '';
     case 'offline':
       return 'offline; its files stay until it returns';
-    case 'outdated':
-      return 'older than 0.4.0; run `skein blob list` or `skein blob gc` there';
     case 'failed':
       return error;
   }

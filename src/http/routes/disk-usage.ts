@@ -18,9 +18,7 @@ const diskUsageSchema = z
       z.strictObject({
         nodeId: z.string(),
         name: z.string(),
-        status: z
-          .enum(['ok', 'offline', 'outdated', 'failed'])
-          .meta({ description: '`outdated` means that the node is older than version 0.4.0' }),
+        status: z.enum(['ok', 'offline', 'failed']),
         error: z.string().meta({ description: 'Why the node failed, or empty' }),
         freedBytes: count,
         keptPath: z.string().meta({

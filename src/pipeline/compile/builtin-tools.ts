@@ -4,7 +4,6 @@ import {
   requiresOfItems,
   runsOnEveryNode,
 } from '../../core/cell/spec/lists/foreach-spec.ts';
-import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import { newerNamesOf } from '../../records/expression-names.ts';
 import {
   CONTEXTS_TOOL,
@@ -74,7 +73,7 @@ export function withBuiltinTools(
       : {}),
     ...(containersOf(module).length === 0 ? {} : { [ENGINE_TOOL]: '*' }),
     ...(module.sandbox === true ? { [SANDBOX_TOOL]: '*' } : {}),
-    ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
+    ...(needsEarlyFeatures(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
     ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
     ...(module.action.type === 'python' ? { [PYTHON_TOOL]: '*' } : {}),
     ...(module.action.type === 'python' && !module.packages && { python3: '>=3.9' }),
@@ -107,4 +106,26 @@ function readsCpuCount(
   if (scriptOf(action) === undefined) return false;
   if (cacheHints?.readsCpus === true) return true;
   return textsIn([action, env, pipelineEnv]).some((text) => text.includes(CPUS_VARIABLE));
+}
+
+function readsCombinedResult({ env, condition }: ModuleSpec): boolean {
+  return [condition?.text ?? '', ...Object.values(env)].some((text) =>
+    text.includes(`/*'].result`),
+  );
+}
+
+function hasCombinedInput({ files }: ModuleSpec): boolean {
+  const variables = (files?.inputs ?? []).map(({ variable }) => variable);
+  return new Set(variables).size < variables.length;
+}
+
+/** Whether a module uses one of the features for which stored specs name `LEVEL_3_TOOL`. */
+function needsEarlyFeatures(module: ModuleSpec): boolean {
+  return (
+    module.graceMs !== undefined ||
+    module.caches !== undefined ||
+    module.files?.outputs.some(({ optional }) => optional === true) === true ||
+    readsCombinedResult(module) ||
+    hasCombinedInput(module)
+  );
 }

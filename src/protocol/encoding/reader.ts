@@ -197,7 +197,7 @@ export class Reader {
 
   record<T>(value: (reader: Reader) => T, countMax = 4096): Record<string, T> {
     const reader = this.sub();
-    if (this.#exceeds(reader.remaining, countMax * 2))
+    if (reader.remaining > countMax * 2)
       throw this.#fail(`a record of at most ${countMax} entries`);
     return reader.entries(value);
   }

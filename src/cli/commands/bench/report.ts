@@ -22,7 +22,6 @@ export interface BenchReport {
 const reasons: Readonly<Record<Link['status'], string>> = {
   measured: '',
   unreachable: 'no connection',
-  outdated: 'needs a newer version of Skein',
   busy: 'another benchmark is running',
   failed: 'the transfer broke off or stalled',
 };

@@ -29,28 +29,6 @@ const features: readonly VersionedFeature[] = [
   })),
 ];
 
-function readsCombinedResult({ env, condition }: ModuleSpec): boolean {
-  return [condition?.text ?? '', ...Object.values(env)].some((text) =>
-    text.includes(`/*'].result`),
-  );
-}
-
-function hasCombinedInput({ files }: ModuleSpec): boolean {
-  const variables = (files?.inputs ?? []).map(({ variable }) => variable);
-  return new Set(variables).size < variables.length;
-}
-
-/** Whether a module uses a feature of level 3 that its node must support, and not just the leader. */
-export function needsLevel3(module: ModuleSpec): boolean {
-  return (
-    module.graceMs !== undefined ||
-    module.caches !== undefined ||
-    module.files?.outputs.some(({ optional }) => optional === true) === true ||
-    readsCombinedResult(module) ||
-    hasCombinedInput(module)
-  );
-}
-
 /**
  * Extends a per-module `usage` function to a whole spec. The new function returns the name and
  * value of each module that uses the feature, or undefined if none does.

@@ -23,9 +23,9 @@ const amount = z.number().min(0);
 
 export const linkResultSchema = z
   .strictObject({
-    status: z.enum(['measured', 'unreachable', 'outdated', 'busy', 'failed']).meta({
+    status: z.enum(['measured', 'unreachable', 'busy', 'failed']).meta({
       description:
-        '`outdated`: a node does not support the measurement. `busy`: the receiver is measuring another link. `failed`: the transfer broke off or stalled',
+        '`busy`: the receiver is measuring another link. `failed`: the transfer broke off or stalled',
     }),
     figures: z
       .strictObject({

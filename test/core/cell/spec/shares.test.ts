@@ -10,7 +10,6 @@ import { specProblem } from '../../../../src/core/cell/spec/run-spec.ts';
 import { replacedOriginalProblem } from '../../../../src/core/cell/spec/shares/replaced-originals.ts';
 import { skippedLinksProblem } from '../../../../src/core/cell/spec/shares/skipped-links.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
-import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
 import { ownFailure } from '../../../../src/core/cell/rules/executions/outcome.ts';
 import { submittedWith } from '../../../../src/core/cell/state/files/blob-refs.ts';
 import { EncodedReader } from '../../../../src/core/lib/encoded-value.ts';
@@ -44,7 +43,6 @@ test('refuses a path that could leave its share, and a module that cannot get th
       /not a file/,
     );
   assert.match(specProblem(taking(file, { requires: {} }))!.message, /must require the tool/);
-  assert.equal(unknownAt(5, taking(file)), 'a file on a share');
   assert.equal(isSound(file), false, 'an output cannot be on a share');
 });
 
