@@ -34,7 +34,7 @@ import {
   type PassthroughOf,
   trailing,
 } from './shape.ts';
-import { drop, passthrough } from './spec-field.ts';
+import { passthrough } from './spec-field.ts';
 import { stepsAction } from './steps.ts';
 import { wait } from './automation/wait.ts';
 import { packages } from './packages.ts';
@@ -605,8 +605,6 @@ export type ModuleSummary = PassthroughFields &
     | 'groups'
   > & { readonly wasEffectful?: boolean };
 
-const droppedFromSummary = drop('the run has already finished');
-
 /**
  * The module fields, besides name and dependencies, that are kept after a run has finished. Most
  * modules set none of them.
@@ -622,7 +620,7 @@ export const moduleSummary: StructShape<ModuleSummary> = {
     wait: trailing(wait),
     legacyName,
     legacyItemNames,
-    // A field named `effectful` would be written at every level, because each module has one.
+    // A field named `effectful` would always be written, because each module has one.
     wasEffectful: trailing(flag),
     groups,
   },

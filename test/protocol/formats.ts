@@ -53,7 +53,11 @@ export function declaredFormats(): Declared[] {
     ...membersOf('bulk', bulkMessage, undefined),
     ...listed('blob', new Set(blobMessages.map(({ type }) => type))),
     ...listed('sentence', Object.keys({ ...notes, ...reasons, ...losses, ...errors })),
-    ...Object.entries(featureLevels).map(([name, since]) => ({ owner: 'feature', name, since })),
+    ...Object.entries<number>(featureLevels).map(([name, since]) => ({
+      owner: 'feature',
+      name,
+      since,
+    })),
   ];
 }
 

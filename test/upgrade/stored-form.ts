@@ -1,7 +1,5 @@
 /** Derives the form in which a cell of an earlier level has stored a run. */
 import { needsIndexes } from '../../src/core/cell/spec/lists/foreach-spec.ts';
-import { withoutLongTexts } from '../../src/core/cell/spec/lists/long-lists.ts';
-import { withoutNumberTypesTool } from '../../src/core/cell/spec/python-number-types.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { withoutFields } from '../../src/records/level.ts';
 import { moduleTemplate } from '../../src/records/module.ts';
@@ -9,6 +7,10 @@ import { requiresNpmPackages } from '../../src/records/npm-packages.ts';
 import { runRest, specAtLevel } from '../../src/records/run.ts';
 import type { FieldsShape } from '../../src/records/shape.ts';
 import { addedFields } from '../records/sample-values.ts';
+import {
+  withoutLongTexts,
+  withoutNumberTypesTool,
+} from '../../src/upgrade/requests/dropped-parts.ts';
 
 /** The fields that a cell has dropped below each level. */
 const DROPPED: Readonly<Record<number, string>> = {

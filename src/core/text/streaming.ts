@@ -5,10 +5,6 @@ export const BATCH_STREAMS =
 const PIPELINE_STREAMS =
   'this run does not fit on the nodes, so its results are published as they finish and then kept only on the share; cancelling it leaves what is already published';
 
-/** Follows an error about disk space while the cluster's level is too low for streaming. */
-export const UPGRADE_TO_STREAM =
-  'A batch that does not fit can stream only when every node runs Skein 0.6.0 or later';
-
 /** @param command It is set for a run of `skein exec`. */
 export function streamingNotice({ command }: { readonly command?: string }): string {
   return command === undefined ? PIPELINE_STREAMS : BATCH_STREAMS;

@@ -154,7 +154,6 @@ export class RaftBatcher {
     if (bytes > 0 && this.#outsideQuorum.has(to)) this.#outsideQuorum.set(to, now);
     const { ports, init, self } = this.#context;
     const node = nodeOfMember(to);
-    const level = Math.min(this.#context.level, ports.transport.levelOf(node));
     for (const message of coalesce(messages)) {
       const envelope = { cell: this.#cell, from: this.#self, to, message };
       if (ports.transport.send(node, 'raft', encodeRaft(withoutNodes(envelope))))

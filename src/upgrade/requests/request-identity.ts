@@ -17,7 +17,6 @@ import {
 } from '../../core/cell/spec/lists/foreach-spec.ts';
 import { usesTables } from '../../core/cell/spec/lists/rows.ts';
 import { hasNewerTable } from '../../core/cell/spec/lists/table-outputs.ts';
-import { withoutNumberTypesTool } from '../../core/cell/spec/python-number-types.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { versionedFingerprint } from '../../core/cell/spec/versioned-fields.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
@@ -26,6 +25,7 @@ import { changed, withoutFields } from '../../records/level.ts';
 import { moduleTemplate } from '../../records/module.ts';
 import { requiresNpmPackages } from '../../records/npm-packages.ts';
 import { runRest, specAtLevel } from '../../records/run.ts';
+import { withoutNumberTypesTool } from './dropped-parts.ts';
 
 const bareRun = withoutFields(runRest, () => true);
 const bareModule = withoutFields(moduleTemplate, () => true);

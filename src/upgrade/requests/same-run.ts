@@ -1,6 +1,5 @@
 /** Decides whether two specifications ask for the same run, whichever versions compiled and stored them. */
 import { LONG_LISTS_TOOL } from '../../core/cell/spec/builtin-tools.ts';
-import { withoutLongTexts } from '../../core/cell/spec/lists/long-lists.ts';
 import { numberTypesText, withTools } from '../../core/cell/spec/python-number-types.ts';
 import { shellScriptOf } from '../../core/cell/spec/shell/shell-script.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
@@ -15,6 +14,7 @@ import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.
 import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import { filesOfParam } from '../../core/cell/spec/files/files.ts';
 import { firstReleaseForm, requestFingerprint } from './request-identity.ts';
+import { withoutLongTexts } from './dropped-parts.ts';
 
 /** Matches `shell: bash` in the text of a YAML or JSON pipeline. */
 const SHELL_BASH = /\bshell["']?\s*:\s*["']?bash\b/;

@@ -5,7 +5,6 @@ import test, { type TestContext } from 'node:test';
 import { NUMBER_TYPES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { reducedTo } from '../../../src/core/cell/spec/versioned-fields.ts';
 import { itemKeysOf } from '../../../src/core/cell/state/foreach.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';

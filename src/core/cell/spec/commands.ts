@@ -34,7 +34,6 @@ import {
 } from '../../../records/history.ts';
 import { imagePins } from '../../../records/image-pin.ts';
 import {
-  added,
   choice,
   flag,
   list,

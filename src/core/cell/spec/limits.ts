@@ -35,7 +35,6 @@ export const VALUE_BYTES_MAX = 1024 * 1024;
 export const VALUES_PER_MODULE_BYTES_MAX = 1536 * 1024;
 /** The same two limits below level 6. */
 export const LEGACY_VALUE_BYTES_MAX = 4 * 1024;
-export const LEGACY_VALUES_PER_MODULE_BYTES_MAX = 16 * 1024;
 /** Total size of the output values of one run. @limit results */
 export const VALUES_PER_RUN_BYTES_MAX = 64 * 1024 * 1024;
 /** The maximum number of failure messages that a module receives about each of its dependencies. */

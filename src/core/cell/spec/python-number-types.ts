@@ -1,5 +1,4 @@
 /** Decides which modules get values with their types (`core/lib/value-types.ts`), and on which nodes. */
-import { changed } from '../../../records/level.ts';
 import { own } from '../../lib/own.ts';
 import { typedNumbersText, typeOfNumber, type ValueTypes } from '../../lib/value-types.ts';
 import { NUMBER_TYPES_TOOL } from './builtin-tools.ts';
@@ -32,16 +31,6 @@ export function withNumberTypes(
       : module,
   );
   return { ...spec, modules, keepsTypes: true, ...(hasParams && { typedParams }) };
-}
-
-/** Lets every node run the modules again, for a cell that cannot store their types. */
-export function withoutNumberTypesTool(spec: RunSpec): RunSpec {
-  const modules = changed(spec.modules, (module) =>
-    Object.hasOwn(module.requires.tools, NUMBER_TYPES_TOOL)
-      ? withTools(module, ({ [NUMBER_TYPES_TOOL]: _range, ...tools }) => tools)
-      : module,
-  );
-  return modules === spec.modules ? spec : { ...spec, modules };
 }
 
 /** Identifies the types of a run's parameters and listed items, if the run keeps types. */

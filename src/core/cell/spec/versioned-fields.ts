@@ -63,14 +63,6 @@ export function needsNewer(word: string): SkeinError {
 }
 
 /**
- * Removes the fields that `level` does not support from a spec. Returns the same object if it has
- * none.
- */
-export function reducedTo(level: number, spec: RunSpec): RunSpec {
-  return specAtLevel(spec, level);
-}
-
-/**
  * Returns a fingerprint of the versioned features that a spec uses. It does not depend on the
  * cell's level at the time of submission.
  */

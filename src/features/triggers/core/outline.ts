@@ -1,9 +1,8 @@
 /** Keeps the few facts about a trigger's run that the leader checks often, without the whole run. */
 import { SECRET_REFERENCE } from '../../../records/automation/notifications.ts';
-import type { TriggerSettings, TriggerValue } from '../../../records/automation/trigger.ts';
+import type { TriggerValue } from '../../../records/automation/trigger.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
-import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import { isSourceParam } from '../../../core/cell/spec/files/source.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
@@ -48,18 +47,4 @@ export function secretsOfSettings({ webhook, repository }: TriggerValue['on']): 
   return [webhook?.secret, repository?.tokenSecret, repository?.webhookSecret].flatMap(
     (name) => name || [],
   );
-}
-
-/** Whether a trigger's settings need the feature `compiledTriggers`, whatever its run contains. */
-export function needsCompiledTriggers({
-  on,
-  placeholders = [],
-}: Pick<TriggerValue, 'on' | 'placeholders'>): boolean {
-  const fetches = on.schedule.length > 0 && placeholders.some(isSourceParam);
-  return fetches || isSharePath(on.files?.path ?? '');
-}
-
-/** Whether a trigger was added with `--skip-unplaceable`. */
-export function skipsUnplaceable({ unplaceable, repository }: TriggerSettings): boolean {
-  return unplaceable !== undefined || repository?.skipsUnplaceable === true;
 }

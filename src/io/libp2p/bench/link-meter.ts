@@ -105,10 +105,8 @@ export class LinkMeter {
     try {
       const stream = await connection.newStream(protocol, { signal, runOnLimitedConnection: true });
       return await within(stream, signal, () => use(stream, connection));
-    } catch (error) {
-      return {
-        status: 'failed',
-      };
+    } catch {
+      return { status: 'failed' };
     }
   }
 

@@ -52,10 +52,6 @@ import {
   rowEnd,
   skipsFailedRow,
 } from '../../../core/cell/state/lists/same-row.ts';
-import {
-  appliedConversions,
-  executedConversions,
-} from '../../../core/cell/spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../../core/cell/state/lists/boolean-columns.ts';
 import { getsFilesOf } from '../../../core/cell/state/failed-files/rule.ts';
 import { specAtLevel } from '../../../records/run.ts';
@@ -273,15 +269,6 @@ export class Assigner {
     const assign = { type: 'assign', cell: this.#cell, session: id, items } as const;
     return ahead.length === 0 ? assign : { ...assign, ahead };
   }
-}
-
-/** Whether the result of a row depends on its worker's reading of `booleanColumns`. */
-function testsBooleanCell(module: ModuleRecord, { item, booleanColumns }: AssignItem): boolean {
-  if (booleanColumns === undefined || item?.source.type !== 'value') return false;
-  const inEffect = executedConversions(specOf(module)).filter(({ column }) =>
-    booleanColumns.includes(column),
-  );
-  return appliedConversions(inEffect, item.source.value) !== '';
 }
 
 /** Describes a claim on a module whose dependencies have all ended. */

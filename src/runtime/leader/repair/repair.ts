@@ -263,7 +263,7 @@ export class Repair implements Duty {
    */
   hasCopiedAllOf(node: NodeId, since: number): boolean {
     const isAudited = this.#ensureAuditSince(since) && this.#audit.hasAnswered(node);
-    return isAudited && this.replication?.checking === false && this.#shortfall.countOn(node) === 0;
+    return isAudited && !this.replication.checking && this.#shortfall.countOn(node) === 0;
   }
 
   /** Schedules a full audit unless one has begun after `since`. Returns whether it has ended. */

@@ -1,7 +1,6 @@
 /** A cell that follows a fake repository, with the real reducer and followers. */
 import assert from 'node:assert/strict';
 import { standInRun } from '../../../../src/features/triggers/core/occasions/stand-ins.ts';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Reply } from '../../../../src/core/cell/spec/types.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import type {
@@ -108,7 +107,6 @@ export class Following extends Schedules {
   constructor(server = new FakeServer(), cell?: TestCell) {
     super('2026-05-01T02:00', cell);
     this.server = server;
-    this.cell.apply({ type: 'level', level: LEVEL });
     this.newLeader();
   }
 

@@ -10,17 +10,24 @@ import { finding, findingOfBuild } from '../../../../src/features/repositories/r
 import { pipelineOfProblem } from '../../../../src/features/triggers/core/occasions/pipeline-name.ts';
 import type { BuildOutcome } from '../../../../src/ports/repositories.ts';
 import type { Revision } from '../../../../src/records/automation/repository.ts';
-import { failed, module, spec, succeeded } from '../../../core/cell/support/cells.ts';
+import {
+  failed,
+  module,
+  spec,
+  succeeded,
+  type TestCell,
+} from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver } from '../../../core/cell/support/halves.ts';
 import { cron, HOUR } from '../../triggers/runtime/schedules.ts';
 import { branch, FakeServer, Following, pipeline, pull } from './following.ts';
+import { OlderCell } from '../../../upgrade/state/older-cell.ts';
 
 const FILTERED: BuildOutcome = { type: 'ignored', reason: 'filtered' };
 const INVALID: BuildOutcome = { type: 'invalid', problem: 'unknown key' };
 const POLL_MS = 5000;
 
-function follow(pollMs = POLL_MS): Following {
-  const ci = new Following(new FakeServer());
+function follow(pollMs = POLL_MS, cell?: TestCell): Following {
+  const ci = new Following(new FakeServer(), cell);
   const value = encodeValue('secrets', { sealed: '000000.key.token', by: '', at: 0 });
   ci.cell.apply({ type: 'put', table: 'secrets', key: 'TOKEN', row: '', value });
   return ci.follow({ pollMs, tokenSecret: 'TOKEN' });
@@ -327,4 +334,28 @@ test("an invalid file stands for the pipeline of its own branch, not for another
   const ci = push(follow(0), branch('b'), named('deploy'));
   push(push(ci, branch('c', 'topic'), named('experiment')), branch('d'), INVALID);
   assert.equal(pipelineOfProblem(ci.cell.state, ci.runs[2]!), 'deploy');
+});
+
+test('after an upgrade, the verdict comes from the runs that are left', () => {
+  const cell = new OlderCell(6);
+  const ci = follow(POLL_MS, cell);
+  end(push(ci, branch('b')), 0);
+  push(ci, branch('c'), INVALID);
+  cell.upgrade();
+  assert.equal(tested(ci), 'b');
+});
+
+test('an upgrade builds a pull request only if it has moved since its run', () => {
+  for (const [base, expected] of [
+    ['lower', 'lower'],
+    ['main', 'lower,main'],
+  ] as const) {
+    const cell = new OlderCell(6);
+    const ci = push(follow(POLL_MS, cell), request('lower'));
+    ci.server.push(request(base));
+    assert.equal(bases(ci.work(8)), 'lower');
+    cell.upgrade();
+    assert.equal(bases(ci.work(8)), expected);
+    assert.equal(ci.cell.index, ci.work(12).cell.index);
+  }
 });

@@ -216,6 +216,7 @@ for (const includeUnknown of [false, true])
       forgottenFrom: START + 1,
       forgottenTo: START + 6 * HOUR - 1,
     });
+    fired.cell.state.tables.runCancels.rows.clear();
     other.add('first', hours(0, 8), 1, { includeUnknown });
     other.merge(fired);
     assert.deepEqual(other.drain(), hours(0, includeUnknown ? 6 : 1));

@@ -442,33 +442,12 @@ export function knownFields({ marks, details }: FilesRef): readonly (string | nu
   return details === undefined ? [] : [details.cid, details.digest];
 }
 
-/** Removes the metadata that level-0 versions do not support from a file reference. */
+/** Removes the modes and times from a file reference. */
 export function bareFiles({ kind, cid, name, size, count }: FilesRef): FilesRef {
   return { kind, cid, name, size, count };
 }
 
-/** Removes the fields that level-0 versions do not support from an outcome. */
-export function bareOutcome({
-  beginning: _beginning,
-  names: _names,
-  remark: _remark,
-  ...outcome
-}: Outcome): Outcome {
-  const { files } = outcome;
-  return files === undefined
-    ? outcome
-    : {
-        ...outcome,
-        files: Object.fromEntries(
-          Object.entries(files).map(([output, ref]) => [output, bareFiles(ref)]),
-        ),
-      };
-}
-
-/**
- * Removes the metadata that level-0 versions do not support from file parameters. Returns the same
- * object if there is none.
- */
+/** Removes the modes and times from file parameters. Returns the same object if they have none. */
 export function bareParams(params: RunSpec['params']): RunSpec['params'] {
   return withFiles(params, (files) => ({ ...bareFiles(files) }));
 }

@@ -43,7 +43,7 @@ export function declaredParams(params: Params): Params {
   return some;
 }
 
-/** Removes the original pipeline file from a spec, for nodes of versions that do not support it. */
+/** Removes the original pipeline file from a spec. */
 export function withoutOrigin(spec: RunSpec): RunSpec {
   if (spec.origin === undefined) return spec;
   const { origin, ...rest } = spec;
