@@ -128,7 +128,7 @@ function drawModule(
   };
 }
 
-/** Gives some modules a `description`, a key that the first release did not have. */
+/** Gives some modules a `description`. */
 function describeSome(random: Prng, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries())
     if (random.chance(DESCRIBED_RATE))

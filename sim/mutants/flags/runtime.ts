@@ -121,11 +121,6 @@ export const runtimeMutants = [
     breaks: 'A minority reports the nodes of the majority as offline.',
   },
   {
-    name: 'old-log-ignores-successor',
-    rule: 'merges: takeover',
-    breaks: 'A node whose log is below level 3 stays in a cell that the others have replaced.',
-  },
-  {
     name: 'damaged-log-has-no-heir',
     rule: 'merges: takeover',
     breaks: 'A node with a damaged log waits for ever for a cell that has been succeeded.',

@@ -2,7 +2,6 @@
 import { randomUUID } from 'node:crypto';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
-import { LEGACY_VALUE_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -28,6 +27,9 @@ import { JOBS_LISTED_MAX, SUBMIT_TIME_WAIT_MS } from './limits.ts';
 import { conflict, literally, mappedTriggers, RunBuilder } from './pipelines.ts';
 import { operation } from '../server/operation.ts';
 import type { Services } from '../server/services.ts';
+
+/** A larger field of a result becomes a file, if the module has outputs. */
+const INLINE_VALUE_BYTES_MAX = 4 * 1024;
 
 /** The fields of a result that become output values, or artifacts if they are too large. */
 const RESULT_FIELDS = ['metrics', 'analyzer_output'] as const;
@@ -219,7 +221,7 @@ async function recordResult(
     const value = result[field];
     if (value == null) continue;
     const bytes = Buffer.from(JSON.stringify(value));
-    if (bytes.length <= LEGACY_VALUE_BYTES_MAX || outputs.length === 0) values[field] = value;
+    if (bytes.length <= INLINE_VALUE_BYTES_MAX || outputs.length === 0) values[field] = value;
     else {
       const { cid } = await services.blobs.putBytes(bytes);
       uploads.push({ path: `${field}.json`, cid, executable: false });

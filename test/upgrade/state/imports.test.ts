@@ -6,9 +6,10 @@ import { idempotencyKeyOf } from '../../../src/core/cell/state/requests/idempote
 import { repairOf } from '../../../src/core/cell/state/requests/repairs.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import { failed, module, succeeded, type TestCell, spec } from '../../core/cell/support/cells.ts';
-import { copyOf, goOn, isWhole } from '../../core/cell/support/halves.ts';
+import { failed, module, succeeded, TestCell, spec } from '../../core/cell/support/cells.ts';
+import { copyOf, goOn, isWhole, handOver } from '../../core/cell/support/halves.ts';
 import { OlderCell } from './older-cell.ts';
+import { SUMMARY_VALUES_BYTES_MAX } from '../../../src/core/cell/spec/limits.ts';
 
 const pay = [module('pay', [], { effectful: true })];
 
@@ -106,4 +107,39 @@ test('a resume at level 9 counts as a repair', () => {
   source.result(reply.run, 0, source.claim(reply.run, 0, session), succeeded());
   const [first] = merge(source, target);
   assert.equal(repairOf(target.state, first!)?.hasSucceeded, true);
+});
+
+test('a key that was used twice at level 5 gives two runs, and not two duplicates', () => {
+  const source = new TestCell();
+  const target = copyOf(source);
+  goOn(target, ['a'], { agreed: source.index });
+  source.apply({ type: 'cancel', run: source.submit(pay, 'k'), reason: '' });
+  // A real cell forgets a key only after thousands of runs, so this one imitates level 5.
+  source.state.requests.delete('k');
+  Object.assign(source.state.runs.get(source.submit(pay, 'k'))!, { earlierRuns: [] });
+  handOver({ ...source.state, level: 5 }, target);
+  assert.deepEqual(
+    Array.from(target.state.runs.values(), ({ phase }) => phase),
+    ['cancelled', 'queued'],
+  );
+});
+
+test('a merged run fails if level 5 has discarded output values that it needs [full]', () => {
+  const value = 'x'.repeat(4000);
+  const count = Math.ceil(SUMMARY_VALUES_BYTES_MAX / value.length) + 1;
+  const uploads = Array.from({ length: count }, (_, at) =>
+    module(`upload${at}`, [], { effectful: true }),
+  );
+  const source = new OlderCell(5);
+  const session = source.open('a');
+  const run = source.submit([...uploads, module('check'), module('report', [count - 1, count])]);
+  const target = upgradedSide(source);
+  for (const at of uploads.keys())
+    source.result(run, at, source.claim(run, at, session), succeeded({ value }));
+  // The failure ends the run in the source, and is overruled by the success in the target.
+  source.result(run, count, source.claim(run, count, session), failed());
+  target.result(run, count, target.claim(run, count, session), succeeded());
+  const [{ phase, reason }] = merge(source, target) as [RunRecord];
+  assert.equal(phase, 'failed');
+  assert.match(reason, /^OUTPUT_LOST: report depends on upload\d+, /);
 });

@@ -36,6 +36,7 @@ function approverProblem(state: CellState, module: ModuleRecord, { by, token }: 
     return `${by} may not answer ${moduleName(module)} of run ${module.run.shortId}; its approvers: ${approvers.join(', ')}`;
   // The name of a node's owner contains `@`, which the name of a token cannot.
   if (by.includes('@')) return '';
+  // The reply is stored with its write ID, so 0.7.0 and this version must word it alike.
   if (token === undefined)
     return `only the token ${by} can answer in that name, through a node of protocol level 6 or higher`;
   const isAmbiguous = state.tables.tokens.rows.get(by)!.length > 1;

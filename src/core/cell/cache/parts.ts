@@ -42,7 +42,7 @@ export interface CachePart {
   readonly unless: number;
   /** The files of a part that stands for one file or directory. */
   readonly files?: FilesRef;
-  /** Set if no key of level 5 or earlier covered the part. */
+  /** Set if no old key (`src/upgrade/state/cache`) covered the part. */
   readonly isNew?: true;
   /** Set if the part describes what a dependency did, because it has no outputs. */
   readonly isWork?: true;
@@ -52,7 +52,7 @@ export function part(kind: CachePart['kind'], name: string, text: string, unless
   return { kind, name, text, unless };
 }
 
-/** Returns a part that no key of level 5 or earlier covered. */
+/** Returns a part that no old key covered. */
 export function newPart(...fields: Parameters<typeof part>): CachePart {
   return { ...part(...fields), isNew: true };
 }

@@ -87,7 +87,7 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
   ];
 }
 
-/** A result of a released version still counts if only the order of its item's keys was lost. */
+/** A result with an old key still counts if only the order of its item's keys was lost. */
 function itemTypeParts(module: ModuleRecord): CachePart[] {
   if (module.run.spec.keepsTypes !== true || isFiles(specOf(module).foreach!.source)) return [];
   const item = itemSource(module);

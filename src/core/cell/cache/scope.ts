@@ -188,7 +188,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
   const module = spec.modules[template]!;
   const { name: _name, needs: _needs, ...own } = withoutConversions(module);
   const fields = without(own, unhashedModuleFields);
-  // A node of level 5 may run any module that is not strict, so such a module is given the same.
+  // A module that is not strict is given what the old keys assume, so that their results are valid.
   const given = releasedScope(spec, template);
   const isStrict = module.strictCache === true;
   const isFunction = bundleHashOf(module.action) !== undefined;

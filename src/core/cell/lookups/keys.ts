@@ -227,7 +227,7 @@ export function hitsOf(
     const source = state.cache.get(key);
     if (source !== undefined) hits.push({ source, key });
   }
-  // A released key has no epoch, and has an item's position in its own run's list.
+  // An old key has no epoch, and has an item's position in its own run's list.
   const hasOtherIndex = indexOfItem(specOf(module), module.item) !== module.item;
   if (keys.epoch > 0 || hasOtherIndex || trustScopeOf(module.run.spec) !== undefined) return hits;
   for (const { source } of released)
@@ -236,7 +236,7 @@ export function hitsOf(
   return hits;
 }
 
-/** Names something that a module is given, and that the key of a released version left out. */
+/** Names something that a module is given, and that an old key left out. */
 export function gapInReleasedKey(
   state: CellState,
   module: ModuleRecord,

@@ -140,7 +140,7 @@ function lookUpResult(
   const current = isCacheable ? keyOf(state, module, session, facts, unread) : '';
   const key = keyToStore(state, module, fence, current);
   if (key === '') return undefined;
-  // The keys of released versions have no epoch, so a replacement deletes those of all platforms.
+  // Old keys have no epoch, so a replacement deletes those of all platforms.
   const sessions = new Set(mustExecute(module) ? platformsFor(state, module) : []);
   const replaces = [...(session === undefined ? sessions : sessions.add(session))]
     .flatMap((each) => hitsOf(state, module, each, facts))
@@ -149,7 +149,7 @@ function lookUpResult(
   return { ...undecided, basis: basisOf(state, module), key, replaces };
 }
 
-/** A node below level 10 reports lost inputs only in its remark, in words that are frozen. */
+/** A stored outcome may report lost inputs only in its remark, in words that are frozen. */
 function hadOtherInputs({ inputsDiffered, remark = '' }: Outcome): boolean {
   const { prefix, suffix } = LOST_FILES_TEXT;
   return inputsDiffered === true || (remark.includes(prefix) && remark.includes(suffix));

@@ -43,7 +43,7 @@ export interface Sender {
   /** The log time at which the source cell split from its predecessor, or 0 if it never did. */
   readonly partedAt: number;
   /**
-   * The level of the source cell. Versions below level 5 neither send nor read this field.
+   * The level of the source cell. It is 0 if a stored chunk lacks it.
    */
   readonly level: number;
   /** The `doubtedCells` of a source that has stored jobs. */
@@ -117,7 +117,7 @@ export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState
 }
 
 /**
- * Encodes the terms of the source and of the cells before it. From level 9 on, this is the last
+ * Encodes the terms of the source and of the cells before it. This is the last
  * chunk, so a target that has these terms has imported everything, and has seen the stored jobs
  * that the source has seen.
  * @param targetTerm The target's term when the first chunk was sent.

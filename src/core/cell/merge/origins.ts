@@ -15,7 +15,7 @@ type Origins = readonly [Origin, ...Origin[]];
 
 /**
  * Whether this cell has another run, or another entry, where the origin of a foreign run points. The
- * run then comes from a fork that its own node did not notice, as an older version does not.
+ * run then comes from a fork that its own node did not notice.
  */
 export function isIdTaken(
   state: CellState,

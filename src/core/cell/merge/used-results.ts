@@ -27,7 +27,7 @@ export function hasUsedOwnResult(run: RunRecord, other: RunRecord, spec: RunSpec
   return [...usedResults(run, spec).keys()].some((at) => resultsDiffer(run.modules[at]!, other));
 }
 
-/** Values that an older level has dropped cannot be compared. */
+/** Values that are packed or dropped cannot be compared. */
 function resultsDiffer(module: ModuleRecord, other: RunRecord): boolean {
   const theirs = counterpart(module, other);
   const hasResult = ({ run, index, phase }: ModuleRecord): boolean =>

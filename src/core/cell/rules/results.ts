@@ -208,8 +208,8 @@ function underLastFence(
 }
 
 /**
- * Whether a result is a failure whose files another module may get. A node below level 10 names no
- * holders for it, and cannot be asked for a copy.
+ * Whether a result is a failure whose files another module may get. One that names no holders
+ * is not copied first.
  */
 function isCopiedFailure(
   { run, template }: ModuleRecord,
@@ -359,7 +359,7 @@ function underEarlierFence(
   return 'accepted';
 }
 
-/** An older node may run a Python function whose whole floats were not known at submission. */
+/** Warns if a node without number types has run a Python function that was given whole floats. */
 function withUntypedWarning(state: CellState, module: ModuleRecord, remark = ''): string {
   if (module.nodeId === '' || !getsTypes(module.run.spec, specOf(module))) return remark;
   const session = sessionOf(state, module.nodeId);

@@ -54,7 +54,7 @@ export function put(state: CellState, command: Put): Applied {
       `a key in ${name} must be ${tables[name].key}, and ${JSON.stringify(key)} is not`,
     );
   const decoded = decodeValue(name, value);
-  // A member of an older version cannot decode newer fields, and all members must agree.
+  // A member of the previous release cannot decode newer fields, and all members must agree.
   if (decoded === undefined || atLevel(tables[name].value, state.level)(decoded) !== decoded)
     return invalid(`the value is not valid in ${name}`);
   if (command.reseals !== undefined && !mutant(state.hooks, 'reseal-counts-as-write')) {

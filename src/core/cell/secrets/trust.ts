@@ -58,7 +58,7 @@ export function markedTrusted(spec: RunSpec, trustedVersion: string): RunSpec {
   return { ...withOwnProcesses(spec), occasion: { ...spec.occasion!, trustedVersion } };
 }
 
-/** An older node would let the modules share processes and caches with other runs. */
+/** A node without this tool would let the modules share processes and caches with other runs. */
 function withOwnProcesses(spec: RunSpec): RunSpec {
   const modules = spec.modules.map((module) =>
     module.action.type === 'worker' || module.wait !== undefined

@@ -1,4 +1,4 @@
-/** Encodes and decodes the run fields that level 5 and later ones added, mostly for merges and upgrades. */
+/** Encodes and decodes the optional fields of a run, most of which serve merges. */
 import { TrailingFields } from '../../../records/trailing-fields.ts';
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';

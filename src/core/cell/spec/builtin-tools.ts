@@ -1,6 +1,6 @@
 /**
- * Features of Skein that not every version has. Nodes advertise them as tools, so a module that
- * needs one is never assigned to an older node.
+ * Features of Skein that nodes advertise as tools, so that a module which needs one is assigned only
+ * to a node that has it. Their names are in cache keys and stored specs, and never change.
  */
 import type { Capabilities } from '../../../records/capabilities.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
@@ -16,8 +16,7 @@ export const SOURCE_TOOL = 'skein:source';
 export const ITEM_PATHS_TOOL = 'skein:item-paths';
 
 /**
- * The tool that a node advertises if it supports the level-3 fields that affect how a module runs
- * (`versioned-fields.ts`).
+ * The tool that a node advertises if it supports `grace`, `cache` with a key and a few other fields.
  */
 export const LEVEL_3_TOOL = 'skein:level-3';
 
@@ -92,8 +91,7 @@ export const PACKAGES_TOOL = 'micromamba-packages';
 
 /**
  * The tool that a node advertises if its C library is musl. Programs built there do not run with
- * glibc, so it has caches of its own. Unlike a new field, a tool is also recorded in sessions that
- * were opened before the cell's level rose.
+ * glibc, so it has caches of its own.
  */
 export const MUSL_TOOL = 'skein:musl';
 

@@ -33,8 +33,6 @@ export const CID_LENGTH_MAX = 100;
 export const VALUE_BYTES_MAX = 1024 * 1024;
 /** Total size of the output values of one module. @limit results */
 export const VALUES_PER_MODULE_BYTES_MAX = 1536 * 1024;
-/** The same two limits below level 6. */
-export const LEGACY_VALUE_BYTES_MAX = 4 * 1024;
 /** Total size of the output values of one run. @limit results */
 export const VALUES_PER_RUN_BYTES_MAX = 64 * 1024 * 1024;
 /** The maximum number of failure messages that a module receives about each of its dependencies. */
@@ -42,7 +40,7 @@ export const NEED_FAILURES_MAX = 50;
 export const TAIL_LENGTH_MAX = 2 * 1024;
 /** The number of failures that a run's table includes with their log tails. */
 export const FAILURES_SHOWN_MAX = 50;
-/** Beyond this, the log tails of a live run are packed, or dropped below level 6. */
+/** Beyond this, the log tails of a live run are packed. */
 export const TAILS_PER_RUN_LENGTH_MAX = 16 * 1024 * 1024;
 export const ERROR_CODE_LENGTH_MAX = 64;
 export const ERROR_MESSAGE_LENGTH_MAX = 1_024;
@@ -105,7 +103,7 @@ export const KEPT_MODULES_MAX = 120_000;
 export const KEPT_BYTES_MAX = 48 * 1024 * 1024;
 /**
  * The size of the output values, and the length of the log tails, that the state holds for one
- * finished run. Those of a larger run are packed. Below level 6, the excess is dropped.
+ * finished run. Those of a larger run are packed.
  */
 export const SUMMARY_VALUES_BYTES_MAX = 256 * 1024;
 export const SUMMARY_TAILS_LENGTH_MAX = 1024 * 1024;
@@ -140,7 +138,7 @@ export const REUSABLE_PACKAGES_MAX = 16;
 // ── Request keys and parts ───────────────────────────────────────────────────────────────────────────────────────
 /** Length of a request key. @limit cluster */
 export const REQUEST_KEY_LENGTH_MAX = 200;
-/** The size of the table of request keys. No merge header of any level may have more. */
+/** The size of the table of request keys. No merge header may have more. */
 export const REQUEST_KEYS_MAX = 20_000;
 /**
  * Number of request keys that are remembered at least. Those of unfinished and recent runs come

@@ -16,8 +16,8 @@ export function typeOfParam({ typedParams }: RunSpec, name: string): ValueTypes 
 }
 
 /**
- * Makes a run with Python functions keep types. Those whose parameters or items an older node would
- * get wrong require a newer one.
+ * Makes a run with Python functions keep types. Those whose parameters or items would be wrong
+ * without types require the built-in tool.
  */
 export function withNumberTypes(
   spec: RunSpec,

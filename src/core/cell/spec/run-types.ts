@@ -56,8 +56,8 @@ export interface FilesRef {
   /** The number of files. */
   readonly count: number;
   /**
-   * The mode and modification time of a single file. Absent if an older version stored the file, or
-   * it was uploaded as raw bytes.
+   * The mode and modification time of a single file. Absent if the file was stored without them, or
+   * was uploaded as raw bytes.
    */
   readonly marks?: FileMarks;
   /** The metadata of a tree, if there is any. */
@@ -96,7 +96,7 @@ export type FileMarks = {
 /**
  * Refers to the blob that holds a tree's metadata: modes, times, symlinks and directories
  * (`src/protocol/blobs/details-codec.ts`). The metadata is stored apart from the file list, so that the
- * list's CID does not depend on timestamps and older versions can read the list.
+ * list's CID does not depend on timestamps.
  */
 export type TreeDetails = {
   readonly cid: Cid;
@@ -146,9 +146,9 @@ export interface LogRef {
   readonly cutAt: number;
   /** The blob with the log's index, if that is too long for `Outcome.logIndex`. */
   readonly index?: { readonly cid: Cid; readonly size: number };
-  /** The logs of the execution's services, from level 5 on. They have no `services` themselves. */
+  /** The logs of the execution's services. They have no `services` themselves. */
   readonly services?: readonly ServiceLogRef[];
-  /** The blob with the Markdown that the module wrote to SKEIN_SUMMARY, from level 6 on. */
+  /** The blob with the Markdown that the module wrote to SKEIN_SUMMARY. */
   readonly summary?: { readonly cid: Cid; readonly size: number };
 }
 
@@ -217,7 +217,7 @@ export interface Outcome {
   readonly files?: Readonly<Record<string, FilesRef>>;
   /** Set if `values` was emptied to save space after the run finished. */
   readonly valuesCut?: true;
-  /** Where the values are while `valuesCut` is set. Without it, an older version dropped them. */
+  /** Where the values are while `valuesCut` is set. Without it, they were dropped. */
   readonly packedValues?: PackRef;
   /** Where `tail` and `logIndex` are, if they have left the state. */
   readonly packedLog?: PackRef;
@@ -263,12 +263,12 @@ export interface Outcome {
    */
   readonly memoryAsked?: number;
   /**
-   * Set if `memoryUsed` is the kernel's count for a cgroup. It exists from level 6 on.
+   * Set if `memoryUsed` is the kernel's count for a cgroup.
    * @default `memoryUsed` was sampled, and may be far too low
    */
   readonly memoryExact?: true;
   /**
-   * The CPU time of the execution's processes, in whole milliseconds. It exists from level 6 on.
+   * The CPU time of the execution's processes, in whole milliseconds.
    * @default unknown
    */
   readonly cpuMs?: number;
@@ -276,29 +276,28 @@ export interface Outcome {
   readonly milliCpuAsked?: number;
   /**
    * The members of its context that a cached function or an item never read (`CONTEXT_BITS`).
-   * Nodes of level 5 report files in the two lowest bits, which later levels ignore.
+   * The two lowest bits once stood for files, and are ignored.
    * @default it may have read all of them
    */
   readonly unread?: number;
   /**
    * Set if files on a share may have differed from those that the run lists, or if the execution
-   * lacked lost artifacts, so that the result must not be reused. It exists from level 6 on.
+   * lacked lost artifacts, so that the result must not be reused.
    */
   readonly inputsDiffered?: true;
   /**
-   * Set by the leader, from level 7 on if the values hold maps, and from level 8 on also if their
-   * names are unsorted. The log and snapshots then keep the order of all keys. Without it, that
-   * order may differ between replicas.
+   * Set by the leader if the values hold maps, or if their names are unsorted. The log and snapshots
+   * then keep the order of all keys. Without it, that order may differ between replicas.
    */
   readonly keepsOrder?: true;
   /**
    * Set on a task's failure that must not be retried: its error is named in `retry.never`, or its
-   * function has returned a result that cannot be sent. It exists from level 9 on.
+   * function has returned a result that cannot be sent.
    */
   readonly isFinal?: true;
-  /** Only the reducer sets this, from level 9 on (`core/cell/streams`). */
+  /** Only the reducer sets this (`core/cell/streams`). */
   readonly delivery?: DeliveryMark;
-  /** The digest of the packages that uv installed for a cached function. It exists from level 6 on. */
+  /** The digest of the packages that uv installed for a cached function. */
   readonly packages?: string;
   /** Identifies the versions of the secrets that the execution got, for its cache key. */
   readonly secretsVersion?: string;

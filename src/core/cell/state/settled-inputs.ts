@@ -1,7 +1,7 @@
 /**
  * Tells an outdated decision or lookup from one that a leader made for another reading of the same
- * results. Up to level 7, a leader hashed its own worker's values with their byte order marks, which
- * every replay drops. Discarding its decisions would repeat the modules that followed them.
+ * results. A stored entry may hash values with byte order marks that the log has dropped.
+ * Discarding such a decision would repeat the modules that followed it.
  */
 import { findRun, specOf } from './accessors.ts';
 import { phaseOrdinal, type CellState, type ModuleRecord } from './state.ts';

@@ -237,7 +237,7 @@ export interface ModuleRecord {
   readonly notBefore: number;
   /**
    * When the module last became claimable, in wall-clock ms. 0 means that it has been claimable
-   * since it was created. Cells below level 2 do not record this time.
+   * since it was created. A stored run may lack this time.
    */
   readonly readyAt: number;
   /** When the last claim was granted, in wall-clock ms. */
@@ -410,30 +410,30 @@ export interface RunRecord {
    * display.
    */
   readonly reason: string;
-  /** The cause of the run's first cancel. It is '' below level 6. */
+  /** The cause of the run's first cancel. It is '' if there was none, or it is unknown. */
   readonly cancelCode: CancelCode;
   /**
    * The IDs of the runs that had this request key before the accepting cell forgot it. They are not
-   * duplicates of this run. The list is empty below level 6.
+   * duplicates of this run.
    */
   readonly earlierRuns: readonly string[];
   /** The current pause. It is set if and only if the phase is `paused`. */
   readonly paused: Pause | null;
   /**
-   * The pauses and resumes of a live run, stored as a replicated table. `paused` is derived from
-   * this table. Null until the first pause, and from level 6 on, which has the table `runPauses`.
+   * The pauses and resumes that an imported run brings along. It is null once the import has moved
+   * them to the table `runPauses`.
    */
   readonly pauses: Table | null;
   /**
-   * The run id if this live run uses the old format of idempotency keys, because a node of an older
-   * version may run its modules. Otherwise ''. See `requests/idempotency.ts`.
+   * The run id if this live run uses the old format of idempotency keys, with which it was stored.
+   * Otherwise ''. See `requests/idempotency.ts`.
    */
   readonly legacyKeyPrefix: RunId | '';
   /** The name of the actor who submitted the run, or '' if it is unknown. */
   readonly startedBy: string;
   /**
    * The row ID of the token that submitted the run, because a token's name can be used again. It is
-   * '' without a token, below level 6, and if a merge has left several tokens with that name.
+   * '' without a token, and if a merge has left several tokens with that name.
    */
   readonly tokenId: string;
   /**
@@ -605,11 +605,11 @@ export interface CellState {
   readonly workerSession: SessionRecord;
   /** Derived: the modules that HTTP workers have claimed, by their `nodeId`. */
   readonly claimsByWorker: Map<NodeId, Set<ModuleRecord>>;
-  /** The replicated tables. They are empty below level 5. */
+  /** The replicated tables. */
   readonly tables: Tables;
   /** The replies to the latest commands that had a write id. */
   readonly writes: Writes;
-  /** The latest changes that clients made. It is empty below level 5. */
+  /** The latest changes that clients made. */
   readonly audit: AuditLog;
   /**
    * The log index at which a client last changed `tables`, `writes` or `audit`. A merge must
@@ -643,7 +643,7 @@ export interface CellState {
   readonly nodeNames: Map<NodeId, string>;
   /** Live and finished runs, by number, in the order in which they were submitted or promoted. */
   readonly runs: Map<RunNumber, RunRecord>;
-  /** The jobs that are not runs yet. It is empty below level 10. */
+  /** The jobs that are not runs yet. */
   readonly backlog: Backlog;
   /** Derived: the numbers of the runs that have each request key, in ascending order. */
   readonly runsByKey: Map<string, readonly RunNumber[]>;

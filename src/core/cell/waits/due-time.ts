@@ -16,7 +16,7 @@ export function hasDelay({ modules }: RunSpec): boolean {
 
 /**
  * Gives a job's delay its `dueAt`.
- * @param agreedWall Undefined below level 10.
+ * @param agreedWall Without it, the delay follows log time.
  */
 export function withDueTime(spec: RunSpec, agreedWall: number | undefined): RunSpec {
   if (agreedWall === undefined || !hasDelay(spec)) return spec;

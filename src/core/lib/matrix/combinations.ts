@@ -13,7 +13,7 @@ export interface Matrix {
   readonly include: MatrixList;
   readonly exclude: MatrixList;
   /**
-   * Whether `include` and `exclude` match only equal values. Runs that were submitted below level 5
+   * Whether `include` and `exclude` match only equal values. Stored runs without `loose`
    * are expanded in this way.
    */
   readonly isExact?: boolean;

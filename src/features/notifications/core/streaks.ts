@@ -67,7 +67,7 @@ export function streakOf({ spec }: RunRecord): Streak {
   return { ...streak, branch: subject.branch, work };
 }
 
-/** A streak of failed runs without `work` has the key that it had at level 5. */
+/** A streak of failed runs without `work` has a shorter key, which stored streaks use. */
 function keyOf(state: CellState, streak: Streak, { receiver }: Receiver): string {
   const { pipeline, trigger, branch, fault } = streak;
   const work = mutant(state.hooks, 'separate-work-suppressed') ? '' : streak.work;

@@ -1,4 +1,4 @@
-/** Records in a ref what a settled build means for its later commits. Below level 7 it does nothing. */
+/** Records in a ref what a settled build means for its later commits. */
 import type { Coverage, KnownRef, QueuedBuild } from '../../../records/automation/build-queue.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';

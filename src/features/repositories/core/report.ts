@@ -91,7 +91,7 @@ function addBaseline(state: CellState, row: Row, { changes }: Report): void {
   addRefs(state, row, refs);
 }
 
-/** Completes the records from below level 7, so that an upgrade does not build all pull requests. */
+/** Completes the stored records that have no base, so that not all pull requests are built again. */
 function addMissingBases(state: CellState, row: Row, { changes }: Report): void {
   const refs = changes.flatMap(({ revision }) => {
     if (!tracksBase(state, revision)) return [];

@@ -20,13 +20,13 @@ export function isRetargeted(
   return base !== revision.pullRequest!.base;
 }
 
-/** Whether the revision is an open pull request, in a cell that records bases. */
+/** Whether the revision is an open pull request. */
 export function tracksBase(state: CellState, { commit, pullRequest }: Revision): boolean {
   if (mutant(state.hooks, 'retarget-ignored')) return false;
   return pullRequest !== undefined && commit !== '';
 }
 
-/** A record from below level 7 has no base, but the latest run of its commit may still exist. */
+/** A stored record may have no base, but the latest run of its commit may still exist. */
 export function handledBase(state: CellState, row: Row, known: KnownRef): string | undefined {
   if (known.pullRequest !== undefined || known.at === 0) return known.pullRequest?.base;
   const commit = known.commit || known.earlier[0];

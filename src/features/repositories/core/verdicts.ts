@@ -96,7 +96,7 @@ export function coverageOf(state: CellState, row: Row, known: KnownRef): Coverag
   return coverageFromRuns(state, row, known);
 }
 
-/** For a ref that was last handled below level 7, only the runs that are left show its verdicts. */
+/** For a ref that was stored without `coverage`, only the runs that are left show its verdicts. */
 function coverageFromRuns(state: CellState, row: Row, known: KnownRef): Coverage {
   const ofTrigger = [...state.runs.values()].filter((run) => triggerIdOf(run) === row.id);
   const runs = Map.groupBy(testsAmong(ofTrigger, known), commitOf);

@@ -62,7 +62,7 @@ function dueSince({ kind, occasion, wall, fileTimes, repository }: Fire): number
   if (repository !== undefined) return repository.since;
   if (kind === 'schedule') return Number(occasion);
   if (kind !== 'files') return Infinity;
-  // A watcher of an older version reports no times, so its file may be of any age.
+  // A file without times may be of any age.
   const { modified, changed } = fileTimes ?? { modified: 0, changed: wall };
   return Math.max(Math.min(modified, changed), changed - COPY_BACK_MS);
 }

@@ -54,6 +54,7 @@ export function writeTrigger(state: CellState, command: Write): Applied {
 function perform(state: CellState, command: Write): Reply {
   const { action, name, row: id, value, wall } = command;
   const secret = command.isAdmin === true ? undefined : secretLimitedTo(state, name);
+  // The reply is stored with its write ID, so 0.7.0 and this version must word it alike.
   if (secret !== undefined)
     return refuse(
       'UNAUTHORISED',
@@ -186,7 +187,7 @@ function repositoryProblem(
     return (on.webhook ?? on.files ?? on.jobs) !== undefined || !isStandIn(spec)
       ? 'follows a repository, so it cannot have a stored pipeline, `webhook`, `files` or `jobs`'
       : undefined;
-  // An older node drops `repository` if it stores a trigger again.
+  // A stand-in must never be stored without `repository`.
   if (isStandIn(spec))
     return 'has no pipeline of its own; change it with `skein trigger add --repo`';
   return before && repositoryOf(before) && repositoryStateOf(state, before).queue.length > 0

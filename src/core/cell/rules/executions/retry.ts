@@ -55,7 +55,7 @@ export function isNeverRetried({ never }: RetrySpec, outcome: Failure): boolean 
 
 function isAmong(ends: readonly string[], { error, exitCode }: Failure): boolean {
   const code = error?.code ?? '';
-  // Before level 5, a service that failed ended its command with exit code 1.
+  // A failed service also counts as exit code 1, which stored pipelines rely on.
   if (code === 'MODULE_SERVICE') return ends.includes('MODULE_EXIT') || ends.includes('1');
   // An out-of-memory kill also matches MODULE_SIGNAL or MODULE_EXIT, like any other kill.
   const end = code !== 'MODULE_MEMORY' ? code : exitCode === null ? 'MODULE_SIGNAL' : 'MODULE_EXIT';

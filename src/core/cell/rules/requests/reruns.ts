@@ -1,7 +1,7 @@
 /**
  * A rerun or a resumed run takes the place of the run that it repeats, which another side of
- * a partition may still be running. The table `runReruns` says so even after either is removed. From
- * level 7, it also links the runs that replace nothing, so that it has every run of a chain.
+ * a partition may still be running. The table `runReruns` says so even after either is removed.
+ * It also links the runs that replace nothing, so that it has every run of a chain.
  */
 import { RERUN_EFFECTS_LENGTH_MAX } from '../../../../records/limits.ts';
 import { mutant } from '../../../lib/mutants.ts';
@@ -21,7 +21,7 @@ export type RerunKind = NonNullable<ValueOf<'runReruns'>['kind']>;
 /**
  * Adds the row for a run that repeats another. If that one failed or was cancelled, its duplicates
  * stop.
- * @param kind It is unknown for a run from a lower level.
+ * @param kind It is undefined if it is unknown.
  */
 export function recordRerun(
   state: CellState,

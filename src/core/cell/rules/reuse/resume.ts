@@ -63,7 +63,7 @@ export function isResumed(module: ModuleRecord): boolean {
 /**
  * @param module A ready module or item, or a claimed one that has not started.
  * @param images The module's images, once they are known.
- * @param usesIndex Whether an earlier item's position counts. The default is the rule of level 5.
+ * @param usesIndex Whether an earlier item's position counts. The default is `seesItsPlace`.
  * @param ignoresOtherRows Whether an earlier result depends on only one row of a gathered dependency.
  */
 export function earlierResult(

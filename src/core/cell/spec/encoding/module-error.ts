@@ -1,7 +1,7 @@
 /** The positional form of a module's error, which messages, the log and snapshots share. */
 import type { ModuleError } from '../types.ts';
 
-/** The fields after the message exist from level 5 on, and are written only if one is set. */
+/** The fields after the message are written only if one is set. */
 export function errorFields({ code, message, step, keptDirectory }: ModuleError): string[] {
   return (step ?? keptDirectory) === undefined
     ? [code, message]

@@ -231,8 +231,8 @@ export function isSoundLog(log: LogRef | undefined): log is LogRef {
  * Returns the outputs for which a worker reports one digest per file. These are the outputs that a
  * `foreach` iterates over, taken in name order for as long as they fit into one result. For an
  * output without digests, each item depends on the whole list instead of on its own file.
- * @param filesMax The number of files that fit. The outputs that a node below level 6 would take are
- * always included.
+ * @param filesMax The number of files that fit. The outputs that fit within
+ * `LEGACY_FOREACH_ITEMS_MAX` are taken first.
  */
 export function digestedOutputs(
   listed: readonly string[],
@@ -435,7 +435,7 @@ export function encodeFilesRef(ref: FilesRef): EncodedValue[] {
 
 /**
  * Returns the optional trailing fields of an encoded file reference. It is empty if there is no
- * metadata, which is the format of earlier versions.
+ * metadata.
  */
 export function knownFields({ marks, details }: FilesRef): readonly (string | number)[] {
   if (marks !== undefined) return [marks.mode, clampFileTime(marks.changedUs)];
@@ -443,7 +443,7 @@ export function knownFields({ marks, details }: FilesRef): readonly (string | nu
 }
 
 /** Removes the modes and times from a file reference. */
-export function bareFiles({ kind, cid, name, size, count }: FilesRef): FilesRef {
+function bareFiles({ kind, cid, name, size, count }: FilesRef): FilesRef {
   return { kind, cid, name, size, count };
 }
 

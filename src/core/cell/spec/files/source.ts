@@ -1,9 +1,8 @@
 /**
  * Source files: the files next to a pipeline that are copied into its modules' working directories.
  * They travel as ordinary submitted files: each source directory is a parameter, which modules take
- * as an input. Earlier versions can therefore store and forward such a run, and compute the same
- * hashes. Only the executor treats this input specially, by placing it in the working directory
- * itself.
+ * as an input. Only the executor treats this input specially, by placing it in the working
+ * directory itself.
  */
 import type { Json } from '../../../../records/json.ts';
 import type { RunSpec } from '../types.ts';

@@ -62,7 +62,7 @@ export function indexesOfItems(foreach: ForeachSpec | undefined): readonly numbe
   return foreach?.source.type === 'list' ? foreach.source.indexes : undefined;
 }
 
-/** Whether a module has such indexes and may read them, so that an older node must not run it. */
+/** Whether a module has such indexes and may read them, so that its node needs a tool for them. */
 export function needsIndexes(module: ModuleSpec): boolean {
   const { foreach, action, env, files, container, serviceContainers, cacheHints } = module;
   if (indexesOfItems(foreach) === undefined) return false;

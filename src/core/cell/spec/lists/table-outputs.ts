@@ -1,4 +1,4 @@
-/** Finds the table outputs whose declaration a node of level 6 would misread. */
+/** Finds the table outputs whose settings need a built-in tool. */
 import type { ModuleSpec } from '../types.ts';
 
 /** A declaration is stored as compact JSON, in which no name or value can contain these texts. */

@@ -1,7 +1,7 @@
 /**
  * The `epochs` table, which keeps a cached result replaced once no run has a key of the new epoch
  * (`result-cache.ts`). The old result may still exist on the other side of a partition,
- * under a key of level 5, or as an execution in progress.
+ * under an old key, or as an execution in progress.
  */
 import { tables } from '../../../../records/tables.ts';
 import { splitKey } from './result-cache.ts';

@@ -2,7 +2,7 @@
  * The index of cached results, which also knows the results that users have replaced.
  *
  * The same work can have many keys: one for each platform, image, or set of things that a function
- * read. From level 6 on they all end in `/WORK`. A replacement begins a new epoch of that work, and
+ * read. Except for old keys, they end in `/WORK`. A replacement begins a new epoch of that work, and
  * its keys end in `/WORK/EPOCH`. Only keys of the latest epoch are looked up. Keys travel with their
  * runs, so this also holds after a merge, in whichever order the runs arrive.
  */

@@ -5,9 +5,8 @@ import { SUCCESS } from '../conditions.ts';
 import { takesFailedFiles } from '../failed-files/rule.ts';
 
 /**
- * Returns the spec of a run that starts at `level`. The rule is recorded in the run, so that an
- * upgrade or a merge cannot change the lists of a run in progress. The reducer sets it, because
- * stored triggers and older clients bring specs that earlier versions compiled.
+ * Returns the spec of a new run. The rule is recorded in the run, because a stored run without it
+ * must keep its lists. The reducer sets it, because the specs in stored triggers lack it.
  */
 export function withAlignedValues(spec: RunSpec): RunSpec {
   if (spec.alignsValues === true) return spec;

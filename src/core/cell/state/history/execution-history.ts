@@ -86,7 +86,7 @@ export interface ExecutionTimes extends Omit<PastExecution, 'end'> {
 export function executionsOf(module: ModuleRecord): readonly ExecutionTimes[] {
   const { past, fence, acceptedFence, hedge, outcome, finishedAt, session, reusedFrom } = module;
   const known = new Map<Fence, ExecutionTimes>();
-  // Start with the stored logs of earlier executions. Cells of every level keep these, and they
+  // Start with the stored logs of earlier executions. A stored run may have only these, and they
   // give at least the node and the attempt.
   for (const { fence: earlier, attempt, nodeId, code } of module.executions)
     known.set(earlier, {

@@ -55,7 +55,7 @@ export interface DivergedCell {
    * little longer.
    */
   readonly over: boolean;
-  /** Narrows the runs above `after` to those that a merge brought. It exists from level 6 on. */
+  /** Narrows the runs above `after` to those that a merge brought. A stored record may lack it. */
   readonly imports?: Imports | undefined;
 }
 
@@ -104,9 +104,8 @@ export interface Lineage {
    * the standby of a single voter.
    */
   earlierLeader: NodeId | '';
-  /** It is empty below level 9. */
   readonly terms: TermHistory;
-  /** For a closed cell, the last entry that the merge target has imported, from level 9 on; else 0. */
+  /** For a closed cell, the last entry that the merge target has imported; else 0. */
   importedUpTo: LogIndex;
 }
 

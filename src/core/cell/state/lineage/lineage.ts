@@ -229,8 +229,7 @@ export function isInTransit({ lineage }: CellState, number: RunNumber): boolean 
 // ── Encoded form ──────────────────────────────────────────────────────────────────────────────
 
 /**
- * Encodes the lineage. Below level 9, the result is empty for a cell that never split or merged, so
- * its snapshot matches the format of older versions.
+ * Encodes the lineage. The result is empty if there is nothing to record.
  */
 export function encodeLineage({ lineage }: CellState): EncodedValue[] {
   const {

@@ -1,7 +1,7 @@
 /**
  * Records where each Raft term began, in this cell's log and in the logs of the cells that it has
  * continued or imported. The record outlives the entries, so two nodes can always tell whether their
- * logs of a cell are the same (`merge/fork.ts`). The state has it from level 9 on.
+ * logs of a cell are the same (`merge/fork.ts`).
  */
 import { soleVoterOf } from '../../../raft/config.ts';
 import type { Config } from '../../../raft/types.ts';

@@ -14,7 +14,7 @@ import type { CellState, RunRecord } from '../state.ts';
 
 /** What is remembered about a removed run. */
 export interface Removal {
-  /** Levels below 6 did not record whether a user deleted a run or it expired. */
+  /** It is `unknown` if the tombstone was derived from a request key. */
   readonly cause: 'deleted' | 'expired' | 'unknown';
   /** False if the run expired after an ending that another copy's work could have overruled. */
   readonly isConclusive: boolean;

@@ -110,8 +110,7 @@ function parsedList(text: string, what: OutputName, noted: boolean): NotedList |
   let spelled: SpelledValue;
   try {
     spelled = parseSpelled(text);
-    // Level-0 versions use plain `JSON.parse`, so counts and hashes must be based on the same
-    // values.
+    // Without `noted`, stored counts and hashes are based on plain `JSON.parse`.
     value = noted ? spelled.value : (JSON.parse(text) as Json);
   } catch {
     return { problem: sentence('listNotJson', what) };

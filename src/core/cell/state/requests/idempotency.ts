@@ -1,7 +1,7 @@
 /**
  * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key therefore stays the
  * same after a takeover, and when both sides of a partition create a run for the same request.
- * It ignores exactly those byte order marks that a side at level 7 drops.
+ * It ignores the leading byte order marks that stored runs may have lost.
  */
 import { hasLeadingMark, withoutLeadingMarks } from '../../../lib/byte-order-mark.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
@@ -23,7 +23,7 @@ const requestDigests = new WeakMap<RunRecord, string>();
 
 /**
  * Returns a module's idempotency key.
- * @returns undefined below level 5, where the worker uses `legacyKey`.
+ * @returns undefined only with a mutant. The worker then uses `legacyKey`.
  */
 export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string | undefined {
   const { run } = module;
@@ -42,7 +42,7 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   return `${hasher.hex()}/${nodeOfItem(module) === undefined ? name : specOf(module).name}`;
 }
 
-/** Whether an item's value is stored inside JSON text, where level 7 keeps its marks too. */
+/** Whether an item's value is stored inside JSON text, where no mark was ever lost. */
 function isStoredAsJsonText(item: ModuleRecord): boolean {
   const { source } = specOf(item).foreach!;
   if (source.type !== 'value') return false;
@@ -52,7 +52,7 @@ function isStoredAsJsonText(item: ModuleRecord): boolean {
   return isOpaque(list) || typeof list === 'string';
 }
 
-/** Returns the idempotency key as versions before level 5 compute it. */
+/** Returns the idempotency key of a run with `legacyKeyPrefix`. */
 export function legacyKey(runId: string, module: string, inputsHash: string): string {
   return `${runId}/${module}/${inputsHash}`;
 }

@@ -19,7 +19,7 @@ import { unknownWork } from '../../../../core/cell/occasions/subject.ts';
 export function ranTimesOf(cell: Pick<CellState, 'tables'>, id: string): TriggerTimes {
   const [stored] = copiesAt(cell, 'triggerTimes', id);
   if (stored !== undefined) return stored;
-  // The trigger has not fired since level 5, so its history is all that is known.
+  // The trigger was stored without a row, so its history is all that is known.
   const history = copiesAt(cell, 'triggerProgress', id)[0]?.history ?? [];
   // Runs and skips have separate budgets, and a dropped skip may have been a `duplicate`.
   const budgets = Map.groupBy(history, ({ outcome }) => outcome === 'fired').values();
@@ -52,7 +52,7 @@ export function noteOccasion(state: CellState, id: string, occasion: Occasion): 
 export function scheduleOf({ tables }: CellState, run: RunRecord): string | undefined {
   const { trigger } = run.spec;
   if (trigger?.kind !== 'schedule') return undefined;
-  // A rerun from below level 6 has only the name of its trigger.
+  // A stored rerun may have only the name of its trigger.
   const id = triggerIdOf(run);
   return tables.triggers.rows.get(trigger.name)?.find((row) => id === '' || row.id === id)?.id;
 }
@@ -85,8 +85,8 @@ export function beginRound(state: CellState, id: string): number {
 }
 
 /**
- * Prepares a merge with another cell's tables. A side that last fired a trigger below level 6 has no
- * row, and the other side's row would hide its history.
+ * Prepares a merge with another cell's tables. One side may have no row for a trigger that has
+ * fired, and the other side's row would hide its history.
  */
 export function alignRanTimes(state: CellState, tables: Tables): void {
   const rowsOf = (side: Tables): Set<string> => new Set(side.triggerTimes.rows.keys());
