@@ -34,7 +34,7 @@ export interface PreviousLog {
   readonly target: CellId;
   /** The nodes that could lead `target`, as far as this node knows. */
   readonly targetNodes: readonly NodeId[];
-  /** The index up to which `target` has imported the log, from level 9 on. */
+  /** The index up to which `target` has imported the log, if that is known. */
   readonly imported?: LogIndex;
 }
 

@@ -214,6 +214,39 @@ test('rejects a peer with a newer protocol version, and says what to install [fu
   assert.deepEqual(ups, []);
 });
 
+test('refuses a node that is two releases old, and connects to it once it is upgraded', async (t) => {
+  const privateKey = await generateKeyPair('Ed25519');
+  const a = await makeTransport({ version: '1.2.0' });
+  const bootstrap = [a.addresses()[0]!];
+  const old = await makeTransport({
+    privateKey,
+    bootstrap,
+    version: '1.0.0',
+    level: LEVEL_MIN - 1,
+  });
+  const upgraded = await makeTransport({
+    privateKey,
+    bootstrap,
+    version: '1.1.0',
+    level: LEVEL_MIN,
+  });
+  t.after(() => stopAll([a, old, upgraded]));
+  const events: string[] = [];
+  for (const transport of [a, old])
+    transport.start({
+      ...silence,
+      peerUp: () => events.push('up'),
+      incompatiblePeer: (_peer, why) => events.push(why),
+    });
+  const isReported = (text: RegExp): boolean => events.some((event) => text.test(event));
+  await until(() => isReported(/^the node at .*1\.0\.0, is too old/), 'the new node reports it');
+  await until(() => isReported(/^this node, Skein 1\.0\.0, is too old/), 'the old node reports it');
+  assert.equal(isReported(/^up$/), false);
+  await stopAll([old]);
+  upgraded.start(silence);
+  await until(() => a.isConnected(upgraded.self) && upgraded.isConnected(a.self), 'they connect');
+});
+
 test("rejects a peer that presents another node's ID", async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
