@@ -11,7 +11,7 @@ import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
 import { script, type TestNode } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
-import { again, inTurn, raised, replace } from '../support/upgrade.ts';
+import { again, checkUpgraded, inTurn, raised, replace } from '../support/upgrade.ts';
 
 const old = released('9c162002');
 const last = released(LAST_RELEASE.commit);
@@ -75,7 +75,7 @@ scenario(
     await step('upgrading the last node completes the upgrade', async () => {
       await replace(cluster, third!, script);
       await raised(cluster);
-      await cluster.check();
+      await checkUpgraded(cluster);
     });
   },
 );
@@ -107,7 +107,7 @@ scenario(
       await until('the current level', () =>
         cluster.alive.some((node) => node.event('level-raised')?.msg?.includes(`level ${LEVEL};`)),
       );
-      await cluster.check();
+      await checkUpgraded(cluster);
       assert.deepEqual(again(readLedger(cluster.ledger)), []);
     });
   },

@@ -9,7 +9,7 @@ import { readLedger } from '../support/ledger.ts';
 import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
-import { again, inTurn, raised, upgradeStopped } from '../support/upgrade.ts';
+import { again, checkUpgraded, inTurn, raised, upgradeStopped } from '../support/upgrade.ts';
 
 const level4 = { size: 3, ...released('97e97275') };
 const level5 = { size: 3, ...released('e8a103da') };
@@ -29,7 +29,7 @@ for (const [commit, how] of [
       await raised(cluster);
       for (const { module } of again(readLedger(cluster.ledger)))
         assert.match(module, /^held/, 'only interrupted modules run again');
-      await cluster.check();
+      await checkUpgraded(cluster);
     },
   );
 

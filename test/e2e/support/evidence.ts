@@ -22,8 +22,8 @@ export interface Case {
   readonly ledger: string;
 }
 
-export async function checkEvidence({ nodes, accepted, ledger }: Case): Promise<void> {
-  const commit = await settled(nodes);
+/** Returns each accepted run, after asserting that all nodes say the same about it. */
+async function agreedViews({ nodes, accepted }: Case): Promise<Map<string, RunJson>> {
   const views = new Map<string, RunJson>();
   for (const node of nodes) {
     for (const [runId, phase] of accepted) {
@@ -31,8 +31,6 @@ export async function checkEvidence({ nodes, accepted, ledger }: Case): Promise<
       assert.equal(view.phase, phase, `run ${runId} as ${node.name} says`);
       assert.notEqual(view.finishedAt, null);
       const before = views.get(runId);
-      // Earlier releases do not have this field.
-      if (node.isOtherBuild && before?.startedBy !== undefined) view.startedBy ??= before.startedBy;
       if (before !== undefined)
         assert.deepEqual(
           factsOf(view),
@@ -42,6 +40,27 @@ export async function checkEvidence({ nodes, accepted, ledger }: Case): Promise<
       views.set(runId, view);
     }
   }
+  return views;
+}
+
+/** For a cluster with an old log, whose results only the frozen reducer has seen. */
+export async function checkEvidenceWithoutLog(given: Case): Promise<void> {
+  await settled(given.nodes);
+  const executions = readLedger(given.ledger);
+  for (const [runId, { moduleList }] of await agreedViews(given))
+    for (const { name, fence } of moduleList.filter(({ phase }) => phase === 'succeeded'))
+      assert.ok(
+        executions.some(
+          (one) => one.runId === runId && one.module === name && one.fence === fence && one.ended,
+        ),
+        `the execution of ${name} whose result was recorded came to its end`,
+      );
+}
+
+export async function checkEvidence(given: Case): Promise<void> {
+  const { nodes, ledger } = given;
+  const commit = await settled(nodes);
+  const views = await agreedViews(given);
   const logs = nodes
     .map((node) => readOfflineLog(node.dataDir))
     .filter((log) => log.last >= commit);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { runCli } from './cli.ts';
 import { withClients } from './clients.ts';
 import type { Cluster } from './cluster.ts';
+import { checkEvidenceWithoutLog } from './evidence.ts';
 import { HeldRun } from './held-run.ts';
 import { readLedger, type Execution } from './ledger.ts';
 import { working } from './pipelines.ts';
@@ -43,6 +44,14 @@ export async function upgradeStopped(
     }
   for (const { name } of nodes) await cluster.launch(name, { program: script });
   await cluster.ready();
+}
+
+/** Like `Cluster.check`, for a cluster whose log has changed over. */
+export async function checkUpgraded(cluster: Cluster): Promise<void> {
+  const { alive: nodes, accepted, ledger } = cluster;
+  for (const runId of accepted.keys()) await cluster.final(runId);
+  await checkEvidenceWithoutLog({ nodes, accepted, ledger });
+  for (const node of nodes) assert.equal(node.errors, '', `stderr of ${node.name}`);
 }
 
 export const raised = (cluster: Cluster): Promise<unknown> =>
