@@ -101,7 +101,9 @@ scenario(
     const skein = (pipeline: object, ...args: string[]) => {
       const file = join(cluster.root, 'tick.json');
       writeFileSync(file, JSON.stringify(pipeline));
-      return runCli(cluster, [...args, file, '--data-dir', cluster.alive[0]!.dataDir]);
+      const { dataDir, isOtherBuild } = cluster.alive[0]!;
+      const program = isOtherBuild ? level5.program : undefined;
+      return runCli(cluster, [...args, file, '--data-dir', dataDir], {}, program);
     };
     const published = async (runId: string) => {
       const { phase, moduleList } = await cluster.final(runId);

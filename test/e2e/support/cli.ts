@@ -14,8 +14,9 @@ export class Cli {
     cluster: Cluster,
     args: readonly string[],
     env: Readonly<Record<string, string>> = {},
+    program = script,
   ) {
-    const child = spawnTied(process.execPath, [script, ...args], {
+    const child = spawnTied(process.execPath, [program, ...args], {
       ...cluster.environmentOf('cli'),
       ...env,
     });
@@ -39,8 +40,9 @@ export async function runCli(
   cluster: Cluster,
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
+  program = script,
 ): Promise<{ readonly code: number | null; readonly stdout: string; readonly stderr: string }> {
-  const cli = new Cli(cluster, args, env);
+  const cli = new Cli(cluster, args, env, program);
   const { code } = await cli.exited;
   return { code, stdout: cli.stdout, stderr: cli.stderr };
 }
