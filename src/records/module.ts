@@ -1,7 +1,7 @@
 /**
  * Declares the specification of one module as it is sent, stored in the log and executed.
  * src/pipeline compiles it from the user's pipeline. To add a field, append it to `moduleTemplate`
- * with `added(…)` or `passthrough(…)` of `spec-field.ts`.
+ * with `added(…)` of `spec-field.ts`.
  */
 import {
   SECRET_NAME,
@@ -346,7 +346,7 @@ const condition = struct({
  */
 const itemNames = trailing(values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX));
 
-/** The name under which stored runs may have the module, if it differs (`upgrade/state/legacy-names.ts`). */
+/** The module's name in old stored runs, if it differs (`upgrade/state/legacy-names.ts`). */
 const legacyName = trailing(name);
 /** The same for `itemNames`. Only a finished run needs them, because it has dropped its lists. */
 const legacyItemNames = trailing(

@@ -14,7 +14,6 @@ import {
   type Infer,
   trailing,
 } from '../shape.ts';
-import { added as addedToSpec, drop } from '../spec-field.ts';
 import { filesTrigger, seenFile } from './files.ts';
 import { jobTypes } from './job.ts';
 import { build, repositorySettings } from './repository.ts';
@@ -267,7 +266,7 @@ export const runTrigger = struct({
   /** Whether the run waits for earlier runs of its trigger (`overlap: queue`). */
   queued: flag,
   /** Set if a backfill started the run, which then does not count for `overlap`. */
-  backfill: addedToSpec(6, flag, drop('older levels refuse the backfill itself')),
+  backfill: trailing(flag),
 });
 
 /** The versions of its trigger from which a job has its code. */
@@ -296,7 +295,7 @@ export const runOccasion = struct({
   /** Present if the trigger follows a repository. */
   build: trailing(build),
   /** Present if the run is a job with the code of its trigger. */
-  code: addedToSpec(10, jobCode, drop('the reducer sets it')),
+  code: trailing(jobCode),
 });
 export type RunOccasion = Infer<typeof runOccasion>;
 

@@ -12,7 +12,6 @@ import {
   type Infer,
   trailing,
 } from '../shape.ts';
-import { added as addedToSpec, drop, refuse } from '../spec-field.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
   ANSWER_VALUES_MAX,
@@ -38,22 +37,14 @@ export const wait = struct({
   /** The text that is shown while the module waits, or ''. */
   message: text(WAIT_MESSAGE_LENGTH_MAX),
   /** The only actors who may approve or reject. */
-  approvers: addedToSpec(
-    6,
-    values(text(AUDIT_TEXT_LENGTH_MAX, 1), APPROVERS_MAX),
-    refuse('`approvers`'),
-  ),
+  approvers: trailing(values(text(AUDIT_TEXT_LENGTH_MAX, 1), APPROVERS_MAX)),
   /** Whether this is the `delay` of a job, which counts from its submission and which a rerun skips. */
-  isDelay: addedToSpec(9, flag, drop('the job then has an ordinary wait')),
+  isDelay: trailing(flag),
   /**
    * When a delay ends by the cluster's wall clock, in ms since 1970. A job that was given a time
    * brings it, and the reducer derives it for any other. Without it, a delay follows log time.
    */
-  dueAt: addedToSpec(
-    10,
-    whole(1, Number.MAX_SAFE_INTEGER),
-    drop('the delay then follows log time'),
-  ),
+  dueAt: trailing(whole(1, Number.MAX_SAFE_INTEGER)),
 });
 export type Wait = Infer<typeof wait>;
 

@@ -60,8 +60,7 @@ export class Resealer {
       const rows = yield* attempt<SealedRow[]>((done) =>
         this.#host.read('sealedWith', [...sealer.earlierKeyIds()], true, done),
       );
-      // A leader that does not know the query has no encrypted text.
-      if (rows instanceof Error) return 'code' in rows && rows.code === 'REQUEST_INVALID';
+      if (rows instanceof Error) return false;
       const writes = rows.flatMap((row) => {
         const value = resealedValue(sealer, row);
         return value === row.value ? [] : [this.#write(row, value)];

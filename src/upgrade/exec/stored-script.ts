@@ -8,6 +8,7 @@ import { withTools } from '../../core/cell/spec/python-number-types.ts';
 import { commandOfInvocation } from '../../core/cell/spec/shell/invocation-command.ts';
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import { firstSingleQuoted } from '../../core/text/shell-quote.ts';
+import { scriptOfInvocation } from './invocation-script.ts';
 
 /** The command's directory follows this text. */
 const SCRIPT_START = 'set +e; skein_work=$PWD\nmkdir -p ';
@@ -27,4 +28,16 @@ export function withoutScript(module: ModuleSpec): ModuleSpec {
   const plain = { ...module, env, action };
   if (usesItemPaths(plain)) return plain;
   return withTools(plain, ({ [ITEM_PATHS_TOOL]: _range, ...tools }) => tools);
+}
+
+/** Gives a stored module the invocation of `asked`, if it has only the script of that invocation. */
+export function withInvocationOf(asked: ModuleSpec | undefined, stored: ModuleSpec): ModuleSpec {
+  const { action, env } = stored;
+  const invocation = asked?.invocation;
+  if (invocation === undefined || stored.invocation !== undefined || action.type !== 'run')
+    return stored;
+  const kind = 'EXEC_FILE' in env ? 'files' : 'EXEC_ITEM' in env ? 'values' : 'command';
+  return action.command === scriptOfInvocation(invocation, kind)
+    ? { ...stored, invocation }
+    : stored;
 }

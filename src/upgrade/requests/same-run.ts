@@ -8,13 +8,14 @@ import type { Slice } from '../../core/lib/slice.ts';
 import { encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { changed } from '../../records/level.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
-import { decodeServices, encodeServices } from '../../upgrade/services/stored-services.ts';
-import { withoutScript } from '../exec/stored-script.ts';
+import { decodeServices, encodeServices } from '../services/stored-services.ts';
+import { withoutScript, withInvocationOf } from '../exec/stored-script.ts';
 import { withoutConversions } from '../../core/cell/spec/lists/cell-conversions.ts';
 import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import { filesOfParam } from '../../core/cell/spec/files/files.ts';
 import { firstReleaseForm, requestFingerprint } from './request-identity.ts';
 import { withoutLongTexts } from './dropped-parts.ts';
+import { asEarlierPartialRuns } from './partial-runs.ts';
 
 /** Matches `shell: bash` in the text of a YAML or JSON pipeline. */
 const SHELL_BASH = /\bshell["']?\s*:\s*["']?bash\b/;
@@ -33,6 +34,20 @@ export function* isSameRun(
   const [job, storedJob] = [jobIdentityOf(asked), jobIdentityOf(stored)];
   if (job !== undefined && storedJob !== undefined) return job === storedJob;
   if (!hasSameNumberTypes(asked, stored)) return false;
+  if (yield* hasSameWork(asked, stored, slice)) return true;
+  if (isFromNewerCompiler(stored)) return false;
+  const modules = stored.modules.map((module, at) => withInvocationOf(asked.modules[at], module));
+  if (modules.some((module, at) => module !== stored.modules[at]))
+    return yield* hasSameWork(asked, { ...stored, modules }, slice);
+  const earlier = asEarlierPartialRuns(asked, stored);
+  return earlier !== undefined && (yield* hasSameWork(...earlier, slice));
+}
+
+function* hasSameWork(
+  asked: RunSpec,
+  stored: RunSpec,
+  slice: Slice,
+): Generator<undefined, boolean> {
   if (yield* isEqual(asked, stored, slice)) return true;
   // Up to level 5, a shell's `#!` line was stored as it is today under `shell: bash`. If the text is
   // the same, either spec may be the older one. Otherwise only the stored one may have that form.
@@ -62,10 +77,15 @@ function jobIdentityOf(spec: RunSpec): string | undefined {
  * Whether a run shows that its author, and not an older version, may have had `#!` lines ignored.
  * Any other run is compared as at level 5, where `shell: bash` made no difference.
  */
-function mayOverruleShellLines({ origin, bundles, given, keepsTypes }: RunSpec): boolean {
-  const isFromNewerCompiler = given !== undefined || keepsTypes === true;
+function mayOverruleShellLines(spec: RunSpec): boolean {
+  const { origin, bundles } = spec;
   const text = origin && bundles[origin.bundle];
-  return isFromNewerCompiler || (typeof text === 'string' && SHELL_BASH.test(text));
+  return isFromNewerCompiler(spec) || (typeof text === 'string' && SHELL_BASH.test(text));
+}
+
+/** Whether a run has a field that neither the compiler nor a cell of level 5 had. */
+function isFromNewerCompiler({ given, keepsTypes }: RunSpec): boolean {
+  return given !== undefined || keepsTypes === true;
 }
 
 /** A run that an older version has compiled or stored does not tell `1.0` from `1`. */

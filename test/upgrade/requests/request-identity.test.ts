@@ -7,6 +7,9 @@ import { moduleTemplate } from '../../../src/records/module.ts';
 import { runRest } from '../../../src/records/run.ts';
 import { isSameRun } from '../../../src/upgrade/requests/same-run.ts';
 import { addedFields, sampleOf } from '../../records/sample-values.ts';
+import { module as moduleOf, spec } from '../../core/cell/support/cells.ts';
+import { itemIndexPrefix } from '../../../src/upgrade/services/stored-services.ts';
+import { ITEM_INDEXES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 
 /** A stored run may lack these fields, and those within them, although its request had them. */
 const DROPPED = `run.origin run.git run.resumes.modules.items run.resumes.stale run.resumes.isRerun
@@ -30,6 +33,9 @@ function specOf(run: unknown, module: unknown = sampleOf(moduleTemplate)): RunSp
   return { name: 'run', params: {}, env: {}, bundles: {}, modules, ...(run as object) } as never;
 }
 
+/** Shows that a run was stored with all fields of a partial run. */
+const CURRENT = { given: [] };
+
 function isSame(asked: RunSpec, stored: RunSpec): boolean {
   return runToCompletion((slice) => isSameRun(asked, stored, slice));
 }
@@ -42,7 +48,7 @@ test('every trailing field tells requests apart, unless a stored run may lack it
   ];
   for (const { path, shape, set } of fields.filter(({ shape }) => shape.since === undefined)) {
     const isIgnored = ignored.some((one) => `${path.replaceAll('[]', '')}.`.startsWith(`${one}.`));
-    assert.equal(isSame(set(sampleOf(shape)), set(undefined)), isIgnored, path);
+    assert.equal(isSame(set(sampleOf(shape)), { ...set(undefined), ...CURRENT }), isIgnored, path);
   }
 });
 
@@ -54,4 +60,35 @@ test('resumes of one run are the same request, whichever modules they reuse', ()
   const resuming = (run: string, modules: unknown[]) => specOf({ resumes: { run, modules } });
   assert.ok(isSame(resuming('a', []), resuming('a', [{ module: 0, earlier: 0, forced: false }])));
   assert.ok(!isSame(resuming('a', []), resuming('b', [])));
+});
+
+test('selected items match a stored run that has their indexes in its text', () => {
+  const plain = moduleOf('a', [], { cache: true });
+  const runOf = (command: string, index: string, source: object, tools = {}): RunSpec =>
+    spec([
+      {
+        ...plain,
+        action: { type: 'run', command },
+        env: { SHARD: `\${{ ${index} }}` },
+        requires: { ...plain.requires, tools },
+        foreach: {
+          source: { type: 'list', values: ['y'], ...source },
+          failFast: true,
+          parallelMax: 0,
+        },
+      },
+    ]);
+  const asked = (index: number) =>
+    runOf('make', 'item.index', { indexes: [index] }, { [ITEM_INDEXES_TOOL]: '*' });
+  const stored = runOf(`${itemIndexPrefix([1])}make`, "fromJSON('[1]')[item.index]", {});
+  assert.ok(isSame(asked(1), stored));
+  assert.ok(!isSame(asked(2), stored));
+  assert.ok(!isSame(asked(1), runOf('make', 'item.index', {})));
+});
+
+test('a resume from a checkpoint matches a stored one only if that could not record it', () => {
+  const resumes = { run: 'a', modules: [] };
+  const asked = specOf({ resumes: { ...resumes, checkpoints: [] } });
+  assert.ok(isSame(asked, specOf({ resumes })));
+  assert.ok(!isSame(asked, specOf({ resumes, ...CURRENT })));
 });

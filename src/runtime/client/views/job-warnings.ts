@@ -46,13 +46,8 @@ function keyWarning({ backlog }: CellState, now: number): JobWarning[] {
   return [{ code: 'keys-full', text, advice: 'Shorten `keep-keys` of the busiest task' }];
 }
 
-/** Returns how full the queue of jobs is. It is 1 when `trigger` begins to refuse them. */
-export function queueLoad(state: CellState): number {
-  return backlogLoad(state.backlog);
-}
-
 function limitWarning(state: CellState, { tasks }: WaitingJobs): JobWarning[] {
-  const load = queueLoad(state);
+  const load = backlogLoad(state.backlog);
   if (load < WARNING_LOAD || tasks.length === 0) return [];
   const outlook = load < 1 ? 'new jobs will soon be refused' : 'new jobs are refused';
   const { size, bytes } = state.backlog;

@@ -25,7 +25,8 @@ import { shownCount } from './views.ts';
 import { deployedTaskOf } from '../../../core/cell/occasions/deployed-task.ts';
 import { failureIdOf, repairOf } from '../../../core/cell/state/requests/repairs.ts';
 import { jobSamples } from '../../../core/cell/job-views/samples.ts';
-import { jobWarnings, queueLoad } from './job-warnings.ts';
+import { jobWarnings } from './job-warnings.ts';
+import { backlogLoad } from '../../../core/cell/rules/backlog/accept.ts';
 
 /**
  * Counts the jobs of the tasks that are deployed, are paused or have unfinished jobs, and the
@@ -87,7 +88,7 @@ export function queueCounts(state: CellState, now: number, wall = now): QueueCou
   return {
     tasks: sorted,
     pipelines: [...pipelines.values()],
-    load: queueLoad(state),
+    load: backlogLoad(state.backlog),
     warnings: jobWarnings(state, { tasks: sorted, retrying, due }, now),
   };
 }
