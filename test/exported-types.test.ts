@@ -14,8 +14,11 @@ const root = resolve(import.meta.dirname, '..');
 const WRITTEN_TYPES =
   /^(?:\w+(?:Definition|Options|Request)|BlobPlace|PipelineText|GitFacts|Discover)\b/;
 
-/** The intended changes. Each needs an upgrade step in the changelog, unless the manual omits it. */
-const intended: readonly string[] = [];
+/**
+ * The intended changes since that release. Each needs an upgrade step in the changelog, unless the
+ * manual omits the member. Empty this list at each release.
+ */
+const INTENDED = [/^compileRun\(0\)\./, /^Pipeline\.settle\(0\)\./, /\.cache-age was removed$/];
 
 test('the exported types still suit programs for the previous release [full]', (t) => {
   const { folder, skip } = releasedSource(LAST_RELEASE.commit, 'src', 'package.json');
@@ -35,5 +38,8 @@ test('the exported types still suit programs for the previous release [full]', (
       WRITTEN_TYPES.test(change),
     ),
   ]);
-  assert.deepEqual([...changes], intended);
+  assert.deepEqual(
+    [...changes].filter((change) => !INTENDED.some((one) => one.test(change))),
+    [],
+  );
 });

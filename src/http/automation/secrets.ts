@@ -182,9 +182,7 @@ async function presentSecrets(
 ): Promise<View<typeof secretListSchema>> {
   const all = await store.list();
   const users =
-    triggers && all.length > 0
-      ? await triggersBySecret(triggers, { consistency: 'local' })
-      : undefined;
+    all.length > 0 ? await triggersBySecret(triggers, { consistency: 'local' }) : undefined;
   const byName = Map.groupBy(all, ({ name }) => name);
   const secrets = all.map((secret): View<typeof secretListSchema>['secrets'][number] => {
     const { name, id, keyId: key, conflicts, triggers: limit } = secret;

@@ -7,7 +7,7 @@ import type { RunId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { RunJob } from '../../records/automation/job.ts';
 import type { SubmitOptions } from '../../runtime/api.ts';
-import { fireTrigger, triggersOf } from '../../features/triggers/io/fire-trigger.ts';
+import { fireTrigger } from '../../features/triggers/io/fire-trigger.ts';
 import { callerOf } from '../auth/guard.ts';
 import { count } from '../views/common.ts';
 import { describeClaim } from '../../features/http-workers/http/claim.ts';
@@ -133,7 +133,7 @@ async function submitJob(
   }
   const { requestKey = randomUUID(), by, isAbandoned } = options;
   const answer = await fireTrigger(
-    triggersOf(services.api),
+    services.api.triggers,
     services.blobs,
     trigger,
     { occasion: { kind: 'manual', id: requestKey }, isAbandoned, ...(by && { by }) },

@@ -16,7 +16,6 @@ import { WorkLimit } from '../../pipeline/work-limit.ts';
 import { mapStrings } from '../../records/http-workers.ts';
 import { literalTemplate } from '../../records/steps.ts';
 import type { TriggerView } from '../../runtime/api.ts';
-import { triggersOf } from '../../features/triggers/io/fire-trigger.ts';
 import { loadRegistered, type RegisteredPipeline } from '../../features/triggers/io/recompile.ts';
 import type { Services } from '../server/services.ts';
 
@@ -31,7 +30,7 @@ export async function mappedTriggers(
   { api }: Services,
   types: readonly string[],
 ): Promise<ReadonlyMap<string, TriggerView>> {
-  const triggers = triggersOf(api);
+  const triggers = api.triggers;
   const wanted = new Set(types);
   const mapped = new Map<string, TriggerView>();
   for (const { id, on } of await triggers.list()) {

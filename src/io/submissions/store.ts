@@ -5,7 +5,7 @@ import { SkeinError } from '../../errors.ts';
 import { authoredOfRun } from './run-origin.ts';
 import { attachedFilesOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
-import { triggersOf, withStoredPipeline } from '../../features/triggers/io/fire-trigger.ts';
+import { withStoredPipeline } from '../../features/triggers/io/fire-trigger.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import type { SubmissionStore } from './compile-text.ts';
 
@@ -30,7 +30,7 @@ export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore
 async function specOf(api: NodeApi, from: string): Promise<RunSpec> {
   const [, trigger] = /^triggers\/(.+)$/.exec(from) ?? [];
   if (trigger === undefined) return api.spec(from);
-  const { spec, placeholders = [], given } = withStoredPipeline(await triggersOf(api).get(trigger));
+  const { spec, placeholders = [], given } = withStoredPipeline(await api.triggers.get(trigger));
   // A trigger has only stand-ins for a remote `source`, and they must never be run.
   if (placeholders.some((name) => isSourceParam(name)))
     throw new SkeinError(

@@ -1,5 +1,4 @@
 /** Generates docs/reference/api from the route declarations. */
-import assert from 'node:assert/strict';
 import test from 'node:test';
 import { z } from 'zod';
 import {

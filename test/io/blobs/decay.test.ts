@@ -71,7 +71,7 @@ const importers: Record<string, (lab: TestBlobs, bytes: Uint8Array) => Promise<u
     const file = fileWith(lab, bytes);
     const version = fileVersion(statSync(file, { bigint: true }));
     return withRequest(lab.store.path, [{ file, size: bytes.byteLength, version }], async (id) =>
-      (await lab.node.pathImport!(id, signal)).run(),
+      (await lab.node.pathImport(id, signal)).run(),
     );
   },
 };
@@ -102,7 +102,7 @@ for (const [name, store] of Object.entries(importers)) {
         const before = hashed();
         await store(lab, bytes);
         const { cid } = lab.node.list().find((blob) => blob.size === size)!;
-        await lab.node.verifyDue!([cid]);
+        await lab.node.verifyDue([cid]);
         await lab.node.fetch(cid);
         await buffer((await lab.node.open(cid)).content);
         assert.equal(Math.round((hashed() - before) / size), 1, `${size} bytes, ${state}`);
@@ -116,7 +116,7 @@ test('after a restart, all readers of a file share one hash', async (t) => {
   const { cid } = await start().node.putBytes(randomBytes(MEDIUM));
   const { node } = start();
   const hashed = countHashing(t);
-  await Promise.all([node.fetch(cid), node.fetch(cid), node.verifyDue!([cid])]);
+  await Promise.all([node.fetch(cid), node.fetch(cid), node.verifyDue([cid])]);
   await node.fetch(cid);
   assert.equal(hashed(), MEDIUM);
 });
@@ -124,7 +124,7 @@ test('after a restart, all readers of a file share one hash', async (t) => {
 const readers: Record<string, (lab: TestBlobs, cid: string) => Promise<Uint8Array>> = {
   'a download': async ({ node }, cid) => buffer((await node.open(cid)).content),
   'a pack': async ({ node }, cid) => (await node.readPack([cid], signal)).subarray(-SMALL),
-  'a read into memory': ({ node }, cid) => node.bytes!(cid),
+  'a read into memory': ({ node }, cid) => node.bytes(cid),
 };
 
 for (const [name, read] of Object.entries(readers))
@@ -149,7 +149,7 @@ test('a client is asked to upload only the files that have decayed', async (t) =
   const decayed = await first.putBytes(randomBytes(SMALL));
   const { node, store } = start();
   decay(store.pathOf(decayed.cid));
-  assert.equal(await node.verifyDue!([intact.cid, decayed.cid]), true);
+  assert.equal(await node.verifyDue([intact.cid, decayed.cid]), true);
   assert.deepEqual(node.missing([intact.cid, decayed.cid]), [decayed.cid]);
 });
 
@@ -173,7 +173,7 @@ test('slow verifications are bounded, and delay neither polls, audits nor small 
   const read = store.read.bind(store);
   store.read = (...call) => (call[0] === small.cid ? read(...call) : void held.push(call));
 
-  assert.equal(await node.verifyDue!(cids, 0), false);
+  assert.equal(await node.verifyDue(cids, 0), false);
   await node.fetch(small.cid);
   assert.equal(held.length, VERIFY_CHUNKS_MAX);
   assert.equal((await node.fetch(cids[0]!, { waitMs: 0 })).whole, false);
@@ -181,7 +181,7 @@ test('slow verifications are bounded, and delay neither polls, audits nor small 
 
   store.read = read;
   for (const call of held) read(...call);
-  assert.equal(await node.verifyDue!(cids), true);
+  assert.equal(await node.verifyDue(cids), true);
   assert.deepEqual(node.missing(cids), []);
 });
 
@@ -202,7 +202,7 @@ for (const method of ['read', 'manifest'] as const) {
     const { cid } = await start().node.putBytes(randomBytes(LARGE));
     const lab = start();
     failReads(lab, method, 1);
-    await lab.node.verifyDue!([cid]);
+    await lab.node.verifyDue([cid]);
     assert.ok(lab.blobs.isVerified(cid));
   });
 
@@ -212,7 +212,7 @@ for (const method of ['read', 'manifest'] as const) {
     const { cid } = await start().node.putBytes(bytes);
     const lab = start();
     failReads(lab, method, Infinity);
-    await lab.node.verifyDue!([cid]);
+    await lab.node.verifyDue([cid]);
     assert.deepEqual(lab.node.missing([cid]), [cid]);
 
     const { node } = start();

@@ -5,7 +5,7 @@ import test from 'node:test';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
-import { home, skip, write } from './checkout.ts';
+import { home, write } from './checkout.ts';
 
 test('system files in a file parameter are reported unless SKEIN_SYSTEM_FILES is set', async (t) => {
   const directory = await home(t);

@@ -1,7 +1,7 @@
 /** Goal: a triggered run records what was skipped in its table. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { decodeStoredRun, storedRunAt } from '../../../src/core/cell/occasions/stored-run.ts';
+import { decodeStoredRun } from '../../../src/core/cell/occasions/stored-run.ts';
 import { recompile } from '../../../src/features/triggers/io/recompile.ts';
 import { encodeRun } from '../../../src/features/triggers/runtime/encode-run.ts';
 import { compileRegistration } from '../../../src/pipeline/compile/registration.ts';
@@ -19,7 +19,7 @@ modules:
     run: echo "\${{ item.sample }}"`,
 };
 
-test('a triggered run stores its table warnings, and still starts beside older nodes', async (t) => {
+test('a triggered run stores its table warnings', async (t) => {
   const place = testBlobs(await folderWith(t, {})).node;
   const pipeline = await loadPipeline(await folderWith(t, files));
   const registered = await compileRegistration(pipeline, {}, { place });
@@ -30,5 +30,4 @@ test('a triggered run stores its table warnings, and still starts beside older n
   const params = { sheet: { cid, name: 'titled.csv' } };
   const stored = encodeRun(await recompile(trigger, { params }, place));
   assert.match(decodeStoredRun(stored)!.tableWarnings!.join(), /`titled.csv`.*`Run 42`/);
-  assert.equal(decodeStoredRun(storedRunAt(6, stored)!)!.tableWarnings, undefined);
 });

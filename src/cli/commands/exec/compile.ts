@@ -2,11 +2,7 @@
 import { resolve } from 'node:path';
 import { ITEM_TREES_TOOL } from '../../../core/cell/spec/builtin-tools.ts';
 import { shortened } from '../../../core/cell/spec/files/file-names.ts';
-import {
-  COMMAND_LENGTH_MAX,
-  LEGACY_FOREACH_ITEMS_MAX,
-  ITEM_NAME_LENGTH_MAX,
-} from '../../../core/cell/spec/limits.ts';
+import { COMMAND_LENGTH_MAX, ITEM_NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { sourceParam } from '../../../core/cell/spec/files/source.ts';
 import type {
   BlobFile,
@@ -56,6 +52,9 @@ import { asTemplate } from '../../../pipeline/expressions/renaming.ts';
 import { withRowShares } from '../../../pipeline/tables/compile-tables.ts';
 import { listShared } from './inputs/share-listing.ts';
 
+/** Request keys and the names of items depend on where a list is divided. */
+const MODULE_ITEMS_MAX = 10_000;
+
 /** One run of the command: the only one, or that of an item. */
 export interface Task {
   /** The name of its module in the run. */
@@ -69,7 +68,7 @@ export interface Task {
  */
 export type Excess = 'tight' | 'oversized';
 
-/** One module of the run. A list longer than a `foreach` allows is divided among several. */
+/** One module of the run. A long list is divided among several. */
 interface Batch {
   readonly name: string;
   readonly kind: ModuleKind;
@@ -170,10 +169,10 @@ function batchesOf(
   for (const excess of [undefined, 'tight', 'oversized'] as const) {
     const alike = items.filter((item) => large.get(item) === excess);
     for (const [kind, all] of Map.groupBy(alike, kindOfItem))
-      for (let first = 0; first < all.length; first += LEGACY_FOREACH_ITEMS_MAX) {
+      for (let first = 0; first < all.length; first += MODULE_ITEMS_MAX) {
         const earlier = batches.filter((other) => other.kind === kind).length;
         const name = earlier === 0 ? kind : `${kind}${earlier + 1}`;
-        const own = all.slice(first, first + LEGACY_FOREACH_ITEMS_MAX);
+        const own = all.slice(first, first + MODULE_ITEMS_MAX);
         batches.push({ name, kind, invocation, items: own, excess });
       }
   }

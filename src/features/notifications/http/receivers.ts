@@ -8,9 +8,9 @@ import {
   type EventName,
 } from '../../../records/automation/notifications.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
-import type { NodeApi, NotificationsApi, ReceiverView } from '../../../runtime/api.ts';
+import type { ReceiverView } from '../../../runtime/api.ts';
 import { callerOf } from '../../../http/auth/guard.ts';
-import { checked, required } from '../../../http/server/problem.ts';
+import { checked } from '../../../http/server/problem.ts';
 import { count, nameSchema, time, warningShape } from '../../../http/views/common.ts';
 import { operation } from '../../../http/server/operation.ts';
 import { type View, declaredFields } from '../../../api/view.ts';
@@ -78,7 +78,7 @@ export const receiverOperations = [
     role: 'viewer',
     answer: listSchema,
     handle: async ({ api }) => {
-      const receivers = (await notificationsOf(api).list()).map(presentReceiver);
+      const receivers = (await api.notifications.list()).map(presentReceiver);
       return { count: receivers.length, receivers };
     },
   }),
@@ -99,7 +99,7 @@ export const receiverOperations = [
         );
       const on = eventNames.filter((name) => (body.on ?? DEFAULT_EVENTS).includes(name));
       const receiver = { ...body, format: address.format, on, by: callerOf(request).name };
-      const added = await notificationsOf(api).add(receiver, write);
+      const added = await api.notifications.add(receiver, write);
       return presentReceiver(added);
     },
   }),
@@ -111,7 +111,7 @@ export const receiverOperations = [
     answer: testedSchema,
     handle: async ({ api }, { params }) => {
       const name = checked(nameSchema, params.receiver, 'The receiver name');
-      const result = await notificationsOf(api).test(name);
+      const result = await api.notifications.test(name);
       return result.type === 'delivered'
         ? { name, delivered: true, error: null }
         : { name, delivered: false, error: result.error };
@@ -126,15 +126,11 @@ export const receiverOperations = [
     answer: removedSchema,
     handle: async ({ api }, { params, write }) => {
       const name = checked(pipelineSchema, params.receiver, 'The receiver name');
-      await notificationsOf(api).remove(name, write);
+      await api.notifications.remove(name, write);
       return { name };
     },
   }),
 ];
-
-function notificationsOf({ notifications }: NodeApi): NotificationsApi {
-  return required(notifications, 'This server sends no notifications');
-}
 
 function presentReceiver({
   pipeline,

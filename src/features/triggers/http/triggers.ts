@@ -12,7 +12,7 @@ import { triggerSettings, type TriggerSettings } from '../../../records/automati
 import { schemaOf } from '../../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { NodeApi, ReadOptions } from '../../../runtime/api.ts';
-import { triggersOf, triggerToStart, withStoredPipeline } from '../io/fire-trigger.ts';
+import { triggerToStart, withStoredPipeline } from '../io/fire-trigger.ts';
 import { callerOf } from '../../../http/auth/guard.ts';
 import { checkNoSlotLimit, checkStart } from '../../../http/auth/token-scope.ts';
 import { authoredView, textOfRun } from '../../../io/submissions/run-origin.ts';
@@ -144,7 +144,7 @@ export const triggerOperations = [
     summary: 'List the triggers, sorted by name',
     answer: triggerListSchema,
     handle: async ({ api }, { query }) => {
-      const all = await triggersOf(api).list(readOptions(api, query));
+      const all = await api.triggers.list(readOptions(api, query));
       const now = Date.now();
       return { count: all.length, triggers: all.map((one) => presentTriggerSummary(one, now)) };
     },
@@ -155,10 +155,7 @@ export const triggerOperations = [
     description: 'A trigger is named by its name or ID. A name that several triggers have is 409.',
     answer: triggerSchema,
     handle: async ({ api }, { params, query }) =>
-      presentTrigger(
-        await triggersOf(api).get(params.trigger, readOptions(api, query)),
-        Date.now(),
-      ),
+      presentTrigger(await api.triggers.get(params.trigger, readOptions(api, query)), Date.now()),
   }),
   operation('GET /api/v1/triggers/{trigger}/pipeline', {
     ...reading,
@@ -166,7 +163,7 @@ export const triggerOperations = [
     answer: pipelineSchema,
     handle: async ({ api, blobs }, { params, query }) => {
       const { spec } = withStoredPipeline(
-        await triggersOf(api).get(params.trigger, readOptions(api, query)),
+        await api.triggers.get(params.trigger, readOptions(api, query)),
       );
       return { text: (await textOfRun(spec, blobs)) ?? null, ...(await authoredView(spec, blobs)) };
     },
@@ -182,14 +179,14 @@ export const triggerOperations = [
         reason: body?.reason ?? '',
         by: callerOf(request).name,
       };
-      return presentTrigger(await triggersOf(api).pause(params.trigger, pause), Date.now());
+      return presentTrigger(await api.triggers.pause(params.trigger, pause), Date.now());
     },
   }),
   operation('POST /api/v1/triggers/{trigger}:resume', {
     ...writing,
     summary: 'Resume a paused trigger',
     handle: async ({ api }, { params, write }) =>
-      presentTrigger(await triggersOf(api).resume(params.trigger, write), Date.now()),
+      presentTrigger(await api.triggers.resume(params.trigger, write), Date.now()),
   }),
   operation('POST /api/v1/triggers/{trigger}:dismiss', {
     ...writing,
@@ -197,7 +194,7 @@ export const triggerOperations = [
     description:
       'It ends `missed`, `replaced`, `bad-signatures` and `overdue`. Other problems last until their cause ends.',
     handle: async ({ api }, { params, write }) =>
-      presentTrigger(await triggersOf(api).dismiss!(params.trigger, write), Date.now()),
+      presentTrigger(await api.triggers.dismiss(params.trigger, write), Date.now()),
   }),
   operation('POST /api/v1/triggers/{trigger}:run', {
     ...writing,
@@ -213,7 +210,7 @@ export const triggerOperations = [
     handle: async ({ api, blobs, secretOf }, { params, body, request, write, reply }) => {
       const { requestKey = randomUUID(), isAbandoned } = write;
       const started = await runByHand(
-        { triggers: triggersOf(api), blobs, secretOf },
+        { triggers: api.triggers, blobs, secretOf },
         {
           trigger: params.trigger,
           body,
@@ -239,7 +236,7 @@ export const triggerOperations = [
     answer: batchAnswerSchema,
     status: 202,
     handle: async ({ api, blobs, secretOf }, { params, body: { jobs }, request, write }) => {
-      const triggers = triggersOf(api);
+      const triggers = api.triggers;
       const trigger = await triggerToStart(triggers, params.trigger);
       const sender = { caller: callerOf(request), isAbandoned: write.isAbandoned };
       checkStart(sender.caller, trigger);
@@ -280,7 +277,7 @@ export const triggerOperations = [
         ...(body.waiting === true && { waiting: true }),
         ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
       };
-      const triggers = triggersOf(api);
+      const triggers = api.triggers;
       const added = await triggers.put(name, definition, options);
       const olderJobs = submittedTaskOf(spec) && (await triggers.olderJobs(added.id));
       return { ...presentTrigger(added, Date.now()), ...(olderJobs && { olderJobs }) };
@@ -294,7 +291,7 @@ export const triggerOperations = [
     isWrite: true,
     answer: removedSchema,
     handle: async ({ api }, { params: { trigger }, write }) => {
-      await triggersOf(api).remove(trigger, write);
+      await api.triggers.remove(trigger, write);
       return { name: trigger };
     },
   }),

@@ -2,7 +2,7 @@
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { FireAnswer, FireRequest, NodeApi, TriggerApi } from '../../../runtime/api.ts';
+import type { FireAnswer, FireRequest, TriggerApi } from '../../../runtime/api.ts';
 import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { recompile, type Changes } from './recompile.ts';
@@ -24,11 +24,6 @@ interface Occasional extends Omit<Changes, 'fetch'>, Pick<RunSpec, 'job'> {
   /** Reads the credentials for a remote `source`. */
   readonly secretOf?: SecretReader | undefined;
   readonly options?: JobFields;
-}
-
-export function triggersOf({ triggers }: NodeApi): TriggerApi {
-  if (triggers !== undefined) return triggers;
-  throw new SkeinError('REQUEST_INVALID', 'This node does not provide triggers', { status: 501 });
 }
 
 export function triggerToStart(triggers: TriggerApi, trigger: string): Promise<TriggerToStart> {

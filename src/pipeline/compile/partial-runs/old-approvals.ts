@@ -4,12 +4,8 @@
  */
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../../core/cell/state/conditions.ts';
-import { commaList } from '../../../core/text/list.ts';
 import type { ResumedModule } from '../../../records/run.ts';
 import { withDependents } from '../dependents.ts';
-
-/** Longer lists of modules end with the number of remaining ones. */
-const NAMES_SHOWN_MAX = 10;
 
 /** A module or an item, as the view of the resumed run shows it. */
 export interface EarlierModule {
@@ -20,23 +16,6 @@ export interface EarlierModule {
 
 export function hasApproval({ modules }: RunSpec): boolean {
   return modules.some(isApproval);
-}
-
-/** Returns the names of the succeeded modules that run again, and are not known to be in `--rerun`. */
-export function repeatsOnOldApproval(
-  { modules, resumes }: RunSpec,
-  earlier: readonly EarlierModule[],
-): string[] {
-  const entries = resumes?.modules ?? [];
-  const reused = new Set(entries.map(({ module }) => module));
-  const named = new Set(resumes?.repeated);
-  const succeeded = namesIn(earlier, ['succeeded', 'cached']);
-  const { guarded } = approvedWork(modules, entries, earlier);
-  return modules
-    .filter(
-      ({ name }, at) => guarded.has(at) && succeeded.has(name) && !reused.has(at) && !named.has(at),
-    )
-    .map(({ name }) => name);
 }
 
 /** The modules of a resume, by position. */
@@ -69,11 +48,6 @@ export function approvedWork(
   );
   const guarded = [...approved].filter((at) => !approvedAgain.has(at) && isPlainWork(modules[at]!));
   return { guarded: new Set(guarded), changed };
-}
-
-/** @param run The short ID of the resumed run. */
-export function oldApprovalText(names: readonly string[], run: string): string {
-  return `${commaList(names, NAMES_SHOWN_MAX)} succeeded in run ${run}, and can run again without a new approval`;
 }
 
 function namesIn(earlier: readonly EarlierModule[], phases: readonly string[]): Set<string> {

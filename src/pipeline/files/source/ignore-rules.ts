@@ -148,13 +148,6 @@ export function patternFrom(pattern: string, folder: string): (where: string) =>
   return sourceMatcher({ pattern, directory: folder }, IGNORES_CASE);
 }
 
-/** Returns a matcher for patterns in the syntax of ignore files. */
-export function matcherOf(patterns: readonly string[]): (where: string) => boolean {
-  if (patterns.length === 0) return () => false;
-  const matcher = ignore({ ...options, allowRelativePaths: true }).add(patterns);
-  return (where) => matcher.ignores(where);
-}
-
 /** Splits a pattern into the directories before its first wildcard, and the rest. */
 export function splitGlob(pattern: string): { readonly fixed: string; readonly rest: string } {
   const parts = pattern.split('/');

@@ -13,7 +13,6 @@ modules:
   verify: { needs: deploy, run: echo verified }
 `;
 const edited = text.replace('deployed', 'edited');
-const REPEAT = /deploy succeeded in run 7f01, and can run again without a new approval/;
 
 type Resume = (stdin: string, ...flags: string[]) => Promise<CliResult>;
 
