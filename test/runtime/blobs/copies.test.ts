@@ -257,7 +257,7 @@ test("a node starts its next module while the previous module's artifacts are be
     message: 'its files are being copied',
     etaMs: null,
   });
-  assert.ok(Number(filesAt) > 0 && Number(beganAt) >= Number(filesAt));
+  assert.ok(filesAt > 0 && beganAt >= filesAt);
   assert.match(
     explain(state, lab.lastRun.number, index),
     /^finished on n\d; waiting for its artifacts to be replicated to another node$/,

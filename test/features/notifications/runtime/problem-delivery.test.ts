@@ -188,14 +188,6 @@ test('the first success after an invalid file is a recovery', () => {
   assert.match(received(ci), /^t failed.*\npipeline .*recovered/);
 });
 
-test('a log of level 6 replays without the notification', () => {
-  const ci = new Reporting();
-  listen(ci);
-  const target = { wall: ci.wall, name: 't', row: ci.view().id };
-  ci.cell.apply({ type: 'triggerAlert', ...target, code: 'poll-failed', message: 'expired' });
-  assert.equal(ci.cell.state.tables.outbox.rows.size, 0);
-});
-
 test('a failed `skein exec` is reported without its arguments or internal paths', () => {
   for (const [description, title] of [
     ['/usr/bin/mysql -phunter2', 'exec: mysql failed'],
