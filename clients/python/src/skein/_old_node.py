@@ -22,7 +22,9 @@ def is_not_understood(error: ApiError) -> bool:
 def old_node_error(nodes: Sequence[Any]) -> ApiError | None:
     """Returns the error for the node that has sent this list, if that node is too old."""
     node = next((each for each in nodes if each["self"]), None)
-    if node is None or not [] < _version_numbers(node["version"]) < _version_numbers(_NODE_VERSION_MIN):
+    if node is None or not [] < _version_numbers(node["version"]) < _version_numbers(
+        _NODE_VERSION_MIN
+    ):
         return None
     problem = {
         "code": "VERSION_MISMATCH",
