@@ -139,7 +139,7 @@ function runsAfterFailure(
 /**
  * Refuses a run that would succeed only because all its modules were skipped.
  * @param warn If given, a run in which only dependents of skipped modules remain gets a warning
- * instead. Released versions of `skein run` accept such a run.
+ * instead. `skein run` accepts such a run.
  * @throws SkeinError OPTION_INVALID
  */
 export function assertSomethingRuns(

@@ -12,7 +12,7 @@ export interface SentFile {
   readonly cid: string;
   readonly size: number;
   readonly executable: boolean;
-  /** The permission bits. The records of earlier versions lack them. */
+  /** The permission bits. A stored record may lack them. */
   readonly mode?: number | undefined;
   /** The local file's modification time when it was sent, if that is known. */
   readonly modifiedNs?: string;
