@@ -11,7 +11,7 @@ export const registries: Readonly<Record<string, RegExp>> = {
 };
 
 /** The number of imports in `kernelImports`. Lower it when you remove one, and never raise it. */
-export const KERNEL_IMPORTS = 86;
+export const KERNEL_IMPORTS = 85;
 
 /**
  * All other imports, from a file below `src` to files below `src/features`. This list only shrinks. The reducer's calls
@@ -65,7 +65,7 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
     'http-workers/http/outputs.ts',
     'triggers/io/fire-trigger.ts',
   ],
-  'http/compat/pipelines.ts': ['triggers/io/fire-trigger.ts', 'triggers/io/recompile.ts'],
+  'http/compat/pipelines.ts': ['triggers/io/recompile.ts'],
   'http/compat/worker-views.ts': ['http-workers/runtime/api.ts'],
   'http/routes/submit.ts': ['triggers/http/triggers.ts'],
   'http/server/schemas.ts': ['history/http/views.ts'],
