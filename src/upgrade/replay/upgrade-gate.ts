@@ -26,6 +26,8 @@ export interface UpgradeGateHooks {
 export class UpgradeGate {
   readonly #context: NodeContext;
   readonly #hooks: UpgradeGateHooks;
+  /** The time of the first check. No peer can connect while the node is still reading its log. */
+  #listeningSince: number | undefined;
   /** The replica that is being kept from standing for election. */
   #held: Replica | undefined;
   /** The term in which this node has proposed to end the old log. */
@@ -79,7 +81,8 @@ export class UpgradeGate {
    */
   #awaitsMembers(replica: Replica | undefined): boolean {
     const context = this.#context;
-    if (context.now() - context.startedAt >= baseStalledMs(context.timing)) return false;
+    this.#listeningSince ??= context.now();
+    if (context.now() - this.#listeningSince >= baseStalledMs(context.timing)) return false;
     return this.#otherMembers(replica).some((node) => !context.isConnected(node));
   }
 

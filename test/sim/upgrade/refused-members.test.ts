@@ -84,6 +84,19 @@ test('the only voter gives its standby time to connect, and does not lead if it 
   });
 });
 
+test('the time that a node takes to read its log does not shorten that wait', () => {
+  new Upgrade(recordedCluster('two', 9)).play((upgrade) => {
+    const [voter, standby] = voterAndStandby(upgrade);
+    upgrade.boot(voter);
+    const { context } = voter.runtime!;
+    Object.assign(context, { startedAt: context.startedAt - 60_000 });
+    upgrade.run(5000);
+    assert.equal(voter.replica!.hasChangedOver, false);
+    upgrade.boot(standby);
+    upgrade.demandUpgraded();
+  });
+});
+
 test('a standby does not take over beside a refused voter', () => {
   new Upgrade(recordedCluster('two', 9), '1', { takeover: 'always' }).play((upgrade) => {
     const [voter, standby] = voterAndStandby(upgrade);
