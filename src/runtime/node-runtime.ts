@@ -527,6 +527,7 @@ export class NodeRuntime {
       hint: () => finder.leaderHint(),
       hinted: (hint) => finder.hinted(hint),
       stalled: () => this.phase === 'stalled',
+      upgradeWait: () => this.host.upgradeGate.cause,
       standIn: () => finder.standIn,
       demandCell: () => this.cutOff.demand(),
       isUndivided: () => {

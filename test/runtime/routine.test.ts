@@ -73,6 +73,7 @@ test('the components that forward requests, send results and watch runs set no t
     hint: () => ({ cell: '', node: '', addresses: [] }),
     hinted: () => undefined,
     stalled: () => false,
+    upgradeWait: () => '',
     standIn: () => '',
     demandCell: () => undefined,
     isUndivided: () => true,

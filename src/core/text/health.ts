@@ -43,6 +43,8 @@ export interface HealthFacts {
   readonly damage: string;
   /** What this node is waiting for after its cluster key was replaced; '' or absent if nothing. */
   readonly keyWait?: string;
+  /** Why this node may not convert its old log yet; '' or absent if nothing prevents that. */
+  readonly upgradeWait?: string;
   readonly quorum: boolean;
   /** Whether this node has been without a leader for much longer than an election takes. */
   readonly isStalled?: boolean;
@@ -84,6 +86,12 @@ export function healthOf(facts: HealthFacts): Health {
       'Until then, it does not lead, take over or accept runs.',
       'If the key is right, start the other nodes with it. If not, restart this node with their key.',
       'To continue with this key without them: skein key accept',
+    ]);
+  const { upgradeWait = '' } = facts;
+  if (upgradeWait !== '' && !facts.quorum)
+    return error('no-quorum', `The upgrade waits, because ${upgradeWait}`, [
+      'This node keeps its data, but may not show it, and accepts no runs.',
+      'Stop every old node, install the new version on it, and start it again.',
     ]);
   if (facts.isStarting) return warning('starting', 'This node is looking for its cluster', []);
   // A restarted node knows no other node by name until it has applied its log.

@@ -60,6 +60,12 @@ export function createBackup(
   // A waiting node has not applied its log, so its backup would lack the latest runs.
   const { keyWait } = source.runtime.context;
   if (keyWait.isWaiting) throw keyWait.refusal();
+  const { cause } = source.runtime.host.upgradeGate;
+  if (cause !== '')
+    throw new SkeinError('NO_QUORUM', `the upgrade waits, because ${cause}`, {
+      hint: 'Back up through a node that still runs the old version.',
+      unrecorded: true,
+    });
   if (source.runtime.shown === undefined) throw noState();
   return encodeBackup(padded(recordsOf(source, signal, reduce)));
 }

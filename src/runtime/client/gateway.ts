@@ -56,6 +56,8 @@ export interface GatewayHooks extends RequestHandlerHooks {
    * NO_QUORUM.
    */
   stalled(): boolean;
+  /** Returns why this node may not convert its old log yet, or ''. */
+  upgradeWait(): string;
   /** Returns the cut-off member that stands in for the leader, or ''. */
   standIn(): NodeId | '';
   /** Whether this node has a leader, and no other cell may be continuing the same runs. */
@@ -443,6 +445,11 @@ export class Gateway {
 
   #gaveUp(): SkeinError {
     if (this.#context.keyWait.isWaiting) return this.#context.keyWait.refusal();
+    const upgradeWait = this.#hooks.upgradeWait();
+    if (this.#hooks.stalled() && upgradeWait !== '')
+      return new SkeinError('NO_QUORUM', `no quorum: the upgrade waits, because ${upgradeWait}`, {
+        hint: 'Stop every old node, install the new version on it, and start it again.',
+      });
     if (this.#hooks.stalled())
       return new SkeinError(
         'NO_QUORUM',

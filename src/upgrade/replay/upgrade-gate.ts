@@ -47,6 +47,12 @@ export class UpgradeGate {
     return this.#refusedNodes().length > 0;
   }
 
+  /** Why `forbidsTakeover` holds, as in "Skein is too old on tower", or '' if it does not. */
+  get cause(): string {
+    const refused = this.#refusedNodes();
+    return refused.length === 0 ? '' : this.#causeOf(refused);
+  }
+
   /** Returns the error for a request to take over while that is forbidden. */
   refusal(): SkeinError {
     return new SkeinError('REQUEST_INVALID', this.#describe(this.#refusedNodes()), { hint: '' });
@@ -136,6 +142,10 @@ export class UpgradeGate {
   }
 
   #describe(refused: readonly NodeId[]): string {
+    return `this node neither leads nor takes over, because ${this.#causeOf(refused)}: stop every old node, install Skein ${this.#context.init.version} on it, and start it again`;
+  }
+
+  #causeOf(refused: readonly NodeId[]): string {
     const replica = this.#hooks.replica();
     const known = replica && this.#knownNodes(replica).names;
     const names = refused.map((node) => known?.get(node) ?? this.#context.nameOf(node)).sort();
@@ -143,6 +153,6 @@ export class UpgradeGate {
       ...names.slice(0, NAMES_SHOWN_MAX),
       ...(names.length > NAMES_SHOWN_MAX ? ['others'] : []),
     ];
-    return `this node neither leads nor takes over, because Skein is too old on ${shown.join(', ')}: stop every old node, install Skein ${this.#context.init.version} on it, and start it again`;
+    return `Skein is too old on ${shown.join(', ')}`;
   }
 }

@@ -46,6 +46,7 @@ class Fixture {
       hint: () => this.hint,
       hinted: (hint) => (this.node = hint.node === '' ? this.node : hint.node),
       stalled: () => this.stalled,
+      upgradeWait: () => '',
       standIn: () => '',
       demandCell: () => undefined,
       isUndivided: () => true,

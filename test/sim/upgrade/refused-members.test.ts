@@ -4,6 +4,9 @@ import test from 'node:test';
 import { imageReader } from '../../../sim/ports/disk.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { nodeOfMember } from '../../../src/core/lib/ids.ts';
+import type { SkeinError } from '../../../src/errors.ts';
+import { createBackup, type BackupSource } from '../../../src/io/backup/create.ts';
+import { clusterStatus } from '../../../src/runtime/client/views/cluster-status.ts';
 import { newestConfig } from '../../../src/runtime/storage/inspect.ts';
 import { recoverLog } from '../../../src/runtime/storage/recover.ts';
 import { recordedCluster, Upgrade } from '../../upgrade/recorded-disks.ts';
@@ -101,6 +104,30 @@ test('a standby does not take over beside a refused voter', () => {
   new Upgrade(recordedCluster('two', 9), '1', { takeover: 'always' }).play((upgrade) => {
     const [voter, standby] = voterAndStandby(upgrade);
     demandWait(upgrade, [standby], voter);
+  });
+});
+
+test('a waiting node names the old one in its status, and when it fails a request or a backup', () => {
+  new Upgrade(recordedCluster('two', 9)).play((upgrade) => {
+    const [voter, standby] = voterAndStandby(upgrade);
+    upgrade.boot(standby);
+    bootOld(upgrade, voter);
+    upgrade.run(30_000);
+    const runtime = standby.runtime!;
+    const cause = new RegExp(`too old on ${voter.name}`);
+
+    const { health, advice } = clusterStatus(runtime);
+    assert.match(health.summary, cause);
+    assert.doesNotMatch([advice, ...health.details].join(), /cluster recover|continues without/);
+
+    const errors: Array<SkeinError | undefined> = [];
+    upgrade.call(standby, () => runtime.read('runs', {}, true, (error) => errors.push(error)));
+    upgrade.run(60_000);
+    assert.equal(errors[0]?.code, 'NO_QUORUM');
+    assert.match(errors[0].message, cause);
+
+    const { signal } = new AbortController();
+    assert.throws(() => createBackup({ runtime } as BackupSource, signal), cause);
   });
 });
 

@@ -148,6 +148,8 @@ function safety(
   const { context, beacons, phase, host, replica, hasQuorum: quorum } = runtime;
   if (context.keyWait.isWaiting && phase !== 'damaged')
     return { advice: 'unknown until the cluster key is confirmed', safer: '' };
+  if (!quorum && host.upgradeGate.forbidsTakeover)
+    return { advice: 'unknown until the upgrade is complete', safer: '' };
   if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
   if (phase === 'damaged') return { advice: host.damageText, safer: '' };
   if (runtime.isCutOff)

@@ -35,6 +35,7 @@ export function healthView(
     isStarting: node.phase === 'seeking' || (node.phase === 'joining' && offline.length === 0),
     damage: node.phase === 'damaged' ? status.advice : '',
     keyWait: runtime.context.keyWait.reason,
+    upgradeWait: runtime.host.upgradeGate.cause,
     quorum,
     isStalled: node.phase === 'stalled',
     isRoaming: runtime.context.init.roaming === true,
