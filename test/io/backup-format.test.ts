@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import test from 'node:test';
+import { imageReader } from '../../sim/ports/disk.ts';
 import { decodeBackup, encodeBackup, recordOf } from '../../src/io/backup/format.ts';
 import { inspectBackup } from '../../src/io/backup/inspect.ts';
 import { hashBytes } from '../../src/io/blobs/import-file.ts';
+import { recoverLog } from '../../src/runtime/storage/recover.ts';
+import { imageOf, recordedClusters } from '../upgrade/recorded-disks.ts';
 
 const file = await buffer(
   encodeBackup([
@@ -42,6 +45,17 @@ test('an inspection finds a file that was already damaged when it was saved', as
   ] as const) {
     const records = [recordOf('cid', cid), recordOf('blob', content), recordOf('summary', '{}')];
     assert.equal((await inspectBackup(encodeBackup(records))).damagedFiles, damaged);
+  }
+});
+
+test('an inspection reads the triggers in the state of every release', async () => {
+  for (const { story, level, disks } of recordedClusters()) {
+    const { snapshot } = recoverLog(imageReader(imageOf(disks[0]!)));
+    if (snapshot === undefined) continue;
+    const sections = snapshot.sections.map((section) => recordOf('section', section));
+    const backup = encodeBackup([...sections, recordOf('summary', '{}')]);
+    const { incompleteTriggers } = await inspectBackup(backup);
+    assert.deepEqual(incompleteTriggers, [], `${story}, level ${level}`);
   }
 });
 

@@ -4,14 +4,12 @@
  */
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { headerOf } from '../../core/cell/snapshot/restore.ts';
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
 import { runToCompletion } from '../../core/lib/slice.ts';
 import { isSkeinError } from '../../errors.ts';
-import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { decodeTreeInSlices } from '../../protocol/blobs/tree-codec.ts';
 import { rootsOfTrigger } from '../../runtime/blobs/roots.ts';
-import { cellHooks } from '../../runtime/member/snapshot-image.ts';
+import { restoreHeader } from '../../runtime/member/snapshot-image.ts';
 import { nameChunks } from '../blobs/import-file.ts';
 import { chunksOf } from '../blobs/upload/chunks.ts';
 import { decodeBackup, type BackupSummary } from './format.ts';
@@ -68,7 +66,7 @@ export async function inspectBackup(
 
 function triggerRoots(header: Uint8Array): TriggerRoot[] | undefined {
   try {
-    const { rows } = headerOf(decodeSnapshotValue(header), cellHooks).tables.triggers;
+    const { rows } = restoreHeader(header).tables.triggers;
     return [...rows].flatMap(([trigger, all]) =>
       all
         .flatMap(({ versions }) => rootsOfTrigger(versions[0]))

@@ -34,7 +34,11 @@ import {
 import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
 import { checkBacklogSection, isBacklogSection } from '../../core/cell/backlog/sections.ts';
-import { frozenReducer, raiseSnapshot } from '../../upgrade/replay/frozen-reducer.ts';
+import {
+  frozenReducer,
+  raiseSnapshot,
+  salvageSnapshot,
+} from '../../upgrade/replay/frozen-reducer.ts';
 import { isOldHeader, levelOfHeader } from '../../upgrade/replay/old-data.ts';
 import { BacklogImage } from './backlog-image.ts';
 
@@ -231,6 +235,17 @@ export function headOf(section: Uint8Array | undefined): {
     if (!isSkeinError(error)) throw error;
     return { cellId: '', former: [] };
   }
+}
+
+/**
+ * Decodes the header section of a snapshot of any release, as a state without runs.
+ * @throws SkeinError LOG_DAMAGED, LOG_NEWER or FRAME_INVALID
+ */
+export function restoreHeader(section: Uint8Array): CellState {
+  const header = decodeSnapshotValue(section);
+  return isOldHeader(header)
+    ? restoreImage(salvageSnapshot([section]))
+    : headerOf(header, cellHooks);
 }
 
 export interface Restored {
