@@ -284,9 +284,9 @@ test('the README starts with the demo and test commands', () => {
 });
 
 test('current core and runtime logic never parses the text of stored messages', () => {
-  // These display text, replay released levels, or convert the text that those levels stored.
+  // These display text, or convert the text that older versions stored.
   const readers =
-    /^src\/core\/cell\/(?:spec\/sentences\.ts|merge\/released\/|state\/notes\/note-codes\.ts)|\/notifications\/runtime\/shown-reasons\.ts$/;
+    /^src\/(?:core\/cell\/spec\/sentences|upgrade\/state\/(?:merge\/facts|note-codes))\.ts$|\/notifications\/runtime\/shown-reasons\.ts$/;
   const rules = sources.filter(
     ({ file }) => isInLayer(file, 'src/core', 'src/runtime') && !readers.test(file),
   );

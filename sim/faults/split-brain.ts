@@ -81,7 +81,7 @@ function drawExtras(
   takeover: Takeover,
   hasRestores: boolean,
 ): PartingExtras {
-  const extras = {
+  const losses = {
     laptop: random.int(0, nodes - 1),
     nightMs: sometimes(random, 0.35, 18_000, 30_000),
     dayMs: random.between(5000, 20_000),
@@ -90,6 +90,11 @@ function drawExtras(
     expireEveryMs: sometimes(random, 0.25, 10_000, 30_000),
     wipeEveryMs: sometimes(random, 0.15, 15_000, 50_000),
     departureAfterMs: sometimes(random, nodes === 2 ? 0.08 : 0.2, 30_000, 90_000),
+  };
+  // This draw has no use, except that it keeps the histories of the pinned seeds.
+  random.int(0, 2);
+  const extras = {
+    ...losses,
     clients: { minorityRate: random.pick([0, 0.5, 1]), hangUpRate: random.pick([0, 0.3, 0.9]) },
     // A node refuses `--roaming` together with `--takeover always`.
     isRoaming: random.chance(0.25) && takeover !== 'always',

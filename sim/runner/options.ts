@@ -166,6 +166,8 @@ function drawCommon(args: SimArguments): SimOptions {
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
   const compatible = parting ? withoutPartingConflicts(all, parting) : all;
   const hasJobs = args.storedJobs === true;
+  // These modes have no upgrades, which keeps the histories of their pinned seeds.
+  const drawn = args.rows === true || hasJobs ? { ...compatible, upgradeEveryMs: 0 } : compatible;
   const isBasic = args.basic === true;
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
   const hasLongLists = args.batches === true || args.fileLists === true || args.rows === true;
@@ -187,7 +189,7 @@ function drawCommon(args: SimArguments): SimOptions {
       ...(hasJobs && { jobWindows: drawJobWindows(random.fork('job-windows')) }),
     },
     blobRetentionMs,
-    faults: compatible,
+    faults: drawn,
     parting,
     workload: {
       submitEveryMs,

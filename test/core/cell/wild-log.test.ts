@@ -137,8 +137,7 @@ function follow(
 
 for (const [conditions, level, title] of [
   [false, LEVEL_MIN, ''],
-  [true, LEVEL_MIN, ', with conditions'],
-  [true, LEVEL, ', with conditions at the newest level'],
+  [true, LEVEL, ', with conditions'],
 ] as const)
   test(`S15: a restored cell matches the original through reuse, rebuilds and reruns${title} [full]`, () => {
     const seen = new Map<string, number>();

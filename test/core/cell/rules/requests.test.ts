@@ -38,19 +38,19 @@ test('rejects malformed request keys', () => {
 
 const month = 30 * 24 * 3_600_000;
 
-/** A cell that saw as many requests as it remembers and a few more. @returns their keys. */
+/** A cell that saw as many requests as it remembers and one more. @returns their keys. */
 function crowded(
   cell: TestCell,
   logAhead: (i: number) => number,
   clientAhead: (i: number) => number,
 ): string[] {
   const keys: string[] = [];
-  for (let i = 0; i < limits.RECENT_KEYS_KEPT + 10; i++) {
+  for (let i = 0; i < limits.REQUEST_KEYS_MAX + 1; i++) {
     cell.now = start + i + logAhead(i);
     keys.push(key(start + i + clientAhead(i), i));
     cell.apply({ type: 'cancel', run: cell.submit([module('a')], keys[i]), reason: '' });
   }
-  assert.equal(cell.state.requests.size, limits.RECENT_KEYS_KEPT);
+  assert.equal(cell.state.requests.size, limits.REQUEST_KEYS_KEPT);
   return keys;
 }
 
@@ -71,7 +71,7 @@ test('log timestamps in the future do not cause new requests to be rejected or o
     () => 0,
   );
   assert.equal(submitted(cell, keys[0]!), 'KEY_EXPIRED');
-  assert.equal(submitted(cell, key(start + limits.RECENT_KEYS_KEPT, 99_999)), '');
+  assert.equal(submitted(cell, key(start + limits.REQUEST_KEYS_MAX, 99_999)), '');
 });
 
 test("a request key is still recognised after the leader's clock jumps forward", () => {
@@ -97,20 +97,20 @@ test('a client with a fast clock does not lock out other clients [full]', () => 
     () => 0,
     (i) => (i % 1000 === 0 ? month : 0),
   );
-  assert.equal(submitted(cell, key(start + limits.RECENT_KEYS_KEPT + 10, 99_999)), '');
+  assert.equal(submitted(cell, key(start + limits.REQUEST_KEYS_MAX + 10, 99_999)), '');
   assert.equal(submitted(cell, keys[1]!), 'KEY_EXPIRED', 'forgotten');
   assert.ok(cell.state.requests.has(keys[0]!), 'its own key is the newest');
 });
 
-test('beyond 10,000 request keys, the oldest are evicted and rejected as expired [full]', () => {
+test('beyond 20,000 request keys, the oldest are evicted and rejected as expired [full]', () => {
   const cell = new TestCell();
   const first = key(start, 0);
-  for (let i = 0; i <= limits.RECENT_KEYS_KEPT; i++) {
+  for (let i = 0; i <= limits.REQUEST_KEYS_MAX; i++) {
     cell.now = start + i;
     const run = cell.submit([module('a')], key(cell.now, i));
     cell.apply({ type: 'cancel', run, reason: '' });
   }
-  assert.equal(cell.state.requests.size, limits.RECENT_KEYS_KEPT);
+  assert.equal(cell.state.requests.size, limits.REQUEST_KEYS_KEPT);
   const sections = toSections(cell.state);
   const restored = fromSections(
     sections.header,
@@ -131,12 +131,12 @@ test('the request key of an active run is never evicted [full]', () => {
   const cell = new TestCell();
   const live = key(start, 0);
   const run = cell.submit([module('a')], live);
-  for (let i = 1; i <= limits.RECENT_KEYS_KEPT + 5; i++) {
+  for (let i = 1; i <= limits.REQUEST_KEYS_MAX; i++) {
     cell.now = start + i;
     const other = cell.submit([module('a')], key(cell.now, i));
     cell.apply({ type: 'cancel', run: other, reason: '' });
   }
-  assert.equal(cell.state.requests.size, limits.RECENT_KEYS_KEPT);
+  assert.equal(cell.state.requests.size, limits.REQUEST_KEYS_KEPT);
   const reply = cell.apply({ type: 'submit', requestKey: live, spec: one });
   assert.ok(reply.type === 'run' && reply.run === run && reply.duplicate);
 });
