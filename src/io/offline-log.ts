@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import type { Term } from '../core/lib/ids.ts';
 import { runToCompletion } from '../core/lib/slice.ts';
 import { encodeEntry } from '../protocol/entry-codec.ts';
-import { replayLog, type ReplayOptions, type StoredLog } from '../runtime/member/replay-log.ts';
+import { replayLog, type ReplayOptions } from '../runtime/member/replay-log.ts';
 import type { DiskReader } from '../runtime/storage/names.ts';
-import { recoverLog } from '../runtime/storage/recover.ts';
+import { recoverLog, type StoredLog } from '../runtime/storage/recover.ts';
 import { DirectoryDisk } from './disk/disk.ts';
 
 /** A module result that the log records as accepted. */

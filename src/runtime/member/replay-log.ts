@@ -11,25 +11,16 @@ import type { Slice } from '../../core/lib/slice.ts';
 import { EMPTY_CONFIG } from '../../core/raft/config.ts';
 import { commandOfEntry } from '../../protocol/logged-command.ts';
 import { MissedEffects } from '../../upgrade/replay/missed-effects.ts';
-import { replayOldEntries } from '../../upgrade/replay/old-entries.ts';
-import type { NodeRuntimeInit } from '../init.ts';
-import type { DiskReader } from '../storage/names.ts';
-import type { Recovered } from '../storage/recover.ts';
+import { replayOldEntries, type LogOptions } from '../../upgrade/replay/old-entries.ts';
+import type { StoredLog } from '../storage/recover.ts';
 import { restoreSnapshot, type Restored } from './snapshot-image.ts';
 
 /** Replaying an entry costs this many steps of the `Slice` work budget. */
 const ENTRY_STEPS = 50;
 
-export type StoredLog = Pick<Recovered, 'snapshot' | 'entries'>;
-
-export interface ReplayOptions {
-  /** The directory of the log. */
-  readonly disk: DiskReader;
-  readonly mutants?: NodeRuntimeInit['mutants'];
+export interface ReplayOptions extends LogOptions {
   /** The state of the snapshot, if the caller has restored it already. The replay changes it. */
   readonly restored?: Restored | undefined;
-  /** Whether entries may be missing, so that the terms of the others must not be recorded. */
-  readonly hasGaps?: boolean;
   /** Called after today's reducer has applied a command. A split command is passed as a whole. */
   readonly applied?: (state: CellState, command: Command, reply: Reply) => void;
 }

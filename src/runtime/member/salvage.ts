@@ -17,7 +17,8 @@ import { runToCompletion } from '../../core/lib/slice.ts';
 import { encodeCommand } from '../../protocol/command-codec.ts';
 import { salvageSnapshot } from '../../upgrade/replay/frozen-reducer.ts';
 import { isOldHeader, isReadableAsOld } from '../../upgrade/replay/old-data.ts';
-import { replayLog, type StoredLog } from './replay-log.ts';
+import type { StoredLog } from '../storage/recover.ts';
+import { replayLog } from './replay-log.ts';
 import { cellHooks, restoreSnapshot, type Restored } from './snapshot-image.ts';
 import {
   decodePayload,

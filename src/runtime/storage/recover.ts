@@ -71,6 +71,8 @@ export interface WriterState {
   readonly repairs: readonly Repair[];
 }
 
+export type StoredLog = Pick<Recovered, 'snapshot' | 'entries'>;
+
 export interface Recovered {
   readonly hard: HardState;
   readonly snapshot: Snapshot | undefined;

@@ -5,7 +5,7 @@ import { isSkeinError } from '../../errors.ts';
 import { commandType } from '../../protocol/command-codec.ts';
 import { commandIfReadable } from '../../protocol/logged-command.ts';
 import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
-import type { StoredLog } from '../../runtime/member/replay-log.ts';
+import type { StoredLog } from '../../runtime/storage/recover.ts';
 import { FROZEN_LEVEL, frozenReducer, type Sections } from './frozen-reducer.ts';
 
 /** A snapshot of level 0 has this format, and no level. */
