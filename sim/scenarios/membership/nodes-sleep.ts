@@ -27,7 +27,7 @@ export const nodesSleep: Scenario = {
     const { health } = createNodeApi(leader.runtime!).status();
     const alerts = scene.cluster.receivers.accepted(urlOf('ops')).length;
     scene.demand('S98', sleeping.told.length === 4, 'the last node was asked to sleep');
-    scene.demand('S74', alerts === 0 && health?.code === 'healthy', `${health?.summary}`);
+    scene.demand('S74', alerts === 0 && health.code === 'healthy', health.summary);
 
     const work = (count: number): string =>
       scene.submit(

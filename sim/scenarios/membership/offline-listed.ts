@@ -90,7 +90,7 @@ function demandOffline(
     process.run(() => {
       names = createNodeApi(runtime)
         .status()
-        .health!.offline.map(({ name }) => name);
+        .health.offline.map(({ name }) => name);
     });
     scene.demand(
       'S47',

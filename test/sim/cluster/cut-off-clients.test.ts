@@ -178,5 +178,5 @@ test('only a node with a copy of the log suggests a recovery', () => {
 });
 
 function healthDetails({ runtime }: SimNode): string {
-  return createNodeApi(runtime!).status().health!.details.join(' ');
+  return createNodeApi(runtime!).status().health.details.join(' ');
 }
