@@ -53,7 +53,7 @@ export const errorCodes = {
   CELL_CLOSED: 'The cell (Raft group) was closed, because its nodes have joined another cell.',
   KEY_MISMATCH: 'A peer most likely has a different cluster key.',
   KEY_ROTATION_FAILED:
-    'The cluster key was not changed, because a node is unreachable, too old or in another rotation.',
+    'The cluster key was not changed, because a node is unreachable or in another rotation.',
   VERSION_MISMATCH:
     'A peer uses an incompatible protocol version, or some nodes are too old to support the request.',
   API_UNREACHABLE: 'No node responds at the API address or Unix socket.',

@@ -598,7 +598,6 @@ const hostResources = struct({ memoryUsed: count, diskFree: count, diskTotal: co
 /** The commit that a node was built from, or '' if it is unknown, and the level that it supports. */
 const build = struct({ commit: name, level: count });
 
-/** Fields of one level keep their order, so a capability that is newer than `build` must follow it. */
 const {
   gpuDevices,
   hidesGpus,

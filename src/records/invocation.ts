@@ -1,6 +1,6 @@
 /**
- * Declares the command of `skein exec` as data. A node that knows the record ignores the module's
- * `run` command, which does the same in shell code.
+ * Declares the command of `skein exec` as data. Nodes run it instead of the module's `run` command,
+ * which only identifies it.
  */
 import { COMMAND_LENGTH_MAX, NAME_LENGTH_MAX, SHARE_RESULTS_MAX } from './limits.ts';
 import { flag, list, struct, text, values, whole, type Infer, trailing } from './shape.ts';

@@ -35,7 +35,7 @@ export class LargeMessages {
   }
 
   /**
-   * Sends an encoded message to another node . Later messages may overtake it.
+   * Sends an encoded message to another node. Later messages may overtake it.
    * @param isWanted Checked before each part. The receiver drops a message that lacks a part.
    * @returns false if the message is already known to be lost.
    */

@@ -1,6 +1,6 @@
 /**
  * Reads a backup, checks each file against its CID, and finds the triggers whose files it lacks. Its
- * summary cannot tell, because versions before 0.3.0 neither saved nor counted those files.
+ * summary cannot tell, because a stored backup may have neither saved nor counted those files.
  */
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';

@@ -121,7 +121,7 @@ async function acquireNamed(path: string, env: Environment, host = hostAt(path))
   const isDefault = dirname(path) === resolve(dataRoot(env)) && /^\d+$/.test(basename(path));
   if (isDefault) recordLockHolder(path);
   const other = otherHostOf(path, host);
-  // Services of earlier versions name directory 0 on every host.
+  // An installed service may name directory 0 on every host.
   if (isDefault && other !== undefined && !mayBeOwnDir(path, host))
     throw new SkeinError(
       'DATA_DIR_LOCKED',

@@ -5,7 +5,7 @@
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import { sizeText } from '../../core/text/size.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
 import { refusedSpaceText, type DiskSpace } from '../../ports/disk.ts';
 import { attempt, errorFirst, run, wait, type Flow } from '../flow.ts';
@@ -486,11 +486,9 @@ export class Housekeeper {
     run(blobUsages(this.#init), { done: errorFirst(done) });
   }
 
-  /** Like `usages`, but also names the owners, unless the leader is too old for that. */
-  *usagesWithOwners(): Flow<readonly BlobUsage[] | Error> {
-    const usages = yield* this.#alone(() => blobUsages(this.#init, 'blobOwners'));
-    const isRefused = usages instanceof Error && isSkeinError(usages.cause, 'REQUEST_INVALID');
-    return isRefused ? yield* this.#alone(() => blobUsages(this.#init)) : usages;
+  /** Like `usages`, but also names the owners. */
+  usagesWithOwners(): Flow<readonly BlobUsage[] | Error> {
+    return this.#alone(() => blobUsages(this.#init, 'blobOwners'));
   }
 
   /** Returns the retention status of a blob as shown to users. */

@@ -41,7 +41,7 @@ function reasonOf(usage: BlobUsage, isOver: boolean): HoldReason {
   return TIMED.has(reason) ? 'in-transit' : reason;
 }
 
-/** Covers the blobs of no run, and all blobs if the leader is too old to name owners. */
+/** Covers the blobs of no run. */
 function reasonWithoutOwner({ need, isCache }: BlobUsage): HoldReason {
   if (need === undefined) return isCache === true ? 'cache' : 'unreferenced';
   if (need.live) return 'in-transit';

@@ -16,7 +16,7 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     super(context, { timeoutMs: ANSWER_MS });
   }
 
-  /** @param done Gets no answer for a node that is unreachable, too slow or too old. */
+  /** @param done Gets no answer for a node that is unreachable or too slow. */
   ask(
     nodes: readonly NodeId[],
     tools: readonly WantedTool[],

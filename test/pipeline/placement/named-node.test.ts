@@ -17,12 +17,7 @@ function node(name: string, state: OfferedNode['state'], tools = { [nameTool(nam
   return { nodeId: nodeId(name), name, state, version: '1', capabilities: capabilities({ tools }) };
 }
 
-const nodes = [
-  node('desk', 'alive'),
-  node('mini', 'draining'),
-  node('off', 'dead', {}),
-  node('old', 'alive', {}),
-];
+const nodes = [node('desk', 'alive'), node('mini', 'draining'), node('off', 'dead', {})];
 
 async function compiled(keys: string) {
   return (await compileRun(await load(`modules: { a: { run: x, ${keys} } }`))).modules[0]!;
@@ -31,10 +26,9 @@ async function compiled(keys: string) {
 test('explains why the named node does not take a module', async () => {
   const reasons = {
     desk: undefined,
-    dsk: 'requires node dsk, but no node has that name (known nodes: desk, mini, off, old)',
+    dsk: 'requires node dsk, but no node has that name (known nodes: desk, mini, off)',
     mini: 'the only matching node, mini, is drained',
     off: 'requires node off, which is offline',
-    old: 'requires node old, which needs a newer version of Skein to be chosen by name',
     'desk, labels: ssd': 'requires node desk, which lacks label ssd',
   };
   for (const [value, reason] of Object.entries(reasons)) {
@@ -68,7 +62,7 @@ test('refuses a version of Node.js as a name, and a name with `foreach: nodes`',
 });
 
 test('`exec --node` refuses a name that is unknown or shared', () => {
-  assert.throws(() => checkNodeName('dsk', nodes), /known nodes: desk, mini, off, old/);
+  assert.throws(() => checkNodeName('dsk', nodes), /known nodes: desk, mini, off/);
   assert.throws(() => checkNodeName('desk', [...nodes, ...nodes]), /2 online nodes are named desk/);
   for (const name of ['desk', 'mini', 'off'])
     assert.doesNotThrow(() => checkNodeName(name, [...nodes, node('desk', 'dead')]));

@@ -1,6 +1,6 @@
 /** Explains a module with `requires.node` that the node of that name cannot run. */
 import { requiredNodeName } from '../../cell/spec/builtin-tools.ts';
-import { lackOfName, type Requirement } from '../../cell/spec/matching.ts';
+import type { Requirement } from '../../cell/spec/matching.ts';
 import { commaList, formatList } from '../../text/list.ts';
 import type { NodeAssessment } from './nodes.ts';
 import type { Reason } from './reason-code.ts';
@@ -27,8 +27,6 @@ export function namedNodeReason(
   const named = assessments.filter(({ node }) => node === name);
   if (named.some(({ verdict }) => verdict !== 'unfit')) return undefined;
   const lacks = named[0]?.lacks;
-  if (lacks?.includes(lackOfName(name)) === true)
-    return unfit('which needs a newer version of Skein to be chosen by name');
   if (lacks !== undefined) return unfit(`which lacks ${formatList(lacks)}`);
   const offline = offlineNames();
   if (offline.includes(name))

@@ -130,7 +130,7 @@ function* expiredRun(hit: Hit): Flow<HistoryRun | undefined> {
   return summary && { ...withExecPaths(summary), keys: hit.keys, hasDetails: false };
 }
 
-/** Earlier versions stored the internal path of the file on which a `skein exec` failed. */
+/** A stored summary may have the internal path of the file on which a `skein exec` failed. */
 function withExecPaths(summary: StoredSummary): StoredSummary {
   const { name, reason, failure } = summary;
   if (name !== 'exec' || failure === undefined) return summary;

@@ -12,8 +12,6 @@ import { SkeinError, isSkeinError } from '../../../errors.ts';
 import type { ClientRequest } from '../../../protocol/messages.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../../../records/access.ts';
 import {
-  BACKLOG_JOBS_MAX,
-  JOB_BACKLOG_MAX,
   OCCASION_LENGTH_MAX,
   FIRED_SPEC_LENGTH_MAX,
 } from '../../../records/automation/trigger-limits.ts';
@@ -190,12 +188,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       ...(push && { push }),
       ...(job && { job }),
     };
-    const reply = await this.#request(fire, request, spec);
-    const answer = answerOf(reply);
-    const isOldLimit = reply.type === 'skipped' && reply.detail === String(JOB_BACKLOG_MAX);
-    if (answer.outcome !== 'skipped' || !isOldLimit || job === request.job) return answer;
-    const upgrade = `, or upgrade all nodes, which raises the limit to ${BACKLOG_JOBS_MAX} waiting jobs`;
-    return { ...answer, message: answer.message + upgrade };
+    return answerOf(await this.#request(fire, request, spec));
   }
 
   follow(
