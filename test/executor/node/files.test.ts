@@ -26,6 +26,7 @@ import { SEAL } from '../../../src/io/blobs/layout.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import type { ProcessExecutor } from '../../../src/executor/node/executor.ts';
+import { encodeTree } from '../../../src/protocol/blobs/tree-codec.ts';
 import type { BlobFileStore } from '../../../src/executor/node/files.ts';
 import { FILES_PER_LINE } from '../../../src/executor/shared/limits.ts';
 import { hasReliableStamps } from '../../../src/executor/workdir/file-stamps.ts';
@@ -748,15 +749,20 @@ test(
 
 test('missing optional outputs store the empty file list only until it is synced', async (t) => {
   let stores = 0;
-  const { execute, store } = lab(t, {
-    takeBytes: (bytes) => {
-      stores++;
-      return executorFileStore(store).takeBytes(bytes);
-    },
-  });
+  const counting = (): Lab => {
+    const made: Lab = lab(t, {
+      takeBytes: (bytes) => {
+        stores++;
+        return executorFileStore(made.store).takeBytes(bytes);
+      },
+    });
+    return made;
+  };
   const outputs = ['a', 'b'].map((name) => ({ name, pattern: name, optional: true }));
-  const stored = await execute('true', { outputs });
+  const stored = await counting().execute('true', { outputs });
   assert.deepEqual([stored.files?.['a']?.count, stores], [0, 2]);
+  const { execute, store } = counting();
+  await importFile(store, Readable.from([encodeTree([])]));
   assert.deepEqual([(await execute('true', { outputs })).files, stores], [stored.files, 2]);
   const { files } = await execute('echo > a', { outputs });
   assert.deepEqual([files?.['a']?.kind, files?.['b']], ['file', stored.files?.['b']]);
