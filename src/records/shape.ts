@@ -127,8 +127,7 @@ export interface AddedShape<T = unknown> extends Typed<T> {
 /** What a cell does with a run that sets a field newer than its level (`spec-field.ts`). */
 export type OlderLevels =
   | { readonly type: 'refuse'; readonly feature: string }
-  | { readonly type: 'drop'; readonly reason: string }
-  | { readonly type: 'parent' };
+  | { readonly type: 'drop'; readonly reason: string };
 
 /** A module field that is copied unchanged from the pipeline file, where it has the same name. */
 export interface PassthroughShape<T = unknown> extends AddedShape<T | undefined> {

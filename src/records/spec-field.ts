@@ -43,6 +43,3 @@ export function refuse(feature: string): OlderLevels {
 export function drop(reason: string): OlderLevels {
   return { type: 'drop', reason };
 }
-
-/** The field is as old as the added field that contains it, whose decision covers both. */
-export const withParent: OlderLevels = { type: 'parent' };

@@ -69,14 +69,6 @@ export function remoteBlobStore(
   return {
     shares: remoteShares(client),
     putByPath: (files) => putByPath(client, files, (bytes, total) => meter.copied(bytes, total)),
-    has: async (cid) => {
-      try {
-        return (await client.call('GET /api/v1/blobs/{cid}', { cid, signal: signal() })).whole;
-      } catch (error) {
-        if (isSkeinError(error, 'BLOB_NOT_FOUND')) return false;
-        throw error;
-      }
-    },
     missing: async (cids) => {
       const input = { body: { cids }, isRepeatable: true, signal: signal() };
       for (;;) {

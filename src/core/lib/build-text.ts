@@ -11,7 +11,7 @@ export function shortCommit(commit = ''): string {
   return commit.replace(/^([0-9a-f]{8})[0-9a-f]+/, '$1');
 }
 
-/** Returns text such as `0.3.0 (commit 1a2b3c4d, level 6)`, without the parts that are unknown. */
+/** Returns text such as `0.8.0 (commit 1a2b3c4d, level 11)`, without the parts that are unknown. */
 export function buildText({ version, commit = '', level }: Build): string {
   const known = [
     ...(commit === '' ? [] : [`commit ${shortCommit(commit)}`]),

@@ -99,13 +99,9 @@ export class Uploads implements BlobPlace {
     return sendResumably(this.#door, file);
   }
 
-  /**
-   * Returns whether the node has the blob. Only `missing` tells the node that a submission relies on
-   * its copy, and only `has` works with the oldest nodes.
-   */
+  /** Returns whether the node has the blob, and tells it that a submission relies on its copy. */
   async #reuse({ cid }: NamedBlob): Promise<boolean> {
-    const missing = await this.#door.missing([cid]);
-    return missing.length === 0 || (await this.#door.has(cid));
+    return (await this.#door.missing([cid])).length === 0;
   }
 
   putTree(files: readonly BlobFile[]): Promise<NamedBlob> {

@@ -31,7 +31,6 @@ import {
   noFreeDirError,
   otherHostOf,
   recordHost,
-  recordLockHolder,
   usableDirs,
   type DefaultDir,
 } from './host-dirs.ts';
@@ -106,8 +105,6 @@ export async function acquireDataDir(options: DataDirOptions = {}): Promise<Data
   const env = options.env ?? process.env;
   if (options.dataDir !== undefined)
     return acquireNamed(resolve(options.dataDir), env, options.host);
-  for (const { path, owner } of defaultDirs(env, options.host))
-    if (owner !== undefined) recordLockHolder(path);
   const host = options.host ?? hostAt(dataRoot(env));
   // The service of a host always uses its first numbered directory.
   if (options.isTemporary === true && options.isFirstNode !== true && host.hasLocalDisk !== true)
@@ -119,7 +116,6 @@ export async function acquireDataDir(options: DataDirOptions = {}): Promise<Data
 
 async function acquireNamed(path: string, env: Environment, host = hostAt(path)): Promise<DataDir> {
   const isDefault = dirname(path) === resolve(dataRoot(env)) && /^\d+$/.test(basename(path));
-  if (isDefault) recordLockHolder(path);
   const other = otherHostOf(path, host);
   // An installed service may name directory 0 on every host.
   if (isDefault && other !== undefined && !mayBeOwnDir(path, host))
@@ -244,7 +240,6 @@ async function tryAcquire(
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     const { socketPath, warnings } = socketPlace(path, env);
-    if (await isLockedOutside(path, socketPath)) return '';
     const locks = new LockDirectory(
       path,
       socketPath,
@@ -287,15 +282,6 @@ function socketPlace(path: string, env: Environment): Pick<DataDir, 'socketPath'
       `${problem}, so this node's socket exists only in its data directory. The CLI can reach it there, but other programs need a shorter --data-dir`,
     ],
   };
-}
-
-/**
- * Whether a node answers on a socket outside the data directory. On macOS, versions before 0.3.0 keep
- * the lock of a long path there.
- */
-async function isLockedOutside(path: string, socketPath: string): Promise<boolean> {
-  if (['linux', 'win32'].includes(process.platform) || dirname(socketPath) === path) return false;
-  return (await LockDirectory.probe(socketPath)) === 'alive';
 }
 
 async function lockFolder(locks: LockDirectory): Promise<BoundLock | undefined> {

@@ -40,7 +40,7 @@ function ownerOf(dir: string, self: LockHost): LockHost | undefined {
   return mayBeRenamed ? lockHolderOf(dir) : owner;
 }
 
-/** Earlier versions name their host only while they hold the lock. */
+/** Returns the host that holds the lock. A node on a full disk may have recorded nothing else. */
 function lockHolderOf(dir: string): LockHost | undefined {
   return tryOr(
     () => readHost(hostFileOf(join(dir, basename(readlinkSync(join(dir, SOCKET_NAME)))))),
@@ -72,12 +72,6 @@ export function recordHost(dir: string, host: LockHost): void {
   } catch {
     // A node must start on a full disk. Its lock still keeps other hosts away while it runs.
   }
-}
-
-/** Records the host of an earlier version's node, so that it keeps its directory when it restarts. */
-export function recordLockHolder(dir: string): void {
-  const holder = existsSync(join(dir, HOST_FILE)) ? undefined : lockHolderOf(dir);
-  if (holder !== undefined) recordHost(dir, holder);
 }
 
 /** Returns all default directories, including those that do not exist yet. */

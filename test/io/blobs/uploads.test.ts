@@ -74,7 +74,6 @@ class Bed implements BlobClient {
     return named;
   }
 
-  has: BlobClient['has'] = async (cid) => this.stored.has(cid);
   missing: BlobClient['missing'] = async (cids) => cids.filter((cid) => !this.stored.has(cid));
   fetch = (): never => assert.fail('nothing is fetched');
   files = this.fetch;
@@ -112,15 +111,6 @@ test('reusing a blob tells the node that a submission relies on it', async (t) =
   const missing = t.mock.method(bed, 'missing');
   await new Uploads(bed, bed.directory).putBytes(bytes);
   assert.deepEqual(missing.mock.calls[0]?.arguments, [[cid]]);
-  assert.equal(bed.requests, 1);
-});
-
-test('reusing a large file works with a node that cannot list missing blobs', async (t) => {
-  const bed = new Bed(t);
-  bed.missing = async (cids) => cids;
-  const file = bed.write(BLOB_CHUNK_BYTES);
-  await bed.upload(readFileSync(file));
-  await new Uploads(bed, bed.directory).putFiles([file]);
   assert.equal(bed.requests, 1);
 });
 

@@ -118,7 +118,7 @@ export const NODE_ABI_TOOL = 'skein:node-abi';
 
 /**
  * The tool whose version identifies a node. A Python executor with one worker requires that version,
- * so that all its calls reach the same process. Leaders of every release can match it.
+ * so that all its calls reach the same process.
  */
 export const NODE_TOOL = 'skein:node';
 
@@ -134,7 +134,7 @@ const NAME_TOOL_PREFIX = 'skein:name:';
 
 /**
  * Returns the tool that a node of this name advertises, and that `requires.node` compiles to.
- * Leaders of every release can match it, and it keeps the cached results of nodes apart.
+ * It keeps the cached results of nodes apart.
  */
 export function nameTool(name: string): string {
   return `${NAME_TOOL_PREFIX}${name}`.slice(0, NAME_LENGTH_MAX);

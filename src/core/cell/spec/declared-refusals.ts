@@ -16,27 +16,19 @@ export interface DeclaredRefusal {
  * Lists the refusals of a shape and of all records within it. A nested record that has an added
  * field without a decision fails an assertion.
  * @param path The name of the shape, for that assertion.
- * @param parentSince The level that introduced the shape.
  */
-export function declaredRefusals(
-  shape: AnyShape,
-  path: string,
-  parentSince = 0,
-): DeclaredRefusal[] {
+export function declaredRefusals(shape: AnyShape, path: string): DeclaredRefusal[] {
   /** Lists the refusals of a part, and makes them read it from the whole value. */
   const within = (part: AnyShape, name: string, read: (usage: Usage) => Usage): DeclaredRefusal[] =>
-    declaredRefusals(part, `${path}${name}`, parentSince).map((refusal) => ({
+    declaredRefusals(part, `${path}${name}`).map((refusal) => ({
       ...refusal,
       usage: read(refusal.usage),
     }));
   switch (shape.kind) {
     case 'added':
-      return [
-        ...ownRefusal(shape, path, parentSince),
-        ...declaredRefusals(shape.shape, path, Math.max(shape.since ?? 0, parentSince)),
-      ];
+      return [...ownRefusal(shape, path), ...declaredRefusals(shape.shape, path)];
     case 'optional':
-      return declaredRefusals(shape.shape, path, parentSince);
+      return declaredRefusals(shape.shape, path);
     case 'struct':
       return Object.entries(shape.fields).flatMap(([name, field]) =>
         within(field, `.${name}`, (usage) => (record) => {
@@ -53,7 +45,7 @@ export function declaredRefusals(
         ),
       );
     case 'either':
-      return shape.shapes.flatMap((variant) => declaredRefusals(variant, path, parentSince));
+      return shape.shapes.flatMap((variant) => declaredRefusals(variant, path));
     case 'list':
       return within(shape.item, '[]', (usage) => (items: readonly unknown[]) => {
         const usages = items.map((item) => usage(item) ?? null);
@@ -64,27 +56,13 @@ export function declaredRefusals(
   }
 }
 
-function ownRefusal(
-  { since = 0, olderLevels = { type: 'parent' } }: AddedShape,
-  path: string,
-  parentSince: number,
-): DeclaredRefusal[] {
-  switch (olderLevels.type) {
-    case 'parent':
-      assert(
-        since <= parentSince,
-        `${path} must declare what older levels do, with \`added\` of records/spec-field.ts`,
-      );
-      return [];
-    case 'drop':
-      return [];
-    case 'refuse':
-      return [
-        {
-          since,
-          name: olderLevels.feature,
-          usage: (value) => (value === false ? undefined : value),
-        },
-      ];
-  }
+function ownRefusal({ since, olderLevels }: AddedShape, path: string): DeclaredRefusal[] {
+  if (since === undefined) return [];
+  assert(
+    olderLevels !== undefined,
+    `${path} must declare what older levels do, with \`added\` of records/spec-field.ts`,
+  );
+  if (olderLevels.type === 'drop') return [];
+  const usage: Usage = (value) => (value === false ? undefined : value);
+  return [{ since, name: olderLevels.feature, usage }];
 }

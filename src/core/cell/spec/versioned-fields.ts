@@ -7,7 +7,7 @@
  */
 import { SkeinError } from '../../../errors.ts';
 import { moduleTemplate } from '../../../records/module.ts';
-import { runRest, specAtLevel } from '../../../records/run.ts';
+import { runRest } from '../../../records/run.ts';
 import { declaredRefusals } from './declared-refusals.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
@@ -67,9 +67,5 @@ export function needsNewer(word: string): SkeinError {
  * cell's level at the time of submission.
  */
 export function versionedFingerprint(spec: RunSpec): string {
-  // Ignore subfields that were added at a later level than the feature itself, because they may
-  // have been dropped when the run was submitted.
-  return jsonText(
-    features.map(({ since, usage }) => (usage(specAtLevel(spec, since)) ?? null) as never),
-  );
+  return jsonText(features.map(({ usage }) => (usage(spec) ?? null) as never));
 }

@@ -15,8 +15,6 @@ export type PutByPath = (
 export interface BlobClient {
   readonly shares?: ShareAccess;
   readonly putByPath?: PutByPath | undefined;
-  /** Returns whether the node has the complete blob. */
-  has(cid: Cid): Promise<boolean>;
   /** Returns the CIDs that the node lacks. One call accepts at most `PACK_FILES_MAX` CIDs. */
   missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
   upload(bytes: Uint8Array): Promise<NamedBlob>;

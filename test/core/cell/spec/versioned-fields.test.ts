@@ -10,7 +10,7 @@ import {
 import { moduleTemplate } from '../../../../src/records/module.ts';
 import { runRest, specAtLevel } from '../../../../src/records/run.ts';
 import * as shapes from '../../../../src/records/shape.ts';
-import { added, refuse, drop, withParent } from '../../../../src/records/spec-field.ts';
+import { added, refuse, drop } from '../../../../src/records/spec-field.ts';
 import { addedFields, sampleOf } from '../../../records/sample-values.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 
@@ -47,11 +47,7 @@ test('a refused field is found in nested records, unless it is a flag that is fa
   const item = shapes.struct({
     loud: added(LEVEL, shapes.flag, refuse('`loud`')),
     hint: added(LEVEL, shapes.flag, drop('it is only shown')),
-    style: added(
-      LEVEL,
-      shapes.struct({ bold: added(LEVEL, shapes.flag, withParent) }),
-      drop('it is only shown'),
-    ),
+    style: added(LEVEL, shapes.struct({ bold: shapes.flag }), drop('it is only shown')),
   });
   const refusals = declaredRefusals(shapes.struct({ items: shapes.list(item, 9) }), 'module');
   assert.deepEqual(
