@@ -68,7 +68,7 @@ export function queueReason(
 ): string {
   const texts = (waits?.groups ?? [])
     .filter(({ runs }) => runs.some((run) => run.runId === runId))
-    .map(({ reasons: [first] = [], summary }) =>
+    .map(({ reasons: [first], summary }) =>
       first?.awaits ? ` for ${first.awaits}` : `: ${summary.replaceAll('`', '')}`,
     );
   return new Set(texts).size === 1 ? texts[0]! : '';
