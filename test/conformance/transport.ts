@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Channel, RedialOutcome, Transport } from '../../src/ports/transport.ts';
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';
@@ -215,9 +215,9 @@ function linkTests(check: Check, pair: Pair): void {
     await newer.node.crash();
     await world.until(() => !a.isUp(newer), 'the peer is down');
     assert.equal(level(a, newer), 0);
-    const downgraded = await start('b', 0);
+    const downgraded = await start('b', LEVEL_MIN);
     await world.until(() => a.isUp(downgraded), 'it is up again');
-    assert.equal(level(a, downgraded), 0);
+    assert.equal(level(a, downgraded), LEVEL_MIN);
   });
 
   check('releasing a peer closes only a connection that this node opened', async (world, start) => {

@@ -52,7 +52,7 @@ const hello: Hello = {
 test('a handshake message round-trips, and fields from later versions are ignored', () => {
   assert.deepEqual(decodeHello(encodeHello(hello)), hello);
   assert.deepEqual(
-    decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v', 2, { more: true }])).bootId,
+    decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v', 2, 0, 1, { more: true }])).bootId,
     'b',
   );
 });
