@@ -1,4 +1,3 @@
-/** The order of these tests matters, because a process loads the frozen reducer only once. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -21,6 +20,8 @@ test('the frozen reducer is what scripts/freeze-reducer.mjs has generated', () =
 });
 
 test('only old data loads the frozen reducer', () => {
+  // Other test files share this process.
+  delete require.cache[file];
   const released = ['three', 'without a snapshot'] as const;
   for (const story of released) {
     const node = new DiskNode(imageOf(recordedCluster(story, 10).disks[0]!), {}, 'node-1').start();
