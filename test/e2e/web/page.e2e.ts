@@ -91,7 +91,7 @@ scenario(
         ['tab=graph', button(/^shrink 1 failed/)],
         ['state=failed', list],
         ['tab=parameters', page.getByText('This run has no parameters')],
-        ['tab=modules', squares],
+        ['tab=modules&view=all', squares],
       ] as const) {
         await visit(`?${query}`);
         await shown.waitFor();
