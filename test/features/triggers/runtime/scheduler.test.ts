@@ -211,11 +211,17 @@ test('a scheduler tick does not scan or recompute 1,000 idle schedules [full]', 
   clock.pass(MINUTE, 100);
   assert.equal(clock.computed, 1000);
   const { rows } = clock.cell.state.tables.triggers;
+  let scans = 0;
   Object.defineProperty(rows, Symbol.iterator, {
     configurable: true,
-    value: () => assert.fail('scanned'),
+    value: () => {
+      scans++;
+      return rows.entries();
+    },
   });
   clock.pass(2 * HOUR, 100);
+  // Only the search for abandoned deliveries scans them, every 10 s.
+  assert.equal(scans, (2 * HOUR) / 10_000);
   Reflect.deleteProperty(rows, Symbol.iterator);
   clock.pass(59 * MINUTE + 5000, 100);
   assert.equal(clock.fired.length, 1000);
