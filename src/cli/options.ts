@@ -76,7 +76,7 @@ export const followOptions = {
 
 export const leftoversOption = {
   '--leftovers <action>': {
-    help: 'Choose what happens to downloaded files of an earlier result that the new one lacks (default: warn)',
+    help: 'Choose what happens to downloaded files of an earlier result that the new one lacks (default: warn, which moves them away unless the new result also adds files)',
     choices: leftoverActions,
   },
 } as const;

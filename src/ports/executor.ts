@@ -214,6 +214,10 @@ export const LEFTOVERS_OUTPUT = 'leftovers';
 /** Counts the files of earlier results in a destination. */
 export interface LeftoverReport {
   readonly removed: number;
+  /** How many were moved to the hidden directory. */
+  readonly moved: number;
+  /** The number of replaced files of which a copy was kept. */
+  readonly backups: number;
   readonly remaining: number;
   /** The first of the remaining files, below the destination. */
   readonly paths: readonly string[];

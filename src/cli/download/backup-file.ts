@@ -3,25 +3,29 @@ import { createReadStream, lstatSync } from 'node:fs';
 import { lstat, readlink, rename, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { tryOr } from '../../errors.ts';
+import { numberedBackup } from '../../io/results/backups.ts';
 import { line, type CliIo } from '../io.ts';
+import type { OwnFiles } from './own-files.ts';
 
 /** What was at the path of a downloaded file: an identical file, another one, or nothing. */
 export type Replaced = 'same' | { readonly backup: string } | undefined;
 
 /**
  * Renames an existing `to` to a numbered backup, so that `from` can take its name.
+ * @param own Takes the files of earlier downloads out of sight instead.
  * @returns 'same' if `to` is identical to `from` and was left in place, or the backup if one was made.
  */
 export async function backUpExisting(
   io: Pick<CliIo, 'stderr'>,
   from: string,
   to: string,
+  own?: OwnFiles,
 ): Promise<Replaced> {
   if (!pathExists(to)) return undefined;
   if (await isSame(from, to)) return 'same';
-  let number = 1;
-  while (pathExists(`${to}.~${number}~`)) number++;
-  const kept = `${to}.~${number}~`;
+  const hidden = await own?.hide(to);
+  if (hidden !== undefined) return { backup: hidden };
+  const kept = numberedBackup(to);
   await rename(to, kept);
   line(io.stderr, `${to} already existed and was renamed to ${path.basename(kept)}`);
   return { backup: kept };

@@ -30,6 +30,7 @@ import { Trees } from '../../client/download/trees.ts';
 import { availableRun, getAvailable, reportUnavailable } from '../client/available.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
+import { OwnFiles } from './own-files.ts';
 import { connectionOptions, leftoversOption } from '../options.ts';
 
 /** The files and directories of one artifact, with paths below the download directory. */
@@ -52,7 +53,7 @@ export const download = defineCommand({
   usage: 'download <run>',
   summary: "Download a run's artifacts",
   details: [
-    "The artifacts of all modules are saved as `MODULE/OUTPUT/…`, and the run's metadata as `run.json`. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.",
+    "The artifacts of all modules are saved as `MODULE/OUTPUT/…`, and the run's metadata as `run.json`. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`, or moves to `.skein-replaced` if an earlier download wrote it.",
     'With `--final`, only the final artifacts are saved, in the same layout as with `skein run --out`.',
     'The files of a `skein exec` run get the paths that `skein exec` gives them, and its standard output is saved as `skein-RUN/stdout`.',
   ],
@@ -67,17 +68,25 @@ export const download = defineCommand({
   options,
   run(session, run) {
     if (session.flags.final === true) return downloadFinal(session, run);
-    const replaced = new Map<string, Replaced>();
+    const existing: Existing = { replaced: new Map() };
     return savingFiles(
       session.io,
-      (saver) => downloadAll(session, saver, run, replaced),
+      (saver) => downloadAll(session, saver, run, existing),
       async (from, to) => {
         if (!(await isOlderView(from, to)))
-          replaced.set(to, await backUpExisting(session.io, from, to));
+          existing.replaced.set(to, await backUpExisting(session.io, from, to, existing.own));
       },
     );
   },
 });
+
+/** The files that are in the way of a download. */
+interface Existing {
+  /** What the saver has found at each path so far. */
+  readonly replaced: Map<string, Replaced>;
+  /** Set once the directory is known. */
+  own?: OwnFiles;
+}
 
 async function downloadFinal(
   { io, client, flags }: Session<typeof options>,
@@ -113,16 +122,16 @@ async function findModules(
   return { found, modules };
 }
 
-/** @param replaced What `saver` has found at each path so far. */
 async function downloadAll(
   { io, client, flags }: Session<typeof options>,
   saver: FileSaver,
   run: string,
-  replaced: ReadonlyMap<string, Replaced>,
+  existing: Existing,
 ): Promise<ExitCode> {
   const { found, modules: selected } = await findModules(client, run, flags);
   const modules = withoutDelivered(selected);
   const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
+  existing.own = new OwnFiles(io.env, folder);
   if (found.name === 'exec') {
     const { downloadExecRun, isExecSpec } =
       await import('../commands/exec/delivery/download-run.ts');
@@ -157,7 +166,7 @@ async function downloadAll(
   await saveView(saver, found, path.join(folder, distinct({ path: RUN_FILE }).path));
   await saveAll({ io, client, saver, folder }, wanted.map(distinct), inner.map(distinct));
   const leftovers = new DownloadLeftovers(io, folder);
-  for (const [file, what] of replaced) leftovers.noteReplaced(file, what);
+  for (const [file, what] of existing.replaced) leftovers.noteReplaced(file, what);
   for (const tree of artifacts) {
     const links = tree.folders.filter(({ link }) => link !== undefined);
     const entries = [...tree.files, ...links].map(distinct);

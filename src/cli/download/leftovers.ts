@@ -1,4 +1,4 @@
-/** Names or removes the files that an earlier download of the same results has left in a directory. */
+/** Moves, removes or names the files that an earlier download of the same results has left in a directory. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { filesOf } from '../../core/cell/spec/files/files.ts';
@@ -14,6 +14,7 @@ import { formatCount } from '../../core/text/count.ts';
 import { commaList, firstLines } from '../../core/text/list.ts';
 import { errorMessage, tryOr } from '../../errors.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
+import { REPLACED_DIRECTORY } from '../../io/results/backups.ts';
 import { canRecord, updateRecord, withoutPaths } from '../../io/results/leftovers/result-record.ts';
 import { linkVersion, sweepLeftovers, type Sweep } from '../../io/results/leftovers/sweep.ts';
 import { line, type CliIo } from '../io.ts';
@@ -78,8 +79,13 @@ export class DownloadLeftovers {
   ): Promise<void> {
     if (this.#saved.length === 0) return;
     const { env, stderr } = this.#io;
-    const earlier = readResults(env, this.#folder).map((result) => this.#withBackups(result));
-    const { record, leftovers } = updateRecord(earlier, this.#saved, this.#found, scope);
+    const earlier = readResults(env, this.#folder).map((result) =>
+      action === 'remove' ? this.#withBackups(result) : result,
+    );
+    const { record, leftovers } = updateRecord(earlier, this.#saved, this.#found, {
+      scope,
+      action,
+    });
     const unused = leftovers.filter((leftover) => !this.#inputs.has(leftover.path));
     const sweep = await sweepLeftovers(
       this.#folder,
@@ -105,8 +111,18 @@ export class DownloadLeftovers {
     return { ...result, files: [...result.files, ...backups] };
   }
 
-  #linesOf({ removed, remaining }: Sweep): string[] {
+  #linesOf({ removed, moved, remaining }: Sweep): string[] {
     const lines: string[] = [];
+    const gone = new Set(removed);
+    const replaced = [...this.#backups].filter(
+      ([, backup]) => backup.startsWith(`${REPLACED_DIRECTORY}/`) && !gone.has(backup),
+    );
+    const hidden = [...moved, ...replaced.map(([file]) => file)];
+    if (hidden.length > 0) {
+      const count = formatCount(hidden.length, 'file');
+      const names = oneLine(commaList(hidden.sort(), FILES_SHOWN_MAX));
+      lines.push(`Moved ${count} of an earlier result to ${REPLACED_DIRECTORY}: ${names}`);
+    }
     if (removed.length > 0) {
       const count = formatCount(removed.length, 'file');
       const names = oneLine(commaList(removed, FILES_SHOWN_MAX));

@@ -24,6 +24,7 @@ import { pathExists, backUpExisting, type Replaced } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
 import { distinctNames } from '../../client/download/distinct-names.ts';
 import { reportDelivered, withoutDelivered } from './delivered.ts';
+import { OwnFiles } from './own-files.ts';
 import { recordDownloads } from './download-record.ts';
 import { DownloadLeftovers, finalIdentities } from './leftovers.ts';
 import { Prefetch } from './prefetch.ts';
@@ -180,6 +181,7 @@ export async function downloadResults(
     const saved: ModuleJson[] = [];
     const placed: string[] = [];
     const leftovers = new DownloadLeftovers(io, folder);
+    const ownFiles = new OwnFiles(io.env, folder);
     const identityOf = finalIdentities(spec);
     let files = 0;
     let bytes = 0;
@@ -202,7 +204,12 @@ export async function downloadResults(
           for (const [at, entry] of [...wanted, ...links].entries()) {
             saver.signal.throwIfAborted();
             const target = targetOf(folder, entry);
-            const replaced = await putInPlace(io, staged[at] ?? targetOf(temporary, entry), target);
+            const replaced = await putInPlace(
+              io,
+              staged[at] ?? targetOf(temporary, entry),
+              target,
+              ownFiles,
+            );
             leftovers.noteReplaced(target, replaced);
             placed.push(target);
           }
@@ -271,11 +278,11 @@ async function specOf(client: Client, { runId, shortId }: RunJson): Promise<RunS
  * Moves a downloaded file into place. An existing file with different content is first renamed to a
  * backup.
  */
-async function putInPlace(io: CliIo, from: string, to: string): Promise<Replaced> {
+async function putInPlace(io: CliIo, from: string, to: string, own: OwnFiles): Promise<Replaced> {
   // The entry is missing if it is a directory symlink and the system cannot create those.
   if (!pathExists(from)) return undefined;
   if (!pathExists(to)) await ensureDirectory(path.dirname(to));
-  const replaced = await backUpExisting(io, from, to);
+  const replaced = await backUpExisting(io, from, to, own);
   if (replaced !== 'same') renameSync(from, to);
   return replaced;
 }

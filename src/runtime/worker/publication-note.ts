@@ -10,6 +10,7 @@ import type { LeftoverReport, Publication } from '../../ports/executor.ts';
 /** These limits leave space in a note for the name of a leftover. */
 const PATH_LENGTH_MAX = 40;
 const SUMMARY_LENGTH_MAX = 90;
+const PLACE_LENGTH_MIN = 16;
 
 /**
  * @param incomplete The name of the module, if some of its items did not succeed.
@@ -21,12 +22,21 @@ export function publicationNote(
   incomplete: string | undefined,
   writtenEarlier = 0,
 ): string {
-  const removed = report?.removed ? `, ${grouped(report.removed)} removed` : '';
+  const counts = {
+    removed: report?.removed,
+    'moved away': report?.moved,
+    'backed up': report?.backups,
+  };
+  const others = Object.entries(counts).map(([what, count]) =>
+    count ? `, ${grouped(count)} ${what}` : '',
+  );
   const summaryFor = (place: string): string =>
-    `${groupedCount(files.length + writtenEarlier, 'file')} written to ${place}, ${grouped(intact - writtenEarlier)} up to date${removed}`;
+    `${groupedCount(files.length + writtenEarlier, 'file')} written to ${place}, ${grouped(intact - writtenEarlier)} up to date${others.join('')}`;
   const place = sharePathText(destination);
   if (report !== undefined && report.remaining > 0) {
-    const summary = summaryFor(shortened(place, SUMMARY_LENGTH_MAX - summaryFor('').length));
+    const summary = summaryFor(
+      shortened(place, Math.max(PLACE_LENGTH_MIN, SUMMARY_LENGTH_MAX - summaryFor('').length)),
+    );
     return withLeftovers(summary, report, incomplete !== undefined);
   }
   if (incomplete === undefined) return summaryFor(place);

@@ -77,3 +77,29 @@ scenario(
     assert.equal(user.read('all'), 'newsame');
   },
 );
+
+scenario(
+  '`skein exec` keeps an input that was replaced or deleted while it was converted in place',
+  { size: 1 },
+  async (cluster) => {
+    const user = new Workspace(cluster, { a: 'old', b: 'gone', c: 'same', d: 'touched' });
+    const meanwhile = 'printf new > "$HERE/a"; rm -f "$HERE/b"; touch "$HERE/d"';
+    const script = `${meanwhile}; tr a-z A-Z < {} > {}.tmp && mv {}.tmp {}`;
+    const first = await user.run(
+      `skein exec -e HERE="$PWD" --shell -- '${script}' ::: a b c d < /dev/null`,
+    );
+    assert.equal(first.code, 125, first.stderr);
+    assert.match(first.stderr, /a has changed since it was sent/);
+    assert.match(first.stderr, /b was deleted or renamed since it was sent/);
+    const contents = (): string[] => user.find('?').map((name) => user.read(name));
+    assert.deepEqual(contents(), ['new', 'SAME', 'TOUCHED']);
+    assert.deepEqual(
+      user.find('skein-*/*/*').map((name) => user.read(name)),
+      ['OLD', 'GONE'],
+    );
+
+    const resumed = await user.run('skein exec --resume');
+    assert.equal(resumed.code, 0, resumed.stderr);
+    assert.deepEqual(contents(), ['NEW', 'SAME', 'TOUCHED']);
+  },
+);

@@ -27,10 +27,10 @@ modules:
 
 const REMOVE = ['--leftovers', 'remove'];
 
-scenario('the files of an earlier result are named or removed', {}, async (cluster, step) => {
+scenario('the files of an earlier result are moved away or removed', {}, async (cluster, step) => {
   const cwd = join(cluster.root, 'project');
   write(cwd, {
-    'warn.yaml': PIPELINE,
+    'default.yaml': PIPELINE,
     'remove.yaml': `${PIPELINE}    leftovers: remove\n`,
     'nas/.skein-share': '',
   });
@@ -46,28 +46,29 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
   };
   const list = (path: string): string => readdirSync(join(cwd, path)).join(' ');
 
-  await step('by default, they are named and stay', async () => {
-    assert.doesNotMatch(skein(0, 'run', 'warn.yaml', '-p', 'count=4', '--out', 'out'), /earlier/);
+  await step('by default, they move to a hidden directory', async () => {
+    const run = (count: number): string =>
+      skein(0, 'run', 'default.yaml', '-p', `count=${count}`, '--out', 'out');
+    assert.doesNotMatch(run(4), /earlier/);
     skein(0, 'runs', 'download', 'latest', '--out', 'all');
-    const output = skein(0, 'run', 'warn.yaml', '-p', 'count=3', '--out', 'out');
-    assert.match(output, /warning: module publish render: .* remain: a\/4, b\/4; set `leftovers`/);
-    assert.match(output, /succeeded .* 0 up to date\n/);
-    assert.equal(output.match(/ remain: /g)?.length, 1);
-    assert.match(output, /out still has 2 files of an earlier result:\n {2}a\/4\n {2}b\/4\n/);
-    assert.equal(list('nas/frames/a'), '1 2 3 4');
+    const output = run(3);
+    assert.match(output, /succeeded .* 0 up to date, 2 moved away\n/);
+    assert.match(output, /Moved 8 files of an earlier result to \.skein-replaced: a\/1, /);
+    assert.doesNotMatch(output, /warning/);
+    assert.deepEqual(['nas/frames/a', 'out/a'].map(list), ['1 2 3', '1 2 3']);
+    assert.equal(list('nas/frames/.skein-replaced/a'), '4');
+    assert.equal(list('out/.skein-replaced/a'), '1 2 3 4');
   });
-  await step('`runs download` names them, and removes them when it is repeated', async () => {
-    const download = ['runs', 'download', 'latest', '--out', 'all'];
-    assert.match(skein(0, ...download), /still has 2 files.*\n {2}render\/0\/frames\/a\/4\n/);
-    skein(0, ...download, ...REMOVE);
+  await step('`runs download` moves them too', async () => {
+    skein(0, 'runs', 'download', 'latest', '--out', 'all');
     assert.equal(list('all/render/0/frames/a'), '1 2 3');
   });
   await step("removal spares a failed item's files and the user's", async () => {
     for (const root of ['out', 'nas/frames']) write(join(cwd, root), { 'b/3': 'x\n', 'b/own': '' });
     skein(1, 'run', 'remove.yaml', '-p', 'count=1', '-p', 'broken=a', '--out', 'out', ...REMOVE);
     assert.deepEqual([list('nas/frames/b'), list('out/b')], ['1 3 own', '1 3 own']);
-    assert.equal(list('nas/frames/a'), '1 2 3 4');
-    assert.match(list('out/a'), / 2 .* 3 .* 4$/);
+    assert.equal(list('nas/frames/a'), '1 2 3');
+    assert.equal(list('out/a'), '1 2 3');
   });
   await step('a cached result removes them too', async () => {
     const run = (count: number): string =>
@@ -85,7 +86,9 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
   await step('`exec` removes the earlier files of the same command', async () => {
     touch('1 2 3');
     skein(0, 'runs', 'download', 'latest', '--out', 'copy');
-    assert.match(touch('1'), /still has 2 files.*\n {2}parts\/2\n {2}parts\/3\n/);
+    assert.match(touch('1'), /Moved 2 files .*: parts\/2, parts\/3\n/);
+    assert.doesNotMatch(touch('1 4'), /earlier/);
+    assert.match(touch('1 5'), /still has 1 file.*\n {2}parts\/4\n/);
     touch('1 2', ...REMOVE);
     skein(0, 'runs', 'download', 'latest', '--out', 'copy', ...REMOVE);
     assert.deepEqual([list('parts'), list('copy/parts')], ['1 2', '1 2']);
@@ -94,7 +97,7 @@ scenario('the files of an earlier result are named or removed', {}, async (clust
     const output = skein(0, 'exec', ...REMOVE, '--shell', '--', 'mkdir parts && touch parts/1');
     assert.match(output, /still has 1 file.*\n {2}parts\/2 \(it may belong to another/);
     skein(0, 'runs', 'download', 'latest', '--out', 'copy', ...REMOVE);
-    touch('1', '--in', 'warn.yaml', ...REMOVE);
+    touch('1', '--in', 'default.yaml', ...REMOVE);
     touch('1 3', '--stdin');
     touch('1', '--stdin', ...REMOVE);
     assert.deepEqual([list('parts'), list('copy/parts')], ['1 2 3', '1 2']);

@@ -2,7 +2,12 @@
  * Records which result has put each file into a destination, and decides which files are left over
  * when a module saves its results there again. Publishing and downloading share these rules.
  */
-import type { SavedResult } from '../../../core/cell/spec/shares/result-identity.ts';
+import { hash } from 'node:crypto';
+import type {
+  LeftoverAction,
+  SavedFile,
+  SavedResult,
+} from '../../../core/cell/spec/shares/result-identity.ts';
 import { parentsOf } from '../../../core/cell/spec/shares/publishing.ts';
 import { isSafePath } from '../../../protocol/blobs/tree-codec.ts';
 
@@ -12,11 +17,28 @@ export const UNKNOWN_VERSION = '';
 /** Besides the new files, a record keeps this many of their leftovers, and of other results. */
 export const RECORDED_FILES_MAX = 100_000;
 
+/** The generation of the files that a newer version of their result lacks, until they are moved. */
+const SUPERSEDED = 'superseded';
+
 export interface Leftover {
   readonly path: string;
   readonly version: string;
   /** Whether it belongs only to results that the new ones replace, and not to another item. */
   readonly isReplaced: boolean;
+  /**
+   * - `superseded`: a newer result has replaced the file's own, and only lacks files of it.
+   * - `unclear`: that result also adds names. It may be a new version, or add to a collection.
+   *   Or the file's item is absent, while the module has replaced the files of another.
+   * - `apart`: no new result has a path in common with the file's own.
+   */
+  readonly relation: 'superseded' | 'unclear' | 'apart';
+}
+
+export interface UpdateOptions {
+  /** Another result of the module is reported if it shares this with a new one. */
+  readonly scope?: 'directory' | 'file' | undefined;
+  /** @default 'warn' */
+  readonly action?: LeftoverAction | undefined;
 }
 
 export interface RecordUpdate {
@@ -30,36 +52,44 @@ export function canRecord(path: string): boolean {
   return isSafePath(path);
 }
 
-/**
- * @param found The paths that already had the right content, and so were not written.
- * @param scope Another result of the module is reported if it shares this with a new one.
- */
+/** @param found The paths that already had the right content, and so were not written. */
 export function updateRecord(
   record: readonly SavedResult[],
   saved: readonly SavedResult[],
   found: ReadonlySet<string>,
-  scope: 'directory' | 'file' = 'directory',
+  { scope = 'directory', action = 'warn' }: UpdateOptions = {},
 ): RecordUpdate {
-  const recorded = new Map(record.flatMap(({ files }) => files));
-  const versions = new Map(saved.flatMap(({ files }) => files));
+  const recorded = new Map(record.flatMap(versionsOf));
+  const versions = new Map(saved.flatMap(versionsOf));
   for (const [path, version] of versions)
     if (found.has(path) && recorded.get(path) !== version) versions.set(path, UNKNOWN_VERSION);
   const results = saved.map((result) => new NewResult(result, versions));
   const byName = Map.groupBy(results, ({ saved }) => fullNameOf(saved));
   const sharesDirectory = directoryTest(results);
   const owners = new Set(saved.map(({ owner }) => owner));
+  const replacing = new Set(
+    saved
+      .filter(({ files }) => files.some(([path]) => recorded.has(path)))
+      .map(({ owner }) => owner),
+  );
 
   const others: SavedResult[] = [];
-  const missing = new Map<string, string>();
+  const missing = new Map<string, Omit<Leftover, 'isReplaced'>>();
   for (const earlier of record) {
     const rest = earlier.files.filter(([path]) => !versions.has(path));
     const namesakes = earlier.name === null ? [] : (byName.get(fullNameOf(earlier)) ?? []);
     const successor = namesakes.find((result) => result.replaces(earlier));
     const sharesFile = owners.has(earlier.owner) && rest.length < earlier.files.length;
     const isNear = sharesFile || (scope === 'directory' && sharesDirectory(earlier));
+    const relationOf =
+      successor?.relationTo(earlier) ??
+      (() => (replacing.has(earlier.owner) ? 'unclear' : 'apart'));
     if (successor !== undefined || isNear)
-      for (const [path, version] of rest) missing.set(path, version);
-    if (successor !== undefined) successor.inherit(rest);
+      for (const file of rest)
+        missing.set(file[0], { path: file[0], version: file[1], relation: relationOf(file) });
+    const isSuperseded = (file: SavedFile): boolean =>
+      action !== 'keep' && relationOf(file) === 'superseded';
+    if (successor !== undefined) successor.inherit(rest, generationOf(earlier), isSuperseded);
     else if (earlier.name === null) others.push({ ...earlier, files: rest });
     else others.push(withoutOverwritten(earlier, versions));
   }
@@ -68,17 +98,28 @@ export function updateRecord(
   const ofOtherModules = pathsOf(others.filter(({ owner }) => !owners.has(owner)));
   return {
     record: [...withNewestLeftovers(results), ...newestOf(others)],
-    leftovers: [...missing]
-      .filter(([path]) => !ofOtherModules.has(path))
-      .map(([path, version]) => ({ path, version, isReplaced: !held.has(path) })),
+    leftovers: [...missing.values()]
+      .filter(({ path }) => !ofOtherModules.has(path))
+      .map((file) => ({ ...file, isReplaced: !held.has(file.path) })),
   };
+}
+
+function versionsOf({ files }: SavedResult): [path: string, version: string][] {
+  return files.map(([path, version]) => [path, version]);
+}
+
+/** Names the latest files of a recorded result, so that they stay apart from earlier ones. */
+function generationOf({ files }: SavedResult): string {
+  const [path = '', version = ''] =
+    files.find(([, , generation]) => generation === undefined) ?? [];
+  return hash('sha256', `${path} ${version}`, 'base64url').slice(0, 8);
 }
 
 class NewResult {
   readonly saved: SavedResult;
   readonly directory: string;
   readonly #files: ReadonlyMap<string, string>;
-  readonly #inherited = new Map<string, string>();
+  readonly #inherited = new Map<string, SavedFile>();
 
   constructor(saved: SavedResult, versions: ReadonlyMap<string, string>) {
     this.saved = saved;
@@ -95,8 +136,27 @@ class NewResult {
     return isOwnDirectory && this.directory === directoryOf(earlier);
   }
 
-  inherit(files: SavedResult['files']): void {
-    for (const [path, version] of files) this.#inherited.set(path, version);
+  /** Returns a function that tells how this result relates to a file that only `earlier` has. */
+  relationTo({ files }: SavedResult): (file: SavedFile) => Leftover['relation'] {
+    const common = files.filter(([path]) => this.#files.has(path));
+    const replaced = new Set(common.map(([, , generation]) => generation));
+    const relation = common.length === this.#files.size ? 'superseded' : 'unclear';
+    return ([, , generation]) => {
+      if (generation === SUPERSEDED) return 'superseded';
+      return replaced.has(generation) ? relation : 'apart';
+    };
+  }
+
+  /** @param latest The generation of those files that have none yet. */
+  inherit(
+    files: readonly SavedFile[],
+    latest: string,
+    isSuperseded: (file: SavedFile) => boolean,
+  ): void {
+    for (const file of files) {
+      const [path, version, generation = latest] = file;
+      this.#inherited.set(path, [path, version, isSuperseded(file) ? SUPERSEDED : generation]);
+    }
   }
 
   get inheritedCount(): number {
@@ -104,7 +164,7 @@ class NewResult {
   }
 
   recorded(inheritedMax: number): SavedResult {
-    const inherited = [...this.#inherited].slice(0, inheritedMax);
+    const inherited = [...this.#inherited.values()].slice(0, inheritedMax);
     return { ...this.saved, files: [...this.#files, ...inherited] };
   }
 }

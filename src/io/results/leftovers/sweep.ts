@@ -1,27 +1,38 @@
-/** Looks which leftovers are still in a destination, and removes those that are safe to remove. */
-import { lstatSync, readdirSync, readlinkSync, rmdirSync, unlinkSync, type Stats } from 'node:fs';
+/** Looks which leftovers are still in a destination, and moves or removes those for which that is safe. */
+import {
+  lstatSync,
+  readdirSync,
+  readlinkSync,
+  renameSync,
+  rmdirSync,
+  unlinkSync,
+  type Stats,
+} from 'node:fs';
 import { join } from 'node:path';
 import type { LeftoverAction } from '../../../core/cell/spec/shares/result-identity.ts';
 import { foldedPath, parentsOf } from '../../../core/cell/spec/shares/publishing.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { errorMessage, tryOr } from '../../../errors.ts';
 import { hashFile } from '../../blobs/import-file.ts';
+import { hiddenBackup } from '../backups.ts';
 import { pathsOf, UNKNOWN_VERSION, type Leftover, type RecordUpdate } from './result-record.ts';
 
 interface Remaining {
   readonly path: string;
-  /** Why `remove` leaves the file, or '' if no reason is known. */
+  /** Why the file may not be removed, or '' if no reason is known. */
   readonly reason: string;
 }
 
 export interface Sweep {
   readonly remaining: readonly Remaining[];
   readonly removed: readonly string[];
-  /** The leftovers that no longer exist, including the removed ones. */
+  /** The leftovers that are now in the hidden directory. */
+  readonly moved: readonly string[];
+  /** The leftovers that no longer exist, including the removed and the moved ones. */
   readonly gone: ReadonlySet<string>;
 }
 
-export const NOTHING_LEFT: Sweep = { remaining: [], removed: [], gone: new Set() };
+export const NOTHING_LEFT: Sweep = { remaining: [], removed: [], moved: [], gone: new Set() };
 
 interface SweepOptions {
   readonly action: LeftoverAction;
@@ -37,28 +48,37 @@ export async function sweepLeftovers(
 ): Promise<Sweep> {
   if (action === 'keep' || leftovers.length === 0) return NOTHING_LEFT;
   const remaining: Remaining[] = [];
-  const removed: string[] = [];
+  const [removed, moved]: [string[], string[]] = [[], []];
   const gone = new Set<string>();
   const isAlias = aliasTest(root, pathsOf(record));
   for (const leftover of leftovers.toSorted((a, b) => (a.path < b.path ? -1 : 1))) {
     signal.throwIfAborted();
-    const { path } = leftover;
+    const { path, relation } = leftover;
+    if (action !== 'remove' && relation === 'apart') continue;
     try {
       if (statsAt(root, path)?.isDirectory() !== false || isAlias(path)) {
         gone.add(path);
         continue;
       }
-      const reason = action === 'remove' ? await remove(root, leftover) : recordedReason(leftover);
-      if (action === 'remove' && reason === '') removed.push(path);
-      else remaining.push({ path, reason });
+      const isDue = action === 'remove' || relation === 'superseded';
+      const reason = isDue ? await reasonToKeep(root, leftover) : recordedReason(leftover);
+      if (!isDue || reason !== '') remaining.push({ path, reason });
+      else if (action === 'remove') {
+        unlinkSync(join(root, path));
+        removed.push(path);
+      } else {
+        renameSync(join(root, path), hiddenBackup(root, path));
+        moved.push(path);
+      }
     } catch (error) {
       remaining.push({ path, reason: errorMessage(error) });
     }
   }
-  const emptied = [...new Set(removed.flatMap(parentsOf))].filter((path) => !directories.has(path));
+  const taken = [...removed, ...moved];
+  const emptied = [...new Set(taken.flatMap(parentsOf))].filter((path) => !directories.has(path));
   for (const path of emptied.sort((a, b) => b.length - a.length))
     tryOr(() => rmdirSync(join(root, path)), undefined);
-  return { remaining, removed, gone: new Set([...gone, ...removed]) };
+  return { remaining, removed, moved, gone: new Set([...gone, ...taken]) };
 }
 
 export function linkVersion(link: string): string {
@@ -71,20 +91,17 @@ function recordedReason({ version, isReplaced }: Leftover): string {
 }
 
 /** Returns the reason why the file stays, or ''. */
-async function remove(root: string, leftover: Leftover): Promise<string> {
+async function reasonToKeep(root: string, leftover: Leftover): Promise<string> {
   const { path, version } = leftover;
   const reason = recordedReason(leftover);
   if (reason !== '') return reason;
   if (parentsOf(path).some((parent) => statsAt(root, parent)?.isSymbolicLink()))
     return 'its path leads through a symlink';
-  const file = join(root, path);
-  if ((await versionOf(file)) !== version) return 'it has been changed';
-  unlinkSync(file);
-  return '';
+  return (await versionOf(join(root, path))) === version ? '' : 'it has been changed';
 }
 
 /** Returns undefined for a special file, and for one that changes while it is read. */
-async function versionOf(file: string): Promise<string | undefined> {
+export async function versionOf(file: string): Promise<string | undefined> {
   const before = lstatSync(file);
   if (before.isSymbolicLink()) return linkVersion(file);
   if (!before.isFile()) return undefined;

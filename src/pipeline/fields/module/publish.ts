@@ -60,7 +60,7 @@ export const publishField = defineField({
     leftovers: {
       type: types.choice(leftoverActions),
       description:
-        'What `publish` does with the files of an earlier result that the new one lacks. `remove` deletes only unchanged files that the same module and item published.',
+        'What `publish` does with the files of an earlier result that the new one lacks. By default they move to a hidden directory. `remove` deletes only unchanged files that the same module and item published.',
       reference: 'src/pipeline/fields/module/leftovers.md',
       default: '`warn`',
     },

@@ -51,16 +51,82 @@ function fixture(t: TestContext, disk = tmpdir()) {
   return { at, publish, list };
 }
 
-test('leftovers stay until a run asks to remove them', async (t) => {
+const BY_DEFAULT = { leftovers: 'warn' } as const;
+
+test('leftovers that were kept stay until a run asks to remove them', async (t) => {
   const { publish, list } = fixture(t);
   await publish(1, ['a', 'd/e/f']);
   assert.deepEqual(await publish(2, ['a'], { leftovers: 'keep' }), []);
-  assert.deepEqual(await publish(3, ['a'], { leftovers: 'warn' }), ['d/e/f: ']);
+  assert.deepEqual(await publish(3, ['a'], BY_DEFAULT), []);
   assert.deepEqual(list(), ['a', 'd']);
   assert.deepEqual(await publish(4, ['a']), []);
   assert.deepEqual(list(), ['a']);
   await publish(5, []);
   assert.deepEqual(list(), []);
+});
+
+test('files that a new version lacks move to the hidden directory, each under a name of its own', async (t) => {
+  const { at, publish, list } = fixture(t);
+  for (const run of [1, 3]) {
+    await publish(run, ['a', 'b', 'd/e'], BY_DEFAULT);
+    assert.deepEqual(await publish(run + 1, ['a'], BY_DEFAULT), []);
+    assert.deepEqual(list(), ['a']);
+  }
+  const hidden = fs.readdirSync(at('.skein-replaced'), { recursive: true });
+  assert.deepEqual(hidden.sort(), ['b', 'b.~1~', 'd', 'd/e', 'd/e.~1~']);
+});
+
+test('a result that replaces no file adds its own, also when a night is repeated', async (t) => {
+  const { publish, list } = fixture(t);
+  for (const [run, night] of ['mon', 'tue', 'tue', 'mon', 'wed'].entries())
+    assert.deepEqual(await publish(run + 1, [night], BY_DEFAULT), []);
+  assert.deepEqual(list(), ['mon', 'tue', 'wed']);
+});
+
+test('a new version supersedes only the result with which it shares files', async (t) => {
+  const { publish, list } = fixture(t);
+  const runs = [['a1', 'a2'], ['b1', 'b2'], ['a1']];
+  for (const [run, names] of runs.entries()) await publish(run + 1, names, BY_DEFAULT);
+  assert.deepEqual(list(), ['a1', 'b1', 'b2']);
+});
+
+test('a result that both adds and lacks names is not written until `leftovers` decides', async (t) => {
+  const { at, publish, list } = fixture(t);
+  await publish(1, ['latest', 'mon'], BY_DEFAULT);
+  await assert.rejects(
+    publish(2, ['latest', 'tue'], BY_DEFAULT),
+    /but lacks mon\. .*`leftovers: keep`/,
+  );
+  assert.deepEqual(list(), ['latest', 'mon']);
+  await publish(3, ['latest', 'tue'], { leftovers: 'keep' });
+  assert.deepEqual(list(), ['latest', 'mon', 'tue']);
+  fs.rmSync(at('tue'));
+  await publish(4, ['latest', 'wed'], BY_DEFAULT);
+  assert.deepEqual(list(), ['latest', 'mon', 'wed']);
+});
+
+test('the last round moves what an earlier round has superseded', async (t) => {
+  const { publish, list } = fixture(t);
+  await publish(1, ['a', 'b'], BY_DEFAULT);
+  for (const isLast of [false, true]) {
+    assert.deepEqual(list(), ['a', 'b']);
+    await publish(2, ['a'], { ...BY_DEFAULT, round: { isLast, written: [], compared: [] } });
+  }
+  assert.deepEqual(list(), ['a']);
+});
+
+test("a replaced file is kept unless it is Skein's own and unchanged", async (t) => {
+  const { at, publish, list } = fixture(t);
+  await publish(1, ['edited', 'own', 'touched']);
+  fs.writeFileSync(at('camera'), 'the only copy');
+  fs.writeFileSync(at('edited'), 'a correction');
+  fs.utimesSync(at('touched'), 1, 1);
+  const names = ['camera', 'edited', 'own', 'touched'];
+  await publish(2, names, { files: names.map((name) => `out/${name}`), intactFiles: [] });
+  assert.deepEqual(list(), ['camera', 'camera.~1~', 'edited', 'edited.~1~', 'own', 'touched']);
+  assert.equal(fs.readFileSync(at('camera.~1~'), 'utf8'), 'the only copy');
+  const times = names.map((name) => fs.statSync(at(name), { bigint: true }).mtimeNs);
+  assert.equal(new Set(times).size, 1);
 });
 
 test("the user's files are never removed", { skip }, async (t) => {
@@ -115,7 +181,14 @@ test('a note has space for a leftover and the remedy, however long the paths are
   const long = 'x'.repeat(300);
   const publication = { destination: { name: 'lab', path: long }, files: [], intact: 100_000 };
   const paths = [`${long}/4.png`, `${long}/5.png`];
-  const report = { removed: 100_000, remaining: 100_000, paths, canRemove: true };
+  const report = {
+    removed: 100_000,
+    moved: 0,
+    backups: 100_000,
+    remaining: 100_000,
+    paths,
+    canRemove: true,
+  };
   const note = publicationNote(publication, report, undefined);
   assert.ok(note.length <= NOTE_LENGTH_MAX, note);
   assert.match(warningIn(note)!, /4\.png and 99999 more; set `leftovers`/);

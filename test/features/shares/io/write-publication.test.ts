@@ -62,7 +62,7 @@ test('an interrupted publisher keeps the old file, and leftovers are removed', a
 
   for (const name of [temporary!, '.skein-other']) fs.writeFileSync(join(out, name), '');
   await publish();
-  assert.deepEqual(fs.readdirSync(out), ['.skein-other', 'f']);
+  assert.deepEqual(fs.readdirSync(out), ['.skein-other', 'f', 'f.~1~']);
   assert.ok(fs.readFileSync(join(out, 'f')).equals(CONTENT));
 });
 

@@ -7,6 +7,7 @@ import { shellQuote } from '../../../../core/text/shell-quote.ts';
 import { isSkeinError, tryOr, usageError } from '../../../../errors.ts';
 import { hashFile } from '../../../../io/blobs/import-file.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
+import { REPLACED_DIRECTORY } from '../../../../io/results/backups.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
 import type { Client } from '../../../../client/client.ts';
 import { pathExists } from '../../../download/backup-file.ts';
@@ -163,7 +164,8 @@ function isRunning(pid: number): boolean {
 function isMadeBy(batch: Batch, cwd: string, file: string): boolean {
   const [top = ''] = path.relative(cwd, file).split(path.sep);
   const isAside = [...batch.runs.keys()].some((runId) => top === `skein-${runId.split('-')[0]}`);
-  return isAside || STAGING_NAME.test(top) || batch.results.has(file.replace(/\.~\d+~$/, ''));
+  const isOwn = isAside || top === REPLACED_DIRECTORY || STAGING_NAME.test(top);
+  return isOwn || batch.results.has(file.replace(/\.~\d+~$/, ''));
 }
 
 /**

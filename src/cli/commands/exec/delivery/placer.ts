@@ -22,6 +22,7 @@ import {
 } from '../../../../pipeline/files/name-clashes.ts';
 import { backUpExisting, isSame, pathExists } from '../../../download/backup-file.ts';
 import { checkDestination, ensureDirectory } from '../../../../client/download/save-file.ts';
+import { OwnFiles } from '../../../download/own-files.ts';
 import type { Staging } from '../../../download/staging.ts';
 import { line, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';
@@ -72,6 +73,9 @@ export class Placer {
   hasFailedWrites = false;
   readonly #init: PlacerInit;
   readonly #staging: Staging;
+  readonly #ownFiles: OwnFiles;
+  /** The edits that were set aside before a resume, and whose inputs the user has deleted. */
+  readonly #unwanted = new Set<Writer>();
   /** The files that were placed, set aside or changed. */
   readonly written = new DurablePaths();
   /** The relative paths of all results and their parents, by `foldedPath`. */
@@ -80,8 +84,11 @@ export class Placer {
   constructor(init: PlacerInit, staging: Staging) {
     this.#init = init;
     this.#staging = staging;
-    for (const [target, { placement }] of init.batch.results) {
+    this.#ownFiles = new OwnFiles(init.io.env, init.home);
+    for (const [target, { placement, writers }] of init.batch.results) {
       this.#similarTo(target);
+      if (placement === undefined && writers[0]?.isChange === true && !pathExists(target))
+        this.#unwanted.add(writers[0]);
       // A process that was killed has not synced its last results.
       this.written.add(placement?.real ?? target);
     }
@@ -174,7 +181,9 @@ export class Placer {
     const problems = new Set<string>();
     const merged: string[] = [];
     for (const [target, { writers, placement, problem }] of this.#init.batch.results) {
-      if (writers.length === 0 || (writers.length === 1 && placement !== undefined)) continue;
+      if (writers.length === 0) continue;
+      if (writers.length === 1 && (placement !== undefined || this.#unwanted.has(writers[0]!)))
+        continue;
       const shown = path.relative(this.#init.home, target);
       const [first, ...others] = writers.toSorted((a, b) => a.number - b.number);
       const other = others.find((each) => collide(first!, each));
@@ -200,11 +209,24 @@ export class Placer {
 
   async #problemOf(result: Result): Promise<string | undefined> {
     const { home, isConfined } = this.#init;
-    if (this.#isAllowed(result)) return this.#resolveClashes(result.target);
+    if (this.#isAllowed(result))
+      return (await this.#outdatedInput(result)) ?? this.#resolveClashes(result.target);
     const wrote = `${nameOf(result.writer)} wrote ${path.relative(home, result.target)}`;
     return isConfined === true
       ? `${wrote}, which leads out of ${home}`
       : `${wrote}, which is neither in this directory nor beside a file that was sent; name it with --out`;
+  }
+
+  /** Returns the problem if a result would replace an input that is no longer what the command got. */
+  async #outdatedInput({ staged, target, writer, original }: Result): Promise<string | undefined> {
+    const { home, isConfined } = this.#init;
+    // A download may go to any directory, which need not have the inputs.
+    if (original === undefined || isConfined === true || (await isAsSent(original)))
+      return undefined;
+    const isGone = !pathExists(target);
+    if (!isGone && (await isSame(staged, target))) return undefined;
+    const what = isGone ? 'was deleted or renamed' : 'has changed';
+    return `${path.relative(home, target)} ${what} since it was sent, so the result of ${nameOf(writer)} does not replace it`;
   }
 
   /**
@@ -283,7 +305,7 @@ export class Placer {
       access = { uid, gid, mode };
     } else if (pathExists(target) && !isBytecode(target)) {
       const { uid, gid } = fs.lstatSync(target);
-      const made = await backUpExisting(io, staged, target);
+      const made = await backUpExisting(io, staged, target, this.#ownFiles);
       if (made === 'same') how = { replaced: made };
       else if (made !== undefined) how = { replaced: 'other', kept: made.backup };
       access = { uid, gid };
@@ -376,8 +398,7 @@ function isBelowAny(directories: Pick<ReadonlySet<string>, 'has'>, file: string)
 async function isAsSent({ path: file, cid, size, modifiedNs }: SentFile): Promise<boolean> {
   const there = tryOr(() => fs.statSync(file, { bigint: true }), undefined);
   if (there?.size !== BigInt(size)) return false;
-  if (modifiedNs !== undefined) return String(there.mtimeNs) === modifiedNs;
-  return (await hashFile(file)).cid === cid;
+  return String(there.mtimeNs) === modifiedNs || (await hashFile(file)).cid === cid;
 }
 
 function copyFile(from: string, to: string): Promise<void> {

@@ -2,7 +2,10 @@
 import { isComputed, isVariable } from '../../../lib/paths/output-pattern.ts';
 import type { ModuleSpec } from '../types.ts';
 
-/** What happens to the files that an earlier result had, and the new one lacks. */
+/**
+ * What happens to the files that an earlier result had, and the new one lacks. The default, `warn`,
+ * moves them away if that is certain to be right (`src/io/results/leftovers/result-record.ts`).
+ */
 export const leftoverActions = ['warn', 'remove', 'keep'] as const;
 export type LeftoverAction = (typeof leftoverActions)[number];
 
@@ -52,6 +55,12 @@ function computedDepth(pattern: string): number | undefined {
 
 /** The files of an output in a destination. */
 export interface SavedResult extends ResultIdentity {
-  /** Paths are below the destination. A version is a CID, or for a symlink its target. */
-  readonly files: readonly (readonly [path: string, version: string])[];
+  readonly files: readonly SavedFile[];
 }
+
+/**
+ * The path is below the destination. The version is a CID, or for a symlink its target. A record
+ * also lists what remains of earlier results of the same output, and gives the files that were
+ * saved together one `generation`.
+ */
+export type SavedFile = readonly [path: string, version: string, generation?: string];

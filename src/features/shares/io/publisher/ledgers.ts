@@ -38,13 +38,26 @@ interface Ledger {
   readonly forgottenAt: number;
   /** Which module and item has published each file. A stored ledger may lack it. */
   readonly results?: readonly SavedResult[];
-  /** The `publishedStamp` of each file that a streaming run has published. A stored ledger may lack it. */
+  /** The `publishedStamp` of each published file. A stored ledger may lack it. */
   readonly stamps?: readonly (readonly [path: string, stamp: string])[];
 }
 
 /** Describes a published file, so that a later run can tell without reading it that it is unchanged. */
 export function publishedStamp(cid: string, { size, mtimeNs }: BigIntStats): string {
   return `${cid} ${size} ${mtimeNs}`;
+}
+
+/** Whether a file still has the size and the time that it had when it was published. */
+export function stampMatches(stamp: string, stats: BigIntStats): boolean {
+  return stamp.endsWith(publishedStamp('', stats));
+}
+
+/** What the ledgers above a file know about it. */
+export interface FileRecord {
+  readonly isListed: boolean;
+  /** The CIDs with which it was published. */
+  readonly versions: readonly string[];
+  readonly stamps: readonly string[];
 }
 
 /** Returns the stamps in a ledger, by the paths below its directory. An unreadable ledger has none. */
@@ -56,6 +69,8 @@ interface IndexedLedger extends Ledger {
   /** The ID of a later run for each of its files. */
   readonly later: ReadonlyMap<string, string>;
   readonly entries: ReadonlyMap<string, Entry>;
+  readonly versionOf: ReadonlyMap<string, string>;
+  readonly stampOf: ReadonlyMap<string, string>;
 }
 
 /** The ledgers that concern one run. Paths are below the share's root. */
@@ -83,6 +98,10 @@ export class Ledgers {
       ...ledger,
       later: new Map(later),
       entries: new Map(entries),
+      versionOf: new Map(
+        ledger.results?.flatMap(({ files }) => files.map(([path, cid]) => [path, cid] as const)),
+      ),
+      stampOf: new Map(ledger.stamps),
     });
   }
 
@@ -93,6 +112,22 @@ export class Ledgers {
   /** Whether a file was published with this directory as its destination. */
   has(directory: string, path: string): boolean {
     return this.#entryOf(directory, path) !== undefined;
+  }
+
+  recordOf(path: string): FileRecord {
+    const directories = ['', ...parentsOf(path)];
+    const known = (what: 'versionOf' | 'stampOf'): string[] =>
+      directories.flatMap(
+        (directory) =>
+          this.#byDirectory.get(directory)?.[what].get(pathBelow(directory, path)) || [],
+      );
+    const isListed = directories.some((directory) => this.has(directory, path));
+    return { isListed, versions: known('versionOf'), stamps: known('stampOf') };
+  }
+
+  /** Returns the ID of the latest run that has published a file with this destination. */
+  runOf(directory: string, path: string): string | undefined {
+    return this.#entryOf(directory, path)?.id;
   }
 
   /** Returns a test for whether a file was published together with one of `paths`. */

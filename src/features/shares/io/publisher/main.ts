@@ -11,6 +11,7 @@ import {
   type LeftoverReport,
   type Publication,
 } from '../../../../ports/executor.ts';
+import { REPLACED_DIRECTORY } from '../../../../io/results/backups.ts';
 import { isShareFullError, writePublication } from './write-publication.ts';
 import { ignoreWarningSignals } from '../../../../process/warning-signals.ts';
 
@@ -24,16 +25,25 @@ const text = readFileSync(process.env['SKEIN_PARAMS_FILE']!, 'utf8');
 const publication = JSON.parse(text) as Publication;
 try {
   const sources = process.env[publication.round ? ROUND_VARIABLE : PUBLISHED_VARIABLE]!;
-  const { removed, remaining } = await writePublication(publication, sources, stop.signal);
+  const { removed, moved, remaining, backups } = await writePublication(
+    publication,
+    sources,
+    stop.signal,
+  );
   const { destination, files, intact } = publication;
   process.stdout.write(
     `Published ${groupedCount(files.length, 'file')} to ${sharePathText(destination)}; ${grouped(intact)} up to date\n`,
   );
   for (const path of removed) process.stdout.write(`Removed ${path}\n`);
+  for (const path of moved) process.stdout.write(`Moved ${path} to ${REPLACED_DIRECTORY}\n`);
+  for (const { path, backup } of backups)
+    process.stdout.write(`Kept the earlier ${path} as ${backup}\n`);
   for (const { path, reason } of remaining)
     process.stdout.write(`${path} remains from an earlier result${reason && `: ${reason}`}\n`);
   const report: LeftoverReport = {
     removed: removed.length,
+    moved: moved.length,
+    backups: backups.length,
     remaining: remaining.length,
     paths: remaining.slice(0, REPORTED_PATHS_MAX).map(({ path }) => path),
     canRemove: remaining.some(({ reason }) => reason === ''),

@@ -1,4 +1,4 @@
-/** Writes files to a share so that each appears whole. It needs no chmod, links or file times. */
+/** Writes files to a share so that each appears whole. It works without chmod, links or file times. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { open, rename, rm, writeFile } from 'node:fs/promises';
@@ -25,8 +25,9 @@ import {
 import { HealthCheck } from '../reader/health.ts';
 import { PathProblem } from '../reader/problem.ts';
 import { ShareView } from '../reader/share-view.ts';
+import { ExistingFiles, type Backup } from './existing-files.ts';
 import { Ledgers, publishedStamp } from './ledgers.ts';
-import { findLeftovers } from './leftovers.ts';
+import { assertDecided, findLeftovers } from './leftovers.ts';
 
 const ZEROS = Buffer.alloc(1024 * 1024);
 
@@ -39,18 +40,22 @@ const reasons: Readonly<Record<string, string>> = {
   EISDIR: 'a directory has that name',
 };
 
+/** What has become of the files that were in the destination. */
+export interface Published extends Sweep {
+  readonly backups: readonly Backup[];
+}
+
 /**
  * Changes the working directory to the share, and writes only to relative paths. Nothing can then
  * reach the directory under the mount, even if the share is unmounted meanwhile.
  * @param sources The directory that has the files, named by their position.
- * @returns What has become of the files of earlier results.
  * @throws If a later run has published some of the files, after writing the others.
  */
 export async function writePublication(
   publication: Publication,
   sources: string,
   signal: AbortSignal,
-): Promise<Sweep> {
+): Promise<Published> {
   const { destination, root, directories, files, intactFiles = [], run, round } = publication;
   process.chdir(root);
   const view = new ShareView(new HealthCheck(root, '').inspect(), signal);
@@ -106,29 +111,48 @@ export async function writePublication(
       if (why !== undefined) kept.set(path, why);
     });
   const written = [...files.entries()].filter(([, path]) => !kept.has(path));
-  const { record, leftovers } = findLeftovers(publication, view, before, kept.keys());
+  const { record, leftovers } = findLeftovers(publication, view, before, [...kept.keys()]);
+  const onShare = ({ path }: { readonly path: string }): string => joinPath(destination.path, path);
+  const aboveLeftovers = [...new Set(leftovers.map(onShare).flatMap(parentsOf))].filter(
+    isDirectory,
+  );
+  const unclear = leftovers.filter(({ relation }) => relation === 'unclear');
+  if (unclear.length > 0 && kept.size === 0) {
+    const all = await readLedgers([...enclosing, ...aboveLeftovers]);
+    const isOwn = (path: string): boolean =>
+      !all.isClaimed(destination.path, path) && tryOr(() => view.find(path).kind === 'file', false);
+    assertDecided(
+      publication,
+      unclear.filter((file) => isOwn(onShare(file))),
+    );
+  }
   const published = [...intactFiles, ...written.map(([, path]) => path)];
   // The ledger is durable first, so that a crash leaves no file unprotected.
   await writeLedger(before.textWith(destination.path, published, record, round !== undefined));
   const stamps = [...(round?.compared ?? [])];
+  const folder = (): string => relative(view.root, view.find(destination.path).real) || '.';
+  const existing = new ExistingFiles(before, destination.path, folder);
+  const cids = new Map(
+    publication.results?.flatMap((result) =>
+      result.files.map(([path, cid]) => [onShare({ path }), cid] as const),
+    ),
+  );
+  const time: PublicationTime = {};
   await inParallel(written, ([position, path]) =>
     at(path, async (place) => {
-      const file = round?.written[position];
-      await replace(place, prefix, (to) =>
-        copyDurably(join(sources, String(position)), to, signal, file?.mode),
-      );
+      const { cid = cids.get(path), mode } = round?.written[position] ?? {};
+      await replace(place, prefix, async (to) => {
+        await copyDurably(join(sources, String(position)), to, { signal, time, mode });
+        await existing.protect({ path, place, cid });
+      });
       changed.add(dirname(place));
-      if (file) stamps.push([path, publishedStamp(file.cid, statSync(place, { bigint: true }))]);
+      if (cid) stamps.push([path, publishedStamp(cid, statSync(place, { bigint: true }))]);
     }),
   );
   // An interrupted round may have renamed these files, or made their directories, without a sync.
   for (const [path] of round?.compared ?? [])
     for (const directory of ['', ...parentsOf(path)]) changed.add(view.placeOf(directory));
   await inParallel([...changed], syncDirectory);
-  const onShare = ({ path }: { readonly path: string }): string => joinPath(destination.path, path);
-  const aboveLeftovers = [...new Set(leftovers.map(onShare).flatMap(parentsOf))].filter(
-    isDirectory,
-  );
   // A destination above or below this one has another mutex.
   let after = await readLedgers([...enclosing, ...aboveLeftovers]);
   assertNotOvertaken(
@@ -139,13 +163,14 @@ export async function writePublication(
   );
   const stamped = after.textWithStamps(destination.path, stamps);
   await writeLedger(stamped);
-  if (round?.isLast === false) return NOTHING_LEFT;
+  const { backups } = existing;
+  if (round?.isLast === false) return { ...NOTHING_LEFT, backups };
   if (stamped !== undefined) after = await readLedgers([...enclosing, ...aboveLeftovers]);
 
   const unclaimed = leftovers.filter((file) => !after.isClaimed(destination.path, onShare(file)));
-  if (unclaimed.length === 0) return NOTHING_LEFT;
+  if (unclaimed.length === 0) return { ...NOTHING_LEFT, backups };
   const sweep = await sweepLeftovers(
-    relative(view.root, view.find(destination.path).real) || '.',
+    folder(),
     { record, leftovers: unclaimed },
     {
       action: publication.leftovers ?? 'warn',
@@ -154,7 +179,7 @@ export async function writePublication(
     },
   );
   await writeLedger(after.textWithout(destination.path, sweep.gone));
-  return sweep;
+  return { ...sweep, backups };
 }
 
 /** Only the last round has all results, so the others learn of earlier files from the ledgers. */
@@ -219,12 +244,25 @@ function createDirectory(place: string): boolean {
   return true;
 }
 
-/** @param permissions They replace those of the source, which may be a link to a blob. */
+/**
+ * The time of all files that are written together, so that no index is older than its data. It is
+ * that of the first file, because the share's clock may differ from this node's.
+ */
+interface PublicationTime {
+  value?: Date;
+}
+
+interface CopyOptions {
+  readonly signal: AbortSignal;
+  readonly time: PublicationTime;
+  /** It replaces the permissions of the source, which may be a link to a blob. */
+  readonly mode: number | undefined;
+}
+
 async function copyDurably(
   source: string,
   target: string,
-  signal: AbortSignal,
-  permissions?: number,
+  { signal, time, mode: permissions }: CopyOptions,
 ): Promise<void> {
   const from = await open(source);
   try {
@@ -239,7 +277,12 @@ async function copyDurably(
         const isHole = offset + bytesRead < size && buffer.equals(ZEROS);
         offset += isHole ? bytesRead : (await to.write(buffer, 0, bytesRead, offset)).bytesWritten;
       }
+      // A write that reaches a file server later would change the time again.
       await to.sync();
+      const { mtime } = await to.stat();
+      time.value ??= mtime;
+      // Some shares do not let a client set times.
+      await to.utimes(time.value, time.value).catch(() => undefined);
     } finally {
       await to.close();
     }
