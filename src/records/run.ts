@@ -114,7 +114,7 @@ const resumedModule = struct({
   items: trailing(values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
 });
 
-/** The reused results that are out of date. Later resumes and reruns repeat the warnings. */
+/** The reused results that no cache key describes. Later resumes and reruns inherit them. */
 const staleResults = struct({
   /** The modules whose results were made with other source files. */
   oldSource: values(position, limits.MODULES_PER_RUN_MAX),

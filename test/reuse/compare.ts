@@ -54,15 +54,20 @@ async function compareSequence(
   const history: string[] = [];
   let faults: string[] = [];
   let reused = 0;
+  /** Whether results may have been made with another pipeline file, which a resume ignores. */
+  let hasOldPipeline = false;
   write(project, directory);
   let result = await warm.run(directory, parameterFlags(project));
   for (let round = 1; round <= EDITS_PER_SEQUENCE && faults.length === 0; round++) {
     const [title, edit] = random.pick(Object.entries(edits));
     const wantsResume = random.chance(0.3);
+    const [pipeline, sources] = [pipelineText(project), sourcesOf(project)];
     edit(project, round, random);
     // A run of another pipeline cannot be resumed.
     const resume =
       wantsResume && project.name === result.run.name ? ['--resume', result.run.runId] : [];
+    hasOldPipeline ||= pipelineText(project) !== pipeline;
+    if (resume.length === 0 || sourcesOf(project) !== sources) hasOldPipeline = false;
     history.push(`${title}, then ${resume.length > 0 ? 'resume' : 'run'}`);
     write(project, directory);
     result = await warm.run(directory, [...parameterFlags(project), ...resume]);
@@ -71,10 +76,20 @@ async function compareSequence(
     reused += count;
     const expected = await fresh.run(directory, parameterFlags(project));
     await fresh.forget(expected);
-    faults = differences(project, result, expected, resume.length > 0 ? result.messages : '');
+    const excused = [
+      ...(resume.length > 0 ? excusedBy(result.messages) : []),
+      ...(hasOldPipeline && project.source === '.' ? ['source', 'sizes'] : []),
+    ];
+    faults = differences(project, result, expected, excused);
   }
   const fault = faults.length === 0 ? '' : [...history, ...faults, result.messages].join('\n');
   return { seed: project.seed, reused, fault, pipeline: pipelineText(project) };
+}
+
+/** Describes the source files other than the pipeline file. */
+function sourcesOf({ files, executable }: Project): string {
+  const inside = [...files].filter(([path]) => !path.startsWith('../'));
+  return JSON.stringify(inside.map(([path, text]) => [path, text, executable.has(path)]));
 }
 
 function write(project: Project, directory: string): void {
@@ -87,18 +102,21 @@ function write(project: Project, directory: string): void {
   }
 }
 
-/** Returns the observations of a module that `--resume` has reported as out of date. */
-function excusedBy(report: string, module: string): string[] {
+/** Returns the observations whose changes `--resume` has said that it ignores. */
+function excusedBy(report: string): string[] {
   const says = (pattern: string): boolean => RegExp(pattern).test(report);
   return [
-    ...(says(`source files have changed.*\\b${module}\\b`) ? ['source', 'sizes'] : []),
-    ...(says('made with the old value of') ? ['params'] : []),
     ...(says('ignore any change to: .*parameter') ? ['params'] : []),
     ...(says('ignore any change to: .*requires') ? ['env'] : []),
   ];
 }
 
-function differences(project: Project, actual: Result, expected: Result, report: string): string[] {
+function differences(
+  project: Project,
+  actual: Result,
+  expected: Result,
+  ignored: readonly string[],
+): string[] {
   const faults: string[] = [];
   const differing = new Set<string | undefined>();
   for (const { name, need, list } of project.modules) {
@@ -107,7 +125,7 @@ function differences(project: Project, actual: Result, expected: Result, report:
     const [got, wanted] = [resultsIn(actual), resultsIn(expected)];
     if (got.length === 0 || got.length !== wanted.length)
       return [`${name} has ${got.length} results, and ${wanted.length} in a fresh run`];
-    const excused = excusedBy(report, name);
+    const excused = [...ignored];
     // A dependency's difference has already been reported or excused.
     if (differing.has(need))
       excused.push('needs', 'inputs', ...(list === 'upstream' ? ['item'] : []));

@@ -133,7 +133,7 @@ async function rerunOne(session: RerunSession, run: string): Promise<ExitCode> {
     ))
       line(io.stderr, note);
   if (flags.failed === true || flags.module !== undefined)
-    await (await import('./resume/stale.ts')).warnOfStaleResults(io, client, accepted.runId);
+    await (await import('./resume/rerun-effects.ts')).warnOfEffects(io, client, accepted.runId);
   if (flags.detach === true) return printDetached(io, client, accepted, flags);
   const ending = await followRun(client, io, accepted.runId, followOptionsOf(flags));
   return downloadAfter(io, client, ending, {

@@ -1,5 +1,6 @@
 /** `skein run FILE`: submits a pipeline and follows the run until it finishes. */
-import { join, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
 import { submittedBlobs } from '../../core/cell/spec/files/files.ts';
@@ -98,7 +99,7 @@ const runOptions = {
   ...submitOptions,
 } as const;
 
-type RunFlags = FlagsOf<typeof runOptions>;
+type RunFlags = FlagsOf<typeof runOptions> & { readonly words: readonly string[] };
 
 export const runCommand = defineCommand({
   usage: 'run [file]',
@@ -108,7 +109,7 @@ export const runCommand = defineCommand({
     'Ctrl-C detaches and leaves the run in progress. A second Ctrl-C within 2 seconds cancels the run. The exit code is 0 if the run succeeds, and 1 if it fails or is cancelled.',
     '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number, and a warning is printed. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`, or moves to `.skein-replaced` if an earlier download wrote it.',
     '`--local` needs no cluster. The run and its logs end with the command, so Ctrl-C cancels it, and without `--out` its final artifacts are downloaded to `skein-RUN`.',
-    '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
+    '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters, inputs or source files have changed. An effectful module is repeated only if it is named in `--rerun`.',
   ],
   arguments: { file: `${PIPELINE_ARGUMENT} (default: the current directory)` },
   reference: 'src/cli/commands/run.md',
@@ -129,7 +130,8 @@ export const runCommand = defineCommand({
     ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
   ],
   options: runOptions,
-  async run({ io, flags }, file = '.') {
+  async run({ io, flags: given, command }, file = '.') {
+    const flags = { ...given, words: command.parent!.args };
     checkLogs(flags);
     if (flags.resume === undefined && flags.reuse !== undefined)
       throw new SkeinError('OPTION_INVALID', '--reuse can only be used with --resume');
@@ -291,8 +293,17 @@ async function preparer(
     }
     const placeable =
       flags.skipUnplaceable === true ? await placeableOf(client, io, compiled) : compiled;
-    return (await resumption?.link(placeable, unsent)) ?? placeable;
+    if (resumption === undefined) return placeable;
+    return resumption.link(placeable, await pipelineCidOf(source, pipeline), unsent);
   };
+}
+
+async function pipelineCidOf(source: PipelineSource, { origin }: Pipeline): Promise<string> {
+  const { hashBytes, hashFile } = await import('../../io/blobs/import-file.ts');
+  if ('text' in source) return (await hashBytes(Buffer.from(source.text))).cid;
+  const file = resolve(origin.directory ?? '', basename(origin.file));
+  // The pipeline of a task has no file.
+  return existsSync(file) ? (await hashFile(file)).cid : '';
 }
 
 async function placeableOf(client: Client, io: CliIo, spec: RunSpec): Promise<RunSpec> {

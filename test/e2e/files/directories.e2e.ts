@@ -107,10 +107,20 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     'a resumed run repeats only unsuccessful items, even if the request is sent twice',
     async () => {
       write(root, { 'encode.sh': script('broken'), 'in/b/{c,d}.mov': 'fixed' });
-      const args = ['run', file, '--resume', await latest(), '--request-key', 'again'];
+      const asked = ['run', file, '--resume', 'latest', '--request-key', 'again'];
+      const refusal = await skein(2, asked);
+      assert.match(refusal, /announce is effectful.*its source files have changed/);
+      const args = /, run: skein (.*) --data-dir \S+ (.*)/
+        .exec(refusal)!
+        .slice(1)
+        .join(' ')
+        .split(' ');
+      assert.match(
+        args.join(' '),
+        /--resume (?!latest).* --reuse announce --reuse encode --reuse publish$/,
+      );
       const said = await skein(0, [...args, '--out', join(root, 'second')], second);
       assert.match(said, /Reusing: announce, encode \(4 of 7 items\)/);
-      assert.match(said, /warning: the source files have changed.*announce, encode, publish/);
       assert.deepEqual(read(join(root, 'second')), whole);
       await skein(0, args);
       assert.deepEqual(executed(), [
@@ -157,27 +167,43 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     },
   );
 
-  await step('stale-result warnings persist across resumes and reruns', async () => {
-    const ready = join(root, 'ready');
-    const modules = {
-      a: { run: 'sh t.sh > o', outputs: { o: 'o' } },
-      b: { needs: ['a'], run: `test -e ${ready}` },
-    };
-    const chain = { name: 'chain', source: ['t.sh'], params: { p: { default: 'x' } }, modules };
-    write(root, { 'chain.yaml': JSON.stringify(chain), 't.sh': 'echo v1' });
-    const args = ['run', join(root, 'chain.yaml')];
-    const resume = [...args, '--resume', 'latest'];
-    const warnings = /made with the old ones: a\.[^]*old value of p\./;
-    await skein(1, args);
-    write(root, { 't.sh': 'echo v2' });
-    assert.match(await skein(1, [...resume, '-p', 'p=y']), warnings);
-    assert.match(await skein(1, resume), warnings);
-    assert.match(await skein(1, ['runs', 'rerun', await latest(), '--failed']), warnings);
-    assert.match(await skein(1, resume), warnings);
-    assert.doesNotMatch(await skein(1, ['runs', 'rerun', await latest()]), /warning/);
-    write(root, { ready: '' });
-    assert.doesNotMatch(await skein(0, resume), /warning/);
-  });
+  await step(
+    'a resume repeats the modules whose source files or defaults have changed',
+    async () => {
+      const note = (name: string, what: string): string => `echo ${name} ${what} >> ${log}`;
+      const chain = (p: string, last: string): string =>
+        JSON.stringify({
+          name: 'chain',
+          source: ['chain.yaml', 't.sh'],
+          params: { p: { default: p } },
+          modules: {
+            script: { run: 'sh t.sh' },
+            named: { source: false, run: note('named', '${{ params.p }}') },
+            neither: { source: false, run: note('neither', '') },
+            last: { needs: ['script', 'named', 'neither'], run: last },
+          },
+        });
+      const resume = ['run', join(root, 'chain.yaml'), '--resume', 'latest'];
+      write(root, { 'chain.yaml': chain('x', 'false'), 't.sh': note('script', 'v1') });
+      await skein(1, resume.slice(0, 2));
+      assert.deepEqual(executed(), ['named x', 'neither', 'script v1']);
+
+      write(root, { 'chain.yaml': chain('x', 'exit 2') });
+      assert.doesNotMatch(await skein(1, resume), /warning|--reuse/);
+      assert.deepEqual(executed(), []);
+
+      write(root, { 't.sh': note('script', `v2 $(tr -cd xyz < "$SKEIN_PARAMS_FILE")`) });
+      assert.match(
+        await skein(1, resume),
+        /source files have changed: script\n.* --reuse script\n/s,
+      );
+      assert.deepEqual(executed(), ['script v2 x']);
+
+      write(root, { 'chain.yaml': chain('y', 'true') });
+      assert.match(await skein(0, resume), / --reuse script --reuse named\n/);
+      assert.deepEqual(executed(), ['named y', 'script v2 y']);
+    },
+  );
 
   await step(
     'a function receives the path components, and outputs cannot escape their directory',

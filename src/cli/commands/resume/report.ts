@@ -6,7 +6,6 @@ import {
   isKept,
   type CheckpointVerdict,
   type Overrides,
-  type StaleResults,
   type Verdict,
 } from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import type { DryRunModuleJson } from '../../../http/views/dry-run.ts';
@@ -15,6 +14,7 @@ import { pluralize } from '../../../core/text/count.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 20;
+const KEEPING = 'To keep the results of the old source files and defaults, run';
 
 function titleOf({ name, items }: Verdict): string {
   if (items === undefined) return name;
@@ -23,11 +23,15 @@ function titleOf({ name, items }: Verdict): string {
   return `${name} (${count} ${pluralize(total ?? reused, 'item')})`;
 }
 
-/** @throws SkeinError OPTION_INVALID if a succeeded effectful module would run again unasked. */
+/**
+ * @param keeping See `reuseLine`.
+ * @throws SkeinError OPTION_INVALID if a succeeded effectful module would run again unasked.
+ */
 export function checkEffects(
   verdicts: readonly Verdict[],
   run: string,
   { rerun }: Overrides,
+  keeping?: string,
 ): void {
   // The cluster decides about the items of a `foreach` one by one, and fails those that it would
   // have to repeat.
@@ -40,11 +44,12 @@ export function checkEffects(
   if (repeated === undefined) return;
   const { name, change, dependsOn, hadItems } = repeated;
   const word = shellQuote(name);
+  const advice = hadItems
+    ? `Add \`--reuse ${word}\` to keep their results; the items that did not succeed still run. To repeat every item, add \`--rerun ${word}\`.`
+    : `Add \`--reuse ${word}\` to keep its result, or \`--rerun ${word}\` to repeat it.`;
   throw usageError(
     `--resume: ${name} is effectful and ${hadItems ? 'has items that succeeded' : 'succeeded'} in run ${run}, but ${change === '' ? `its dependency ${dependsOn} may run again` : change}`,
-    hadItems
-      ? `Add \`--reuse ${word}\` to keep their results; the items that did not succeed still run. To repeat every item, add \`--rerun ${word}\`.`
-      : `Add \`--reuse ${word}\` to keep its result, or \`--rerun ${word}\` to repeat it.`,
+    keeping === undefined ? advice : `${advice} ${KEEPING}: ${keeping}`,
   );
 }
 
@@ -72,19 +77,18 @@ function reuseLabel(
 }
 
 /**
- * @param params The changed parameters that are not files.
+ * @param keeping See `reuseLine`.
  * @param predicted The dry run of the new run, if the cluster has provided it.
  */
 export function reportLines(
   verdicts: readonly Verdict[],
   run: string,
-  params: readonly string[],
+  keeping: string | undefined,
   predicted: readonly DryRunModuleJson[] = [],
 ): string[] {
   const kept = verdicts.filter(isKept);
   const certain = kept.filter(({ dependsOn }) => dependsOn === undefined);
   const possible = kept.filter(({ dependsOn }) => dependsOn !== undefined);
-  const stale = kept.filter(({ hasNewSource }) => hasNewSource).map(({ name }) => name);
   const effects = verdicts.filter(
     ({ isEffectful, entry, items, dependsOn }) =>
       isEffectful &&
@@ -123,7 +127,7 @@ export function reportLines(
     'Effectful, and running for each failed, new or changed item',
     effects.map(({ name }) => name),
   );
-  return [...lines, ...staleWarnings(stale, params, '--rerun')];
+  return keeping === undefined ? lines : [...lines, `  ${KEEPING}: ${keeping}`];
 }
 
 export function checkpointLines(verdicts: readonly CheckpointVerdict[]): string[] {
@@ -142,31 +146,4 @@ export function checkpointLines(verdicts: readonly CheckpointVerdict[]): string[
       return `  ${label}: ${commaList(names, NAMES_SHOWN_MAX)}`;
     },
   );
-}
-
-/**
- * Warns about reused results that are out of date.
- * @param stale The modules whose results were made with other source files.
- * @param option The option that runs a module again.
- */
-export function staleWarnings(
-  stale: readonly string[],
-  params: readonly string[],
-  option: '--rerun' | '--module',
-): string[] {
-  const lines: string[] = [];
-  if (stale.length > 0)
-    lines.push(
-      `warning: the source files have changed, but these results were made with the old ones: ${commaList(stale, NAMES_SHOWN_MAX)}. Add \`${option} MODULE\` if the change affects one of them.`,
-    );
-  if (params.length > 0)
-    lines.push(
-      `warning: the reused results were made with the old value of ${commaList(params, NAMES_SHOWN_MAX)}. Add \`${option} MODULE\` if a script reads it indirectly.`,
-    );
-  return lines;
-}
-
-/** Warns that a rerun has taken over results for which `--resume` ignored a change. */
-export function ignoredWarning({ part, modules }: StaleResults['ignored'][number]): string {
-  return `warning: ${subjectOf(part)} has changed since these results were made: ${commaList([...modules], NAMES_SHOWN_MAX)}. Add \`--module MODULE\` if the change affects one of them.`;
 }

@@ -1,8 +1,13 @@
 /** `skein run FILE --resume RUN`: reads the earlier run, and links the new run to its results. */
 import { resolve } from 'node:path';
 import { digestsOfFiles, filesOfParam } from '../../../core/cell/spec/files/files.ts';
-import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
-import { jsonText } from '../../../core/lib/json-text.ts';
+import type {
+  BlobFile,
+  FilesRef,
+  Json,
+  ModuleSpec,
+  RunSpec,
+} from '../../../core/cell/spec/types.ts';
 import { own } from '../../../core/lib/own.ts';
 import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
@@ -25,6 +30,7 @@ import {
   planCheckpoints,
   planResume,
   staleRecord,
+  staleResults,
   type ComparedRun,
   type EarlierRun,
   type Overrides,
@@ -32,7 +38,8 @@ import {
 } from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import { cancelledEffectsWarning } from './cancelled-effects.ts';
 import { checkEffects, checkpointLines, reportLines } from './report.ts';
-import { staleResultsOf } from './stale.ts';
+import { editedSources } from './edited-sources.ts';
+import { reuseLine } from './reuse-line.ts';
 import { withCacheOverrides } from '../../../pipeline/compile/cache/cache-overrides.ts';
 import type { DryRunJson } from '../../../http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
@@ -49,6 +56,8 @@ export interface ResumeFlags {
   readonly requestKey?: string | undefined;
   readonly rerun?: readonly string[] | undefined;
   readonly reuse?: readonly string[];
+  /** The arguments of the command. */
+  readonly words: readonly string[];
 }
 
 export class Resumption {
@@ -56,7 +65,8 @@ export class Resumption {
   readonly #client: Client;
   #view: RunJson;
   #spec: RunSpec;
-  #overrides: Overrides;
+  readonly #overrides: Overrides;
+  readonly #words: readonly string[];
   /** The current names of the earlier run's modules that had other names there. */
   readonly #renamed = new Set<string>();
   /** The lines that have been printed, because a submission may be prepared more than once. */
@@ -81,6 +91,7 @@ export class Resumption {
     this.#client = client;
     this.#view = view;
     this.#spec = spec;
+    this.#words = flags.words;
     this.#overrides = { rerun: new Set(flags.rerun), reuse: new Set(flags.reuse) };
   }
 
@@ -120,7 +131,8 @@ export class Resumption {
       const type = own(params, name)?.type;
       if (type === undefined || value === null || Object.hasOwn(given, name)) continue;
       if (!isFileType(type)) {
-        if (this.#keeps(name, value, params[name]!)) taken.push([name, value]);
+        // The pipeline provides a default again.
+        if (this.#spec.given?.includes(name) !== false) taken.push([name, value]);
         continue;
       }
       const paths = own(this.#spec.paths, name)?.split('\n');
@@ -144,16 +156,6 @@ export class Resumption {
     return { ...(isRecorded ? kept : withoutDefaults(params, kept, this.#spec.git)), ...given };
   }
 
-  /** Whether an earlier value is passed again. A computed default is evaluated again instead. */
-  #keeps(name: string, value: Json, spec: Pipeline['params'][string]): boolean {
-    if (this.#spec.given?.includes(name) !== false) return true;
-    if (spec.computed !== undefined || value === (spec.written ?? spec.default)) return false;
-    this.#print(
-      `warning: parameter ${name} keeps the value ${jsonText(value)} of run ${this.#view.shortId}, although its default has changed. Pass \`-p ${name}=VALUE\` to change it.`,
-    );
-    return true;
-  }
-
   #exist(paths: readonly string[], type: 'file' | 'files'): Promise<boolean> {
     return findFiles(paths, this.#io.cwd, type).then(
       () => true,
@@ -167,24 +169,31 @@ export class Resumption {
 
   /**
    * Adds the results to reuse to a compiled run, and prints them.
+   * @param pipelineCid The CID of the pipeline file.
    * @param unsent The files of a dry run, which no node has.
    * @throws SkeinError OPTION_INVALID, MODULE_NOT_FOUND
    */
-  async link(compiled: RunSpec, unsent?: HashedFiles): Promise<RunSpec> {
+  async link(compiled: RunSpec, pipelineCid: string, unsent?: HashedFiles): Promise<RunSpec> {
     const spec = withJobLimits(compiled, this.#spec.jobLimits);
     const { runId, shortId } = this.#view;
     this.#useNamesOf(spec);
     this.#check(spec);
     this.#checkMap(spec);
+    const filesOf = async (tree: FilesRef): Promise<readonly BlobFile[]> => {
+      const { details: _details, ...plain } = tree;
+      return (unsent?.treeOf(plain) ?? (await treeOf(this.#client, plain))).files as BlobFile[];
+    };
     const earlier = {
       ...successesOf(this.#view),
-      stale: staleResultsOf(this.#view, this.#spec),
+      stale: staleResults(this.#spec, reusedIn(this.#view)),
+      edited: await editedSources(spec, this.#spec, { pipelineCid, filesOf }),
       ...(await this.#compared(this.#spec)),
     };
     this.#checkUnreached(spec, earlier);
     const verdicts = this.#plan(await this.#compared(spec, unsent), earlier);
-    checkEffects(verdicts, shortId, this.#overrides);
-    const stale = staleRecord(spec, earlier, verdicts);
+    const keeping = reuseLine(this.#words, shortId, verdicts);
+    checkEffects(verdicts, shortId, this.#overrides, keeping);
+    const stale = staleRecord(verdicts);
     const modules = verdicts.flatMap(({ entry }) => entry ?? []);
     const renamed = modules.some(({ module }) =>
       [module, ...spec.modules[module]!.needs].some((at) =>
@@ -208,8 +217,7 @@ export class Resumption {
     const rerun = [...this.#overrides.rerun, ...this.#unreplaced(spec)];
     const linked = { ...withCacheOverrides(spec, { rerun }), resumes };
     const predicted = modules.length === 0 ? [] : await this.#predict(linked);
-    for (const text of reportLines(verdicts, shortId, stale?.params ?? [], predicted))
-      this.#print(text);
+    for (const text of reportLines(verdicts, shortId, keeping, predicted)) this.#print(text);
     for (const text of checkpointLines(continued)) this.#print(text);
     const warning = cancelledEffectsWarning(this.#view, this.#spec, spec);
     if (warning !== undefined) this.#print(warning);
@@ -363,6 +371,11 @@ function withNames(module: ModuleSpec, current: (name: string) => string): Modul
     typeof value === 'string' ? value.replaceAll(/\bneeds\['((?:[^']|'')*)'\]/g, reference) : value,
   );
   return { ...(JSON.parse(text) as ModuleSpec), name: current(module.name) };
+}
+
+function reusedIn({ moduleList }: RunJson): ReadonlySet<string> {
+  const reused = moduleList.filter(({ phase, items }) => phase === 'cached' && items === null);
+  return new Set(reused.map(({ name, item }) => item?.of ?? name));
 }
 
 function successesOf({

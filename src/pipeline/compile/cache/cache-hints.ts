@@ -83,7 +83,7 @@ export async function cacheHintsOf(
   for (const module of modules) {
     const { foreach } = module;
     const tree = selectionOf(module)?.param;
-    if (!module.cache && !(sources.isResumed && foreach !== null && tree !== undefined)) continue;
+    if (!module.cache && !(sources.isResumed && tree !== undefined)) continue;
     const list = listParam(module, sources);
     const action = fileActionOf(module.action);
     if (
@@ -172,7 +172,7 @@ async function sourceHints(
 }
 
 /** Returns the digest of a tree without the content of one of its files. */
-function digestWithout(where: string, tree: FilesRef, files: readonly BlobFile[]): string {
+export function digestWithout(where: string, tree: FilesRef, files: readonly BlobFile[]): string {
   const hasher = new Hasher().text(tree.details?.digest ?? '');
   for (const { path: name, cid, executable } of files)
     hasher

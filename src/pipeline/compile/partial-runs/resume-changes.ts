@@ -19,12 +19,11 @@ import { hasSameTable } from '../../../core/cell/spec/lists/rows.ts';
 export interface ModuleChanges {
   /** Why an earlier success does not stand for the module any more, or ''. */
   readonly change: string;
-  /** Whether the module's source files differ from those that its results were made with. */
+  /** Whether only source files or defaults have changed, which `--reuse` may have to overrule. */
+  readonly isIndirect: boolean;
+  /** Whether the module's source files, including the pipeline file, differ from those that its results were made with. */
   readonly hasNewSource: boolean;
-  /**
-   * What else would be a cache miss, and does not keep a resume from reusing the success. Changed
-   * values of parameters are left out, because `staleRecord` has them.
-   */
+  /** What else would be a cache miss, and does not keep a resume from reusing the success. */
   readonly ignored: readonly IgnoredPart[];
   /** Names the parts of the cache key that a result does not record, so they may have changed. */
   readonly unchecked: readonly string[];
@@ -38,13 +37,19 @@ export interface IgnoredPart {
 /** The settings that users change to get a failed run through. */
 const ignoredSettings = ['caches', 'checkpoint', 'requires.cpu', 'requires.memory'];
 
-/** @param changed The parameters of `now` whose values differ, including source parameters. */
+export interface ChangedParams {
+  /** The parameters whose values differ, including source parameters. */
+  readonly changed: ReadonlySet<string>;
+  /** The source parameters in which a file other than the pipeline file differs. */
+  readonly edited: ReadonlySet<string>;
+}
+
 export function compareModules(
   now: RunSpec,
   position: number,
   then: RunSpec,
   earlier: number,
-  changed: ReadonlySet<string>,
+  { changed, edited }: ChangedParams,
 ): ModuleChanges {
   const module = now.modules[position]!;
   const found = differences(partsOf(then, earlier), partsOf(now, position));
@@ -63,11 +68,20 @@ export function compareModules(
   );
   const { namesParam } = cacheScope(now, position);
   // A function receives every value, but only the files that it lists in `inputs`.
-  const readsValues = scriptOf(module.action) === undefined;
-  const used =
-    inputs.find((name) => !isSourceParam(name)) ??
-    params.find(({ name }) => namesParam(name) || (readsValues && !isFiles(name)))?.name;
-  let change = used === undefined ? '' : `parameter ${used} has changed`;
+  const readsValues =
+    scriptOf(module.action) === undefined || module.cacheHints?.reads.includes('params') === true;
+  const read = [
+    ...inputs.filter((name) => !isSourceParam(name)),
+    ...params.flatMap(({ name }) =>
+      namesParam(name) || (readsValues && !isFiles(name)) ? [name] : [],
+    ),
+  ];
+  const isEdited = inputs.some((name) => edited.has(name));
+  let change = isEdited ? 'its source files have changed' : '';
+  if (read.length > 0) change = `parameter ${read[0]} has changed`;
+  const isDefault = (name: string): boolean => now.given?.includes(name) !== true && !isFiles(name);
+  const isIndirect =
+    change !== '' && !isRedefined && module.wait === undefined && read.every(isDefault);
   const [share] = inputs.flatMap((name) => filesOfParam(now.params, name)?.share ?? []);
   if (share !== undefined) change = `${shareFilesText(share)} has changed`;
   // An answer was given for the run as a whole.
@@ -76,12 +90,11 @@ export function compareModules(
   else if (module.wait?.approvers !== undefined) change = 'its approvers must answer every run';
   return {
     change: isRedefined ? 'its definition has changed' : change,
+    isIndirect,
     hasNewSource: inputs.some(isSourceParam) && ofKind('source', 'pipeline-file').length > 0,
     ignored: [
       ...settings.map(({ name }): IgnoredPart => ({ kind: 'setting', name })),
-      ...params
-        .filter(({ name }) => isRemoved(name) || isFiles(name))
-        .map(({ name }): IgnoredPart => ({ kind: 'parameter', name })),
+      ...params.map(({ name }): IgnoredPart => ({ kind: 'parameter', name })),
       ...(platformOf(module) === platformOf(then.modules[earlier]!)
         ? []
         : [{ kind: 'setting', name: 'requires' } as const]),

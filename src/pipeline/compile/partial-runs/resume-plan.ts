@@ -5,7 +5,12 @@ import { declaredParams } from '../../../core/cell/spec/files/source.ts';
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
-import { compareModules, type IgnoredPart, type ModuleChanges } from './resume-changes.ts';
+import {
+  compareModules,
+  type ChangedParams,
+  type IgnoredPart,
+  type ModuleChanges,
+} from './resume-changes.ts';
 import { hasApproval } from './old-approvals.ts';
 import { indexesOfItems, indexOfItem } from '../../../core/cell/spec/lists/foreach-spec.ts';
 import { pinnedKinds } from '../../../core/cell/images/pins.ts';
@@ -23,6 +28,8 @@ export interface ComparedRun {
 }
 
 export interface EarlierRun extends ComparedRun {
+  /** See `ChangedParams.edited`. */
+  readonly edited?: ReadonlySet<string>;
   /** The indexes of the succeeded items of each module. A module without items has the index 0. */
   readonly successes: ReadonlyMap<string, ReadonlySet<number>>;
   /** The indexes of each module's items whose function did not read its position. */
@@ -36,9 +43,6 @@ export interface EarlierRun extends ComparedRun {
 /** The modules whose results were made with other source files or parameters than their run's. */
 export interface StaleResults {
   readonly oldSource: ReadonlySet<string>;
-  readonly oldParams: ReadonlySet<string>;
-  /** The parameters that have changed since the results of `oldParams` were made. */
-  readonly params: readonly string[];
   /** What else has changed since the results of some modules were made. */
   readonly ignored: readonly {
     readonly part: IgnoredPart;
@@ -57,28 +61,22 @@ export function staleResults(
   const named = (positions: readonly number[] = []): ReadonlySet<string> =>
     new Set(positions.flatMap((at) => modules[at]?.name ?? []).filter((name) => reused.has(name)));
   const stale = resumes?.stale;
-  const oldParams = named(stale?.oldParams);
-  const params = oldParams.size === 0 ? [] : stale!.params;
-  const ignored = (stale?.ignored ?? [])
+  const params = (stale?.params ?? []).map(
+    (name) => ({ kind: 'parameter', name, modules: stale!.oldParams }) as const,
+  );
+  const ignored = [...params, ...(stale?.ignored ?? [])]
     .map(({ modules: positions, ...part }) => ({ part, modules: named(positions) }))
     .filter((each) => each.modules.size > 0);
-  return { oldSource: named(stale?.oldSource), oldParams, params, ignored };
+  return { oldSource: named(stale?.oldSource), ignored };
 }
 
-/** Returns which of the results that a new run reuses are out of date, or undefined if none is. */
-export function staleRecord(
-  now: RunSpec,
-  then: EarlierRun,
-  verdicts: readonly Verdict[],
-): Resumes['stale'] {
+/**
+ * Returns which of the results that a new run reuses were made with something else than their cache
+ * key would say, or undefined if none was. No cached result may build on those.
+ */
+export function staleRecord(verdicts: readonly Verdict[]): Resumes['stale'] {
   const kept = verdicts.filter(isKept);
-  const positions = (some: readonly Verdict[]): number[] => some.map(({ entry }) => entry!.module);
-  const inherited = kept.filter(({ name }) => then.stale?.oldParams.has(name));
-  const changed = changedParams(now, then.spec);
-  const earlier = new Set(inherited.length === 0 ? [] : then.stale?.params);
-  const params = valueParams(now).filter((name) => changed.has(name) || earlier.has(name));
-  const oldSource = positions(kept.filter(({ hasNewSource }) => hasNewSource));
-  const oldParams = positions(params.some((name) => changed.has(name)) ? kept : inherited);
+  const oldSource = kept.flatMap(({ hasNewSource, entry }) => (hasNewSource ? entry!.module : []));
   const byPart = Map.groupBy(
     kept.flatMap((verdict) => verdict.ignored.map((part) => ({ part, at: verdict.entry!.module }))),
     ({ part }) => `${part.kind} ${part.name}`,
@@ -87,8 +85,8 @@ export function staleRecord(
     ...group[0]!.part,
     modules: [...new Set(group.map(({ at }) => at))],
   }));
-  if (oldSource.length + oldParams.length + ignored.length === 0) return undefined;
-  return { oldSource, oldParams, params, ...(ignored.length > 0 && { ignored }) };
+  if (oldSource.length + ignored.length === 0) return undefined;
+  return { oldSource, oldParams: [], params: [], ...(ignored.length > 0 && { ignored }) };
 }
 
 function valueParams({ params }: RunSpec): string[] {
@@ -135,7 +133,7 @@ export interface Verdict extends ModuleChanges {
 
 export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overrides): Verdict[] {
   const positions = new Map(then.spec.modules.map(({ name }, position) => [name, position]));
-  const changed = changedParams(now.spec, then.spec);
+  const changes = changesOf(now.spec, then);
   const verdicts = new Map<string, Verdict>();
   const mayBeApproved = hasApproval(now.spec);
   for (const [position, module] of now.spec.modules.entries()) {
@@ -161,7 +159,7 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
       keepsPlace(item - 1) && hasMoved(item - 1, at) ? 0 : item,
     );
     const isEffectful = module.effectful || old.effectful;
-    const compared = compareModules(now.spec, position, then.spec, earlier, changed);
+    const compared = compareModules(now.spec, position, then.spec, earlier, changes);
     const hasMovedItems = items?.some((item, at) => item !== matched![at]) === true;
     let change = forced ? '' : compared.change;
     if (change === '' && isEffectful && hasMovedItems) change = 'its items have other indexes';
@@ -178,6 +176,7 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
       isEffectful,
       hadItems: old.foreach !== undefined,
       change,
+      isIndirect: compared.isIndirect && change === compared.change,
       hasNewSource,
       hasMovedItems,
       hasOnlyNewItems: equal?.every((item) => item === 0) === true,
@@ -224,11 +223,11 @@ export function planCheckpoints(
   { rerun }: Overrides,
 ): CheckpointVerdict[] {
   const positions = new Map(then.spec.modules.map(({ name }, position) => [name, position]));
-  const changed = changedParams(now, then.spec);
-  const param = valueParams(now).find((name) => changed.has(name));
+  const changes = changesOf(now, then);
+  const param = valueParams(now).find((name) => changes.changed.has(name));
   const changeFor = (position: number, earlier: number): string => {
     const [module, old] = [now.modules[position]!, then.spec.modules[earlier]!];
-    const { change, hasNewSource } = compareModules(now, position, then.spec, earlier, changed);
+    const { change, hasNewSource } = compareModules(now, position, then.spec, earlier, changes);
     if (rerun.has(module.name)) return 'it is named in --rerun';
     if (now.noCache === true && module.cache === true) return 'the run has --no-cache';
     if (param !== undefined) return `parameter ${param} has changed`;
@@ -279,6 +278,10 @@ function unsettledModules(
     for (const child of children[position]!)
       if (verdicts.get(modules[child]!.name)?.entry?.forced !== true) unsettled.add(child);
   return unsettled;
+}
+
+function changesOf(now: RunSpec, { spec, edited = new Set() }: EarlierRun): ChangedParams {
+  return { changed: changedParams(now, spec), edited };
 }
 
 /** Returns the names of the parameters whose values differ, including source parameters. */

@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { Client } from '../../../../src/client/client.ts';
 import { cancelledEffectsWarning } from '../../../../src/cli/commands/resume/cancelled-effects.ts';
 import { Resumption } from '../../../../src/cli/commands/resume/resume.ts';
-import { warnOfStaleResults } from '../../../../src/cli/commands/resume/stale.ts';
+import { warnOfEffects } from '../../../../src/cli/commands/resume/rerun-effects.ts';
 import type { CliIo } from '../../../../src/cli/io.ts';
 import type { RunJson } from '../../../../src/http/views/runs.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
@@ -57,13 +57,13 @@ async function stderrOf(command: (io: CliIo, client: Client) => Promise<unknown>
 }
 
 test('a rerun warns about the started effects that were cancelled in the run it continues', async () => {
-  assert.match(await stderrOf((io, client) => warnOfStaleResults(io, client, 'rerun')), WARNING);
+  assert.match(await stderrOf((io, client) => warnOfEffects(io, client, 'rerun')), WARNING);
 });
 
 test('a resume warns about the started effects that were cancelled', async () => {
   const printed = await stderrOf(async (io, client) => {
-    const resumption = await Resumption.of(io, client, 'newer-id', {});
-    await resumption.link(pipeline);
+    const resumption = await Resumption.of(io, client, 'newer-id', { words: [] });
+    await resumption.link(pipeline, '');
   });
   assert.match(printed, WARNING);
 });

@@ -55,12 +55,9 @@ test('on resume, a module counts as changed only if its action, outputs or input
 test('on resume, a module is reported as reused only if the cluster confirms it', async () => {
   const verdicts = (await plan('1m', '2m')).slice(0, 1);
   const report = (action: 'reuse' | 'unknown' | 'run'): string | undefined =>
-    reportLines(
-      verdicts,
-      'abcd',
-      [],
-      [{ name: 'build', module: 'build', action, reason: 'WHY' }],
-    )[1];
+    reportLines(verdicts, 'abcd', undefined, [
+      { name: 'build', module: 'build', action, reason: 'WHY' },
+    ])[1];
   assert.equal(report('reuse'), '  Reusing: build');
   assert.equal(report('unknown'), '  Not decided yet, because WHY: build');
   assert.equal(report('run'), '  Not reused, because WHY: build');
@@ -146,11 +143,11 @@ const runOf = (sketch: Parameters<typeof module>[2]) => ({
 test('a second resume still lists the changes that the first resume ignored', () => {
   const first = { ...runOf({ secrets: ['TOKEN'] }), ...succeeded };
   const now = runOf({ secrets: ['TOKEN'], requires: { memory: 64 } });
-  const stale = staleRecord(now.spec, first, planResume(now, first, none))!;
+  const stale = staleRecord(planResume(now, first, none))!;
   const stored = { ...now.spec, resumes: { run: 'abcd', modules: [], stale } };
   const report = (reused: string[]): string | undefined => {
     const second = { ...now, ...succeeded, stale: staleResults(stored, new Set(reused)) };
-    return reportLines(planResume(now, second, none), 'abcd', []).at(-1);
+    return reportLines(planResume(now, second, none), 'abcd', undefined).at(-1);
   };
   assert.equal(
     report(['a']),

@@ -1,41 +1,18 @@
-/** Finds the results in a run that were made with older source files or parameter values. */
-import type { RunSpec } from '../../../core/cell/spec/types.ts';
+/** Warns about the side effects that a partial rerun may repeat. */
 import { isSkeinError } from '../../../errors.ts';
-import type { RunJson } from '../../../http/views/runs.ts';
-import {
-  staleResults,
-  type StaleResults,
-} from '../../../pipeline/compile/partial-runs/resume-plan.ts';
 import { availableRun } from '../../client/available.ts';
 import type { Client } from '../../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { cancelledEffectsWarning } from './cancelled-effects.ts';
-import { ignoredWarning, staleWarnings } from './report.ts';
 
-export function staleResultsOf({ moduleList }: RunJson, spec: RunSpec): StaleResults {
-  const reused = moduleList.filter(({ phase, items }) => phase === 'cached' && items === null);
-  return staleResults(spec, new Set(reused.map(({ name, item }) => item?.of ?? name)));
-}
-
-/**
- * Warns about the stale results that a rerun has taken over from a resumed run or may take from the
- * cache, and about the side effects that it may repeat.
- * @param named The values of `--module`.
- */
-export async function warnOfStaleResults(io: CliIo, client: Client, rerun: string): Promise<void> {
+export async function warnOfEffects(io: CliIo, client: Client, rerun: string): Promise<void> {
   try {
     const view = await client.call('GET /api/v1/runs/{run}', {
       run: rerun,
       query: { consistency: 'strong' },
     });
     const spec = await client.call('GET /api/v1/runs/{run}/spec', { run: rerun });
-    const { oldSource, params, ignored } = staleResultsOf(view, spec);
-    for (const text of [
-      ...staleWarnings([...oldSource], params, '--module'),
-      ...ignored.map(ignoredWarning),
-    ])
-      line(io.stderr, oneLine(text));
     for (const { module } of spec.resumes?.modules ?? [])
       line(
         io.stderr,
