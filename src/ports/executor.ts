@@ -63,6 +63,8 @@ export interface Execution {
   readonly gpus?: readonly GpuDevice[];
   readonly params: Readonly<Record<string, Json>>;
   readonly env: Readonly<Record<string, string>>;
+  /** The outputs whose files become items. */
+  readonly itemOutputs?: readonly string[];
   /** Whether to keep the working directory if the module fails. */
   readonly keepFailed?: boolean;
   /** Whether the run streams, so that the node's disk is expected to be nearly full. */

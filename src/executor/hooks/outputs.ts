@@ -150,8 +150,9 @@ export async function collectOutputs(
   const finder = new OutputFinder(realDirectory(work), skipsInvalid);
   // Find all files before moving any, because one file may belong to several outputs.
   const all = new Map<string, FoundOutput>();
-  for (const { name, pattern, pieces, optional } of outputs) {
-    const found = await finder.find(name, pattern, pieces, optional).catch((error: unknown) => {
+  for (const output of outputs) {
+    const { name } = output;
+    const found = await finder.find(output).catch((error: unknown) => {
       if (isWhole || !(error instanceof OutputProblem)) throw error;
     });
     if (found !== undefined)

@@ -151,7 +151,9 @@ export function outputsOf(
   nodeName: string,
 ): readonly ResolvedOutput[] {
   const { spec, params, runId, runName, item } = execution;
-  const { outputs } = filesOf(spec);
+  const outputs = filesOf(spec).outputs.map((output) =>
+    execution.itemOutputs?.includes(output.name) === true ? { ...output, isItems: true } : output,
+  );
   if (evaluate === undefined) return outputs;
   return resolveOutputs(outputs, (templates) =>
     evaluate(templates, {

@@ -15,6 +15,8 @@ export interface ResolvedOutput extends OutputSpec {
   readonly pieces?: readonly string[];
   /** Whether the output is stored as a tree even if it is one file, which keeps its directories. */
   readonly isTree?: boolean;
+  /** Whether the files become items, so that a matching directory does not bring its own. */
+  readonly isItems?: boolean;
 }
 
 /** Matches one expression. A string literal in it may contain `}}`. */

@@ -10,7 +10,7 @@ import { setImmediate } from 'node:timers/promises';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { escapePattern } from '../../core/patterns/pattern.ts';
-import { globOf, GlobSearch, type FileKind } from '../../pipeline/files/glob.ts';
+import { descends, globOf, GlobSearch, type FileKind } from '../../pipeline/files/glob.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { suggest } from '../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
@@ -19,6 +19,7 @@ import { STAMPS_PER_TURN } from './file-stamps.ts';
 import { followFixedLinks } from './fixed-links.ts';
 import { listPinned, RefusedEntry, withPinned } from './isolation/pinned-files.ts';
 import { leadsToShare } from './share-links.ts';
+import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 import { SkippedDirectories } from './skipped-directories.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
@@ -85,7 +86,7 @@ export class OutputFinder {
   readonly #search: GlobSearch;
   /** The globs that were tried for each output, by its name. */
   readonly #tried = new Map<string, readonly string[]>();
-  /** The matching directories that each output has passed over, by its name. */
+  /** The matching directories that each output with items has passed over, by its name. */
   readonly #skipped = new Map<string, SkippedDirectories>();
   /**
    * Caches the real path and metadata of each directory. A directory that resolves to a path
@@ -124,19 +125,20 @@ export class OutputFinder {
    * Throws NothingFound if no file matches an output that is not optional, OutputProblem if a match
    * cannot be an artifact, and file-system errors.
    */
-  async find(
-    output: string,
-    pattern: string,
-    pieces: readonly string[] = [pattern],
-    isOptional = false,
-  ): Promise<FoundOutput> {
+  async find({
+    name: output,
+    pattern,
+    pieces = [pattern],
+    optional: isOptional = false,
+    isItems = false,
+  }: ResolvedOutput): Promise<FoundOutput> {
     const found = new Findings(output);
     const named = namedPath(pattern, pieces);
     const there = named === undefined ? undefined : this.#kindOf(named);
     try {
       if (named === undefined || there === undefined) {
-        const skipped = new SkippedDirectories(this.#search, pattern);
-        this.#skipped.set(output, skipped);
+        const skipped = isItems ? new SkippedDirectories(this.#search, pattern) : undefined;
+        if (skipped !== undefined) this.#skipped.set(output, skipped);
         this.#tried.set(output, await this.#match(found, pieces, skipped));
       } else if (there.isDirectory()) await this.#all(found, named);
       else await this.#add(found, named, there);
@@ -208,21 +210,25 @@ export class OutputFinder {
   }
 
   /**
-   * Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`.
+   * Adds the matches of a glob, and the files of the matching directories.
+   * @param skipped Gets those directories instead, if the files become items.
    * @returns The globs that were tried.
    */
   async #match(
     found: Findings,
     pieces: readonly string[],
-    skipped: SkippedDirectories,
+    skipped: SkippedDirectories | undefined,
   ): Promise<string[]> {
     const globs = globsOf(pieces);
     const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
     for (const tried of globs) {
       for await (const [where, entry] of this.#search.find(tried)) {
         if (!entry.isDirectory()) await this.#add(found, where, entry).catch(this.#skip);
-        else if (!isDeep) skipped.add(where);
-        else if (where !== '') await this.#addFolder(found, where).catch(this.#skip);
+        else if (where === '') continue;
+        else if (isDeep) await this.#addFolder(found, where).catch(this.#skip);
+        else if (skipped !== undefined) skipped.add(where);
+        else if (!descends(tried) && !found.isWhole(where))
+          await this.#all(found, where).catch(this.#skip);
       }
       if (found.hasFiles) return [tried];
     }
@@ -232,6 +238,7 @@ export class OutputFinder {
   /** Adds a directory recursively, including dotfiles such as `.htaccess`, which globs skip. */
   async #all(found: Findings, where: string): Promise<void> {
     if (where !== '') await this.#addFolder(found, where);
+    found.markWhole(where);
     for (const entry of withPinned(this.#root, this.#absolute(where), entriesOf)) {
       if (++this.#visited % STAMPS_PER_TURN === 0) await setImmediate();
       const below = where === '' ? entry.name : `${where}/${entry.name}`;
@@ -307,6 +314,7 @@ class Findings {
   readonly #output: string;
   readonly #files = new Map<string, FoundFile>();
   readonly #folders = new Map<string, FoundFolder>();
+  readonly #whole = new Set<string>();
 
   constructor(output: string) {
     this.#output = output;
@@ -314,6 +322,15 @@ class Findings {
 
   get hasFiles(): boolean {
     return this.#files.size > 0;
+  }
+
+  /** Notes that a directory is added with all that it contains. */
+  markWhole(where: string): void {
+    this.#whole.add(where);
+  }
+
+  isWhole(where: string): boolean {
+    return this.#whole.has(where);
   }
 
   refuse(where: string, why: string): InvalidEntry {

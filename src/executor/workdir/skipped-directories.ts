@@ -1,7 +1,4 @@
-/**
- * Explains that an output's pattern has matched directories, which do not bring their files. They
- * cannot simply be included, because that would change the results of existing pipelines.
- */
+/** Names the directories that match the pattern of an output whose files become items. */
 import { posix } from 'node:path';
 import { escapePattern } from '../../core/patterns/pattern.ts';
 import type { GlobSearch } from '../../pipeline/files/glob.ts';
@@ -19,7 +16,7 @@ export class SkippedDirectories {
   }
 
   add(path: string): void {
-    if (path !== '') this.#paths.add(path);
+    this.#paths.add(path);
   }
 
   /**

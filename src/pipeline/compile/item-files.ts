@@ -4,6 +4,7 @@ import { filtersFiles, readsPathParts } from '../../core/cell/spec/files/item-fi
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import { constantPrefix } from '../../core/lib/paths/output-pattern.ts';
 import { scriptOf } from '../../records/actions.ts';
+import { withDeepOutputs } from './cache/deep-outputs.ts';
 
 /** @param paths The paths of the files in each parameter that a `foreach` iterates over. */
 export function withItemFiles(
@@ -35,5 +36,5 @@ export function withItemFiles(
     });
     result[source.module] = { ...producer, files: { ...files, outputs } };
   }
-  return result;
+  return withDeepOutputs(result);
 }

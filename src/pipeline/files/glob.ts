@@ -191,3 +191,13 @@ function absent(error: NodeJS.ErrnoException): undefined {
   if (isSkeinError(error)) throw error;
   if (['EMFILE', 'ENFILE', 'ENOMEM', 'EIO'].includes(error.code ?? '')) throw error;
 }
+
+/** Whether a pattern finds the files at every depth, so that its directories have none to add. */
+export function descends(pattern: string): boolean {
+  return /(?:^|\/)\*\*(?:\/\*?)?$/.test(pattern);
+}
+
+/** Extends a pattern that ends in `*` to the files of the directories that it matches. */
+export function withDirectories(pattern: string): string {
+  return pattern.endsWith('*') && !descends(pattern) ? `${pattern}{,/**}` : pattern;
+}

@@ -1,4 +1,5 @@
 /** Converts a claim from the leader into the `Execution` that the executor runs. */
+import { itemOutputs } from '../../core/cell/spec/files/item-outputs.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { own as entryOf } from '../../core/lib/own.ts';
@@ -58,6 +59,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
   const rowFiles = rowFilesOf(template, item);
   const trigger = visibleTrigger(spec, templateOf(item));
   const trustedTrigger = trustScopeOf(spec);
+  const iterated = itemOutputs(spec.modules).get(templateOf(item));
   const denied = (template.secrets ?? []).flatMap((name) => {
     const denial = secretDenial(spec, name);
     return denial === undefined ? [] : [[name, denial] as const];
@@ -89,6 +91,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
       watchedParams: cacheScope(spec, templateOf(item)).watchedParams,
     }),
     ...(item.reusablePackages && { reusablePackages: item.reusablePackages }),
+    ...(iterated && { itemOutputs: iterated }),
     ...(spec.keepFailed === true && { keepFailed: true }),
     ...(item.streams && { streams: true }),
     ...((spec.noCache === true || spec.repeats !== undefined) && { replacesResults: true }),

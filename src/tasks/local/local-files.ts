@@ -70,7 +70,7 @@ export async function findArtifacts(
   for (const [name, output] of Object.entries(module.outputs ?? {})) {
     const { path: pattern, optional = false } =
       typeof output === 'string' ? { path: output } : output;
-    const found = await finder.find(name, pattern, [pattern], optional);
+    const found = await finder.find({ name, pattern, optional });
     artifacts.set(name, { ...found, isFile: found.files.has(namedPath(pattern) ?? '') });
   }
   return artifacts;

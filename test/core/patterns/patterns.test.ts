@@ -20,7 +20,12 @@ import { packCache } from '../../../src/executor/workdir/cache-archive.ts';
 import { NothingFound, OutputFinder } from '../../../src/executor/workdir/find-outputs.ts';
 import { watchMatcher } from '../../../src/pipeline/files/watch-patterns.ts';
 import { findFiles } from '../../../src/pipeline/files/params/find-files.ts';
-import { globMatcher, globOf, GlobSearch } from '../../../src/pipeline/files/glob.ts';
+import {
+  globMatcher,
+  globOf,
+  GlobSearch,
+  withDirectories,
+} from '../../../src/pipeline/files/glob.ts';
 import { exclusionsFrom, patternFrom } from '../../../src/pipeline/files/source/ignore-rules.ts';
 import table from './cases.json' with { type: 'json' };
 
@@ -68,9 +73,11 @@ test('output patterns follow the shared glob rules, both in memory and on disk',
   const finder = new OutputFinder(treeOf(t, table.files));
   await checkTable({ dot: false }, (pattern) => selectedBy(globMatcher(globOf(pattern))));
   await checkTable({ dot: false }, async (pattern) => {
-    const found = await finder.find('o', pattern).catch((error: unknown) => {
-      assert.ok(error instanceof NothingFound);
-    });
+    const found = await finder
+      .find({ name: 'o', pattern, isItems: true })
+      .catch((error: unknown) => {
+        assert.ok(error instanceof NothingFound);
+      });
     return found === undefined ? [] : [...found.files.keys()];
   });
 });
@@ -180,14 +187,51 @@ test('warns about hidden files that no output pattern includes', async (t) => {
   for (const quiet of ['site', 'site/*.html', 'site/[!.]*', 'site/* site/.h*'])
     assert.equal(await remarksOf(...quiet.split(' ')), '', quiet);
   assert.doesNotMatch(await remarksOf('site/{*,.*}'), /hidden/);
-  await assert.rejects(new OutputFinder(treeOf(t, site)).find('o', '**/*.txt'), /hidden.*b\.txt/);
+  await assert.rejects(
+    new OutputFinder(treeOf(t, site)).find({ name: 'o', pattern: '**/*.txt' }),
+    /hidden.*b\.txt/,
+  );
 });
 
-test('names the directories that an output pattern skips, and a pattern that includes them', async (t) => {
+test('a matching directory brings its files to an output and to a parameter', async (t) => {
+  const files = [
+    'd/index.html',
+    'd/.top',
+    'd/x.zarr/0',
+    'd/assets/.htaccess',
+    'd/assets/js/app.js',
+  ];
+  const root = treeOf(t, files);
+  const below = ['assets/.htaccess', 'assets/js/app.js', 'index.html', 'x.zarr/0'];
+  for (const [pattern, expected] of [
+    ['d/*', below],
+    [withDirectories('d/*'), below],
+    ['d/*.zarr', ['x.zarr/0']],
+    ['d/*.html', ['index.html']],
+    ['d/**/*', below.slice(1)],
+    ['d/**', below.slice(1)],
+  ] as const) {
+    const output = await new OutputFinder(root).find({ name: 'o', pattern });
+    assert.deepEqual(
+      [...output.files.keys()],
+      expected.map((path) => `d/${path}`),
+      pattern,
+    );
+    const param = await findFiles([pattern], root, 'files');
+    assert.deepEqual(param.files.map(({ path }) => path).sort(), expected, pattern);
+  }
+  const items = await findFiles(['d/*'], root, 'files', true);
+  assert.deepEqual(
+    items.files.map(({ path }) => path),
+    ['index.html'],
+  );
+});
+
+test('names the directories that the pattern of items skips, and a pattern that includes them', async (t) => {
   const files = ['web/dist/index.html', 'web/dist/[id]/deep/app.js', 'api/dist/main.js'];
   const collect = async (...patterns: string[]): Promise<[string, number]> => {
     const remarks: string[] = [];
-    const outputs = patterns.map((pattern, at) => ({ name: `o${at}`, pattern }));
+    const outputs = patterns.map((pattern, at) => ({ name: `o${at}`, pattern, isItems: true }));
     const found = await collectOutputs(treeOf(t, files), outputs, join(treeOf(t, []), 'taken'), {
       report: (remark) => remarks.push(remark),
     });

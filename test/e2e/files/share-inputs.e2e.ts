@@ -9,6 +9,7 @@ import { SUBMISSION_INLINE_BYTES_MAX } from '../../../src/io/submissions/limits.
 import { write } from '../../pipeline/git/checkout.ts';
 import { scenario } from '../support/scenario.ts';
 import { script } from '../support/test-node.ts';
+import { Workspace } from '../support/workspace.ts';
 
 const pipeline = (ledger: string): string => `params:
   name: { default: ref }
@@ -111,4 +112,43 @@ scenario('modules read files on a share', {}, async (cluster, step) => {
     for (const text of [body, body + ' '.repeat(SUBMISSION_INLINE_BYTES_MAX)])
       assert.match(JSON.stringify(await submit('second', text)), /share:lab\/one has changed/);
   });
+});
+
+scenario('a matching directory brings its files, unless they become items', {}, async (cluster) => {
+  const nas = join(cluster.root, 'nas');
+  write(nas, { 'in/a': '', 'in/sub/b': '' });
+  await cluster.launch('n0', { args: ['--share', `lab=${nas}`] });
+  await cluster.ready();
+  const ledger = join(cluster.root, 'seen');
+  const make = { cache: true, run: 'mkdir -p o/sub; touch o/a o/sub/b', outputs: { o: 'o/*' } };
+  const whole = (name: string, from: string): object => ({
+    inputs: { F: from },
+    run: `echo ${name} $(find -L "$F/" -type f | wc -l) >> ${ledger}`,
+  });
+  const each = (name: string, from: string): object => ({
+    foreach: from,
+    run: `echo ${name} "\${{ item.name }}" >> ${ledger}`,
+  });
+  const modules = {
+    site: make,
+    parts: make,
+    output: { needs: ['site'], ...whole('output', '${{ needs.site.outputs.o }}') },
+    local: whole('local', '${{ params.tree }}'),
+    share: whole('share', 'share:lab/in/*'),
+    outputs: { needs: ['parts'], ...each('outputs', '${{ needs.parts.outputs.o }}') },
+    locals: each('locals', '${{ params.list }}'),
+    shares: each('shares', 'share:lab/in/*'),
+  };
+  const files = { type: 'files', default: 'in/*' };
+  const text = JSON.stringify({ params: { tree: files, list: files }, modules });
+  const user = new Workspace(cluster, { 'p.json': text, 'in/a': '', 'in/sub/b': '' });
+  for (const day of ['first', 'second']) {
+    const { code, stdout, stderr } = await user.run(`rm -f ${ledger}; skein run p.json`);
+    assert.equal(code, 0, stdout + stderr);
+    assert.deepEqual(
+      readFileSync(ledger, 'utf8').trim().split('\n').sort(),
+      ['local 2', 'locals a', 'output 2', 'outputs a', 'share 2', 'shares a'],
+      day,
+    );
+  }
 });

@@ -22,7 +22,11 @@ test('glob characters in an interpolated value match literally', async (t) => {
   for (const stem of stems) writeFileSync(join(root, `${stem}.mov`), '');
   const find = async (written: string, value: string): Promise<string[]> => {
     const { pattern, pieces } = resolved(written, value);
-    return [...(await new OutputFinder(root).find('o', pattern, pieces)).files.keys()];
+    return [
+      ...(
+        await new OutputFinder(root).find({ name: 'o', pattern, ...(pieces && { pieces }) })
+      ).files.keys(),
+    ];
   };
   for (const stem of stems)
     for (const written of ['${{ params.v }}.mov', '${{ params.v }}.m*', '{${{ params.v }},x}.mov'])

@@ -6,6 +6,7 @@ import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import { evaluateEnv, evaluateOverParams } from '../../expressions/expressions.ts';
 import { namesOf } from '../../expressions/renaming.ts';
+import { withDirectories } from '../../files/glob.ts';
 import { FilesProblem } from '../../files/params/find-files.ts';
 import type { ParamFiles } from '../../files/params/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../../model.ts';
@@ -51,7 +52,7 @@ export async function withShareParams(
       if (Object.hasOwn(refs, param)) return param;
       const ref = await (text === undefined
         ? listShare(share.path, { type: 'file', checksum }, { isOnlySeen: true })
-        : listShare(text, { type, checksum }, context));
+        : listShare(type === 'any' ? withDirectories(text) : text, { type, checksum }, context));
       refs[param] = ref;
       params[param] = declaration;
       wanted.push({ param, type: 'files', given: { from: 'ref', ref } });

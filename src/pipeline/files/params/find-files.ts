@@ -9,7 +9,7 @@ import { FILES_COUNT_MAX } from '../../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../../core/cell/spec/types.ts';
 import { isSystemFile } from '../../../core/lib/paths/system-files.ts';
 import { isFileName, type FileParamType } from '../../params/given-files.ts';
-import { globOf, GlobSearch } from '../glob.ts';
+import { descends, globOf, GlobSearch } from '../glob.ts';
 import { quote } from '../../text/problems.ts';
 import { isWithin, linkTarget } from '../links.ts';
 import { localMetadata } from '../local-metadata.ts';
@@ -62,12 +62,14 @@ export class FilesMissing extends FilesProblem {}
 /**
  * @param paths The paths and patterns. A parameter of type `file` has exactly one.
  * @param directory The base of relative paths.
+ * @param isItems Whether the files become items, so that a matching directory does not bring its own.
  * @throws FilesProblem
  */
 export async function findFiles(
   paths: readonly string[],
   directory: string,
   type: FileParamType,
+  isItems = false,
 ): Promise<FoundTree> {
   const found = new Collection();
   const hiddenChecks: (() => Promise<string>)[] = [];
@@ -98,7 +100,7 @@ export async function findFiles(
         `must be ${type === 'file' ? 'a file' : 'files'}, but ${quote(text)} is neither a file nor a directory; upload its content with \`skein blob put -\` and pass blob:CID`,
       );
     else if (type === 'files' && hasPattern(text))
-      hiddenChecks.push(await match(text, directory, found));
+      hiddenChecks.push(await match(text, directory, found, isItems));
     else
       throw new FilesMissing(
         `refers to ${quote(text)}, which does not exist${path.isAbsolute(text) ? '' : ` in ${directory}`}`,
@@ -134,6 +136,8 @@ class Collection {
   readonly #folders = new Map<string, BlobFolder>();
   readonly #systemFiles = systemFilesChoice();
   readonly #skipped = new Set<string>();
+  /** Counts the calls of `add`, even those for a file that is already there. */
+  added = 0;
 
   /** Returns whether to skip a system file, and notes it unless the user has chosen. */
   skipsSystemFile(where: string): boolean {
@@ -152,6 +156,7 @@ class Collection {
       throw new FilesProblem(
         `includes two files with the same path ${quote(file.path)}: ${other.file} and ${file.file}`,
       );
+    this.added += 1;
     this.#files.set(file.path, file);
     this.#real.set(file.path, real);
     this.#checkCount();
@@ -215,14 +220,14 @@ export function hasPattern(text: string): boolean {
 
 /**
  * Adds the files that match a glob pattern. Their paths are relative to the last directory before
- * the first wildcard, so `src/*.c` adds `main.c` rather than `src/main.c`. No directory entries are
- * added.
+ * the first wildcard, so `src/*.c` adds `main.c` rather than `src/main.c`.
  * @returns A function that names the skipped hidden files, once other patterns could add them.
  */
 async function match(
   pattern: string,
   directory: string,
   found: Collection,
+  isItems: boolean,
 ): Promise<() => Promise<string>> {
   const parts = pattern.split('/');
   const first = parts.findIndex(hasPattern);
@@ -244,7 +249,7 @@ async function match(
     const where = names.join('/');
     const isSystem = names.some((name) => isSystemFile(name) && !isNamed(name));
     if (isSystem && (entry.isDirectory() || found.skipsSystemFile(where))) continue;
-    any = (await walk.fits(where)) || any;
+    any = (await walk.fits(where, !isItems && !descends(glob))) || any;
   }
   const checkHidden = (): Promise<string> =>
     search.hiddenNotice(glob, (where, kind) => !kind.isDirectory() && !found.has(where));
@@ -307,14 +312,21 @@ class FolderWalk {
   }
 
   /**
-   * Adds a glob match to the collection unless it is a directory. Returns whether it was added.
+   * Adds a glob match to the collection. Returns whether it has any file.
    * @param where The match's path in the tree.
+   * @param takesDirectory Whether a directory is added with its files, or left out.
    */
-  async fits(where: string): Promise<boolean> {
-    const { behind, link, there } = await this.#lookAt(path.join(this.#root, ...where.split('/')));
-    if (there.isDirectory()) return false;
-    this.#found.add(foundFile(behind, where, there, link));
-    return true;
+  async fits(where: string, takesDirectory: boolean): Promise<boolean> {
+    const file = path.join(this.#root, ...where.split('/'));
+    const { behind, link, there } = await this.#lookAt(file);
+    if (!there.isDirectory()) {
+      this.#found.add(foundFile(behind, where, there, link));
+      return true;
+    }
+    if (!takesDirectory || where === '') return false;
+    const before = this.#found.added;
+    await this.#walk(behind, where, [this.#root, behind]);
+    return this.#found.added > before;
   }
 
   /** @param isParentReal Whether the path has no symlink before its last part. */

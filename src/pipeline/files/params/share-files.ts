@@ -4,6 +4,7 @@ import { shareFilesText } from '../../../core/cell/spec/shares/share-files.ts';
 import { isSharePath, readSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import { FilesProblem, hasPattern, systemFilesChoice } from './find-files.ts';
+import { withDirectories } from '../glob.ts';
 import type { BlobPlace, LeftOut, ShareQuery } from './param-files.ts';
 import type { GivenFiles } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
@@ -13,6 +14,8 @@ interface Wanted {
   /** With `any`, the result is a tree unless the path names one file. */
   readonly type: ShareQuery['type'] | 'any';
   readonly checksum: boolean;
+  /** Whether the files become items, so that a matching directory does not bring its own. */
+  readonly isItems?: boolean;
 }
 
 export interface Lister {
@@ -49,7 +52,9 @@ export async function listGiven(
     throw new FilesProblem(
       `has ${given.paths.length} paths, but files on a share take one; write a pattern such as share:NAME/{a,b}/*.txt`,
     );
-  return listShare(given.paths[0]!, wanted, lister);
+  const text = given.paths[0]!;
+  const takesDirectories = wanted.type === 'files' && wanted.isItems !== true;
+  return listShare(takesDirectories ? withDirectories(text) : text, wanted, lister);
 }
 
 /** @throws FilesProblem */

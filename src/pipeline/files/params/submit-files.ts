@@ -27,6 +27,7 @@ import type { BlobPlace } from './param-files.ts';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { listGiven, type Lister } from './share-files.ts';
 import { accessSync, open } from '../../disk.ts';
+import { fileParam } from '../../fields/module/items/foreach.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
 export interface FileOptions {
@@ -72,12 +73,17 @@ export interface ParamFiles {
  * @throws SkeinError PARAM_INVALID, listing every problem.
  */
 export async function findParamFiles(
-  pipeline: Pick<Pipeline, 'params' | 'origin'>,
+  pipeline: Pick<Pipeline, 'params' | 'origin' | 'modules'>,
   params: Readonly<Record<string, Json>>,
   given: Readonly<Record<string, Json>>,
   { place, directory = process.cwd(), isOnlySeen, warn, sidecars }: FileOptions & Lister,
 ): Promise<ParamFiles[]> {
   const wanted: ParamFiles[] = [];
+  const iterated = new Set(
+    pipeline.modules.map(({ foreach }) =>
+      foreach?.source.type === 'expression' ? fileParam(foreach.source.text) : undefined,
+    ),
+  );
   const problems: { param: string; message: string; hint: string }[] = [];
   for (const [param, { type, checksum = false }] of Object.entries(pipeline.params)) {
     const value = params[param] ?? null;
@@ -89,11 +95,12 @@ export async function findParamFiles(
       const files = readGivenFiles(value, type)!;
       const base = isDefault ? pipeline.origin.directory : directory;
       const lister = { place, isOnlySeen, warn, sidecars };
-      const ref = await listGiven(files, { type, checksum }, base, lister);
+      const isItems = iterated.has(param);
+      const ref = await listGiven(files, { type, checksum, isItems }, base, lister);
       wanted.push({
         param,
         type,
-        given: ref ? { from: 'ref', ref } : await located(files, type, base, place),
+        given: ref ? { from: 'ref', ref } : await located(files, type, isItems, base, place),
       });
     } catch (error) {
       if (!(error instanceof FilesProblem)) throw error;
@@ -126,6 +133,7 @@ export function paramNotices(wanted: readonly ParamFiles[]): string[] {
 async function located(
   given: GivenFiles,
   type: FileParamType,
+  isItems: boolean,
   directory: string | null,
   place: BlobPlace | undefined,
 ): Promise<ParamFiles['given']> {
@@ -137,7 +145,7 @@ async function located(
     throw new FilesProblem(
       `refers to ${quote(given.paths[0] ?? '')}, but the node cannot read the client's files; upload them (POST /api/v1/blobs) and pass {"cid": CID, "name": NAME}`,
     );
-  const found = await findFiles(given.paths, directory, type);
+  const found = await findFiles(given.paths, directory, type, isItems);
   for (const { file, size } of found.files) {
     checkReadable(file);
     if (size === 0 && (await hasBytes(file)))
