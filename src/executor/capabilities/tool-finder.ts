@@ -4,10 +4,13 @@
  * including one that ignores its options.
  */
 import { statSync } from 'node:fs';
+import { access } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import {
   absentProgram,
   ENGINE_TOOL,
   PACKAGES_TOOL,
+  PROBE_FILE_TOOL,
   SANDBOX_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
@@ -86,6 +89,12 @@ export class PathToolFinder implements ToolFinder {
     const program = absentProgram(name);
     if (program !== undefined) return findTool(program, path) === undefined ? '' : undefined;
     const user = this.#init.confinement?.user;
+    const probeFile = PROBE_FILE_TOOL.exec(name)?.[1]?.replace(/^~/, () => user?.home ?? homedir());
+    if (probeFile !== undefined)
+      return access(probeFile).then(
+        () => '',
+        () => undefined,
+      );
     if (name === SANDBOX_TOOL) return (await canSandbox(path, onError, user)) ? '' : undefined;
     if (name === PACKAGES_TOOL) return (await hasMicromamba(path, onError, user)) ? '' : undefined;
     const file = findTool(name, path);

@@ -1,5 +1,6 @@
 /** Routes for cluster status, nodes and draining. */
 import * as z from 'zod';
+import { PROBE_FILE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import { WANTED_TOOLS_MAX } from '../../core/lib/wanted-tool.ts';
 import { SkeinError } from '../../errors.ts';
 import { NAME_LENGTH_MAX } from '../../protocol/limits.ts';
@@ -125,7 +126,7 @@ export const clusterOperations = [
     role: 'runner',
     isAudited: false,
     description:
-      'Each node with slots searches its PATH, as it would for a run that requires the tools. Nodes that do not answer are omitted, and so are tools whose probe fails. The tool `skein:without:NAME` is found on the nodes that lack the program NAME, which is never run.',
+      'Each node with slots searches its PATH, as it would for a run that requires the tools. Nodes that do not answer are omitted, and so are tools whose probe fails. The tool `skein:without:NAME` is found on the nodes that lack the program NAME, which is never run. `skein:file:DIRECTORY/.skein-probe-HEX`, with 16 digits, is found on those that see this file.',
     body: z
       .strictObject({
         tools: z
@@ -134,7 +135,7 @@ export const clusterOperations = [
               name: z
                 .string()
                 .max(NAME_LENGTH_MAX)
-                .regex(/^(?:skein:without:)?[\w.+-]+$/),
+                .regex(new RegExp(`^(?:skein:without:)?[\\w.+-]+$|${PROBE_FILE_TOOL.source}`)),
               withVersion: z.boolean(),
             }),
           )

@@ -1,5 +1,9 @@
 /** Asks nodes which tools they have before a run requires them, and answers such requests. */
-import { isAbsenceTool, isProgramTool } from '../../core/cell/spec/builtin-tools.ts';
+import {
+  isAbsenceTool,
+  isProgramTool,
+  PROBE_FILE_TOOL,
+} from '../../core/cell/spec/builtin-tools.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { FoundTools, WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
@@ -8,7 +12,7 @@ import { PendingRequests } from '../rpc/pending-requests.ts';
 
 /** This is enough for a tool that lets two probes of its version time out. */
 const ANSWER_MS = 12_000;
-/** A search for absent programs runs none of them, and delays the start of `skein exec`. */
+/** A search for absent programs or probe files runs nothing, and delays the start of `skein exec`. */
 const ABSENCE_ANSWER_MS = 3000;
 
 export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: 'foundTools' }>> {
@@ -25,7 +29,9 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     const answers: FoundTools[] = [];
     this.start({
       to: nodes,
-      ...(tools.every(({ name }) => isAbsenceTool(name)) && { timeoutMs: ABSENCE_ANSWER_MS }),
+      ...(tools.every(({ name }) => isAbsenceTool(name) || PROBE_FILE_TOOL.test(name)) && {
+        timeoutMs: ABSENCE_ANSWER_MS,
+      }),
       send: (id, node) =>
         this.context.isConnected(node) &&
         this.context.sendWork(node, { type: 'findTools', id, tools }),
@@ -42,7 +48,9 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     const { toolFinder } = context.ports;
     if (toolFinder === undefined)
       return void context.sendWork(from, { type: 'foundTools', id, found: [], missing: [] });
-    const programs = tools.filter(({ name }) => isProgramTool(name) || isAbsenceTool(name));
+    const programs = tools.filter(
+      ({ name }) => isProgramTool(name) || isAbsenceTool(name) || PROBE_FILE_TOOL.test(name),
+    );
     toolFinder.find(programs, (versions, failures) => {
       if (context.stopped) return;
       const names = programs.map(({ name }) => name).filter((name) => failures?.has(name) !== true);

@@ -75,8 +75,8 @@ scenario(
         [137, /SIGKILL/, '--shell', 'kill -9 $$'],
         [127, /not found/, 'no-such-program'],
         [126, /cannot be executed|not executable/, '--in', 'plain', './plain'],
-        [1, /unsent exists here but is not sent/, 'cat', 'unsent'],
-        [1, /unsent exists here but is not sent/, '--shell', 'cat <unsent'],
+        [125, /needs unsent, which exists here but is not sent/, 'cat', 'unsent'],
+        [125, /needs unsent, which exists here but is not sent/, '--shell', 'cat <unsent'],
         [0, /^$/, 'touch', 'build/new'],
         [127, /add --shell/, 'echo a | cat'],
         [124, /failed on n\d/, '--timeout', '300ms', 'sleep', '60'],
@@ -178,7 +178,7 @@ scenario(
       assert.match(result.stderr, /warning: o exists here but is not sent/);
       assert.deepEqual([user.read('o/a.x'), user.read('../far/a.y')], ['A', 'A']);
       const { stderr } = await exec(user, ['cat', '{}', '{.}.sub'], { stdin: 'a.in' });
-      assert.match(stderr, /warning: a\.sub exists here but is not sent/);
+      assert.match(stderr, /needs a\.sub, which exists here but is not sent/);
     });
 
     await step('a file that is written above the current directory is not lost', async () => {

@@ -49,7 +49,10 @@ const SUBTITLE = `'if [ -f {.}.srt ]; then cat {} {.}.srt; else cat {}; fi > {.}
 const AWKWARD = `for n in "it's" '$(id)' 'é *' '"q"' 'x;y'; do echo "$n" > "$n.odd"; done`;
 
 const unsent = { says: /here but (?:is|are) not sent/, remedy: 'advised' } as const;
-const absolute = { says: /is an absolute path/, remedy: 'advised' } as const;
+const absolute = {
+  says: /is an absolute path|No node for the command shares/,
+  remedy: 'advised',
+} as const;
 const removed = { says: /removed .* on the node/, remedy: { afterwards: 'rm *.txt' } };
 
 /** A path that the program takes as data. It exists here, so Skein cannot rule out that it is opened. */
@@ -135,8 +138,8 @@ export const LINES: Readonly<Record<string, Line>> = {
   },
   'results: one file for all items': {
     command: `'wc -l {} >> words'`,
-    says: /put >> words after the quoted command/,
-    remedy: { instead: { command: `'wc -l {}' >> words` } },
+    says: /cannot append to your words/,
+    remedy: 'advised',
   },
 
   'unsent: subtitles': { list: FILMS, command: SUBTITLE, ...unsent },
@@ -193,8 +196,8 @@ export const LINES: Readonly<Record<string, Line>> = {
   'unsent: an environment variable': {
     setup: 'export QUALITY=8',
     command: `'echo {} $QUALITY'`,
-    says: /does not get your \$QUALITY/,
-    remedy: 'advised',
+    says: /reads your \$QUALITY/,
+    remedy: { instead: { options: '--env QUALITY' } },
   },
 
   'in: a pattern': { list: FILMS, options: `--in '*.srt'`, command: SUBTITLE },
@@ -230,8 +233,6 @@ export const LINES: Readonly<Record<string, Line>> = {
     list: 'ls -d albums/*/',
     options: '--in albums',
     command: 'echo {}',
-    says: /without the final \//,
-    remedy: { instead: { list: ALBUMS, command: 'echo {}/' } },
   },
   'directory: edited inside': { list: ALBUMS, command: `'cd {} && sed -i s/^/x/ *.wav'` },
   'directory: among files and values': {
@@ -252,7 +253,7 @@ export const LINES: Readonly<Record<string, Line>> = {
   },
   'absolute: an input': { command: 'grep -f "$PWD/words" {}', ...absolute },
   'absolute: a wildcard': { command: `'cat {} "$HOME"/case/work/out/*'`, ...absolute },
-  'absolute: a common mount': { command: 'cp {} $NAS/', says: absolute.says },
+  'absolute: a common mount': { command: 'cp {} $NAS/' },
   'absolute: a scratch file': {
     command: `'sort {} > /tmp/{#}.tmp 2> /dev/null && mv /tmp/{#}.tmp {.}.sorted'`,
   },
@@ -326,8 +327,6 @@ export const LINES: Readonly<Record<string, Line>> = {
   'form: ::: with an empty pipe': {
     list: 'true',
     command: 'gzip -kn {} ::: *.txt',
-    says: /::: as text/,
-    remedy: 'advised',
   },
   'form: a file of items after ::::': {
     setup: 'ls *.txt > list',

@@ -10,7 +10,7 @@ import type { HomeHost } from '../support/home-host.ts';
 import { FILES, LINES, RARE_PROGRAM, type Line } from './exec-lines.ts';
 
 const selection = new RegExp(process.env['EXEC_LINES'] ?? '');
-const ADVISED = /^skein: .*?: ((?:cat .* \| )?skein exec (?!--resume).*)$/m;
+const ADVISED = /^(?:skein|hint): .*?: ((?:cat .* \| )?skein exec (?!--resume).*)$/m;
 /** On a busy machine, Skein may also report the state of the cluster. */
 const MESSAGE = /^(?:skein: (?!waiting|Can't reach|The cluster is reachable)|error|hint)/m;
 const PLACES = '~/case /tmp/results $NAS';

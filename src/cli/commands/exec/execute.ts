@@ -18,6 +18,7 @@ import { Batch, type Command, type OutputFile } from './batches/batch.ts';
 import { Journal, type StoredBatch } from './batches/journal.ts';
 import {
   checkItems,
+  checkNewInputs,
   checkPartialEdits,
   checkShared,
   checkStdout,
@@ -37,10 +38,11 @@ import {
   withoutResults,
 } from './batches/resume.ts';
 import { withEarlierVersions } from './batches/packages.ts';
+import { probeResultDirectories, warnOfAbsoluteResults } from './result-directories.ts';
 import { Session, type Job } from './session.ts';
 import { checkKeptFiles } from './share-results.ts';
 import { continueStdout, orderWarning, outputFileOf } from './delivery/stdout.ts';
-import { foreignPlaceholderWarning, hasPlaceholder, takesItems } from './inputs/placeholders.ts';
+import { checkPlaceholders, hasPlaceholder, takesItems } from './inputs/placeholders.ts';
 import type { Invocation } from './invocation.ts';
 import { namedBlob } from '../../../client/submission/remote-blobs.ts';
 import { uploading } from '../../client/submission/uploading.ts';
@@ -54,16 +56,18 @@ import {
   hintAtIn,
   hintAtShares,
 } from './inputs/shares.ts';
-import { splitArguments, type SplitArguments } from './inputs/argument-list.ts';
+import { offersList, splitArguments, type SplitArguments } from './inputs/argument-list.ts';
 import { printCommands } from './dry-run.ts';
 import { adaptToNodes, postSubmission } from './submission.ts';
 import { reviewShareItems } from './batches/share-items.ts';
+import { heed } from './lookahead/advice.ts';
 import { closingNotes } from './lookahead/closing-notes.ts';
 import { formatCommandLine, type CommandLine } from './lookahead/command-line.ts';
 import { lookAhead, type Lookahead } from './lookahead/lookahead.ts';
 import { measureFit, type BatchFit } from './streaming/capacity.ts';
 import { confirmRest } from './streaming/confirm.ts';
 
+const PIPE_NOTICE_MS = 3000;
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Masking would corrupt the output of a command that is meant to write a secret into a file. */
 const UNMASKED_STDOUT =
@@ -95,12 +99,15 @@ export async function execute(
   checkWords(given, flags);
   // A batch that got `:::` as text is resumed with the same words, but without its pipe.
   const resumesAsTyped = flags.resume === true && hasBatch(io, commandOf(io, given, flags));
+  const hasBothLists =
+    !resumesAsTyped && flags.stdin !== true && isPiped(io) && offersList(given, flags);
+  const piped = hasBothLists ? await readBesideList(io, flags) : undefined;
   const split: SplitArguments = resumesAsTyped
     ? { words: given }
-    : splitArguments(given, flags, isPiped(io), options);
-  const { words: typed, listed, notice, listAdvice } = split;
+    : splitArguments(given, flags, isPiped(io) && piped?.length !== 0, options);
+  const { words: typed, listed, notice } = split;
   if (notice !== undefined) line(io.stderr, `skein: ${notice}`);
-  const warning = flags.literal === true ? undefined : foreignPlaceholderWarning(typed);
+  const warning = flags.literal === true ? undefined : checkPlaceholders(typed);
   if (warning !== undefined) line(io.stderr, warning);
   const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
   const hasItems = takesItems(typed, flags);
@@ -118,11 +125,10 @@ export async function execute(
   if (readsList) checkListOnStdin(io, flags);
   if (!hasItems && notice === undefined) warnOfUnreadStdin(io, flags, { options, words: typed });
   const shares = new DeclaredShares(io, flags);
-  const items = readsList ? await readItems(io.stdin, flags.null === true) : listed;
+  const items = readsList ? (piped ?? (await readItems(io.stdin, flags.null === true))) : listed;
   const lines = items && (await expandPatterns(io, flags, items, shares));
   if (lines?.length === 0) {
-    const literalAdvice = isPlaced ? 'To pass {} to the command as it is, add --literal.' : '';
-    const advice = listAdvice ?? literalAdvice;
+    const advice = isPlaced ? 'To pass {} to the command as it is, add --literal.' : '';
     const source = readsList ? 'standard input' : 'the list after :::';
     line(io.stderr, `skein: ${source} has no items, so nothing was run. ${advice}`.trimEnd());
     return exitCodes.ok;
@@ -138,6 +144,15 @@ export async function execute(
         notice === undefined ? { options, words: typed, listed } : undefined,
       )
     : resume(io, command, { stored, lines, outputFile, shares });
+}
+
+/** Reads the piped items of a command that also has a list. A pipe such as that of `ssh` may never end. */
+async function readBesideList(io: CliIo, flags: ExecFlags): Promise<string[]> {
+  const timer = setTimeout(
+    () => say(io, 'waiting for standard input to end; to use the items after :::, add < /dev/null'),
+    PIPE_NOTICE_MS,
+  );
+  return readItems(io.stdin, flags.null === true).finally(() => clearTimeout(timer));
 }
 
 /** With `-0` or `--values` and no placeholder, the item is the last argument. */
@@ -163,9 +178,10 @@ async function start(
   const local = await findLocalFiles(io.cwd, command.words, command.flags, lines, onShares);
   hintAtIn(io, command.words, local);
   const ahead = await lookAhead(io, command, local);
-  const planned = await jobOf(io, command, ahead.local, foundMs);
-  const job = { ...planned, advisedLine: typed && advise(io, ahead, typed) };
+  const planned = await jobOf(io, command, ahead, foundMs);
+  const job = { ...planned, ...heed(io, ahead, typed) };
   if (command.flags.dryRun === true) {
+    warnOfAbsoluteResults(io, job.absoluteResults);
     printCommands(io, job);
     return exitCodes.ok;
   }
@@ -190,23 +206,6 @@ async function start(
         if (batch.runs.size === 0 && !session.signal.aborted) batch.journal?.remove();
       });
   });
-}
-
-/** Prints the warnings, and prints and returns the line that avoids them, if there is one. */
-function advise(
-  io: CliIo,
-  { warnings, remedy }: Lookahead,
-  typed: CommandLine,
-): string | undefined {
-  for (const text of warnings) say(io, `warning: ${text}`);
-  if (remedy === undefined) return undefined;
-  const advised = formatCommandLine({
-    ...typed,
-    options: [...typed.options, ...remedy.options],
-    words: remedy.words,
-  });
-  line(io.stderr, `skein: to follow this advice, run: ${advised}`);
-  return advised;
 }
 
 interface Resumed {
@@ -242,6 +241,7 @@ function resume(
       await uploading(io, client, (place) => checkStamps(place, batch));
       await checkItems(io, batch, wanted);
       await collectEarlier(io, client, batch, session.delivery, wanted);
+      await checkNewInputs(io, batch, wanted, localFiles);
       await session.delivery.placeAgain(wanted);
       await checkStdout(io, client, batch, wanted);
       for (const runId of batch.runs.keys()) await confirmRest(session, runId);
@@ -272,11 +272,12 @@ function resume(
         if (text !== undefined) say(io, text);
       if (rest.length === 0) return (await session.finish()) ? exitCodes.ok : EXEC_FAILED;
       const foundMs = Date.now();
-      const ahead = await lookAhead(io, command, await localFiles(rest));
+      const ahead = await lookAhead(io, command, await localFiles(rest), batch.results.keys());
       const local = withoutResults(io, batch, ahead.local);
       warnOfChangedShared(io, batch, local);
-      for (const text of ahead.warnings) say(io, `warning: ${text}`);
-      return run(session, await withNamedNode(session, await jobOf(io, command, local, foundMs)));
+      heed(io, ahead, undefined);
+      const job = await jobOf(io, command, { ...ahead, local }, foundMs);
+      return run(session, await withNamedNode(session, job));
     });
   });
 }
@@ -291,7 +292,7 @@ function commandTextOf(
 async function jobOf(
   io: CliIo,
   { words, flags }: Command,
-  local: LocalFiles,
+  { local, variables, absoluteResults }: Lookahead,
   foundMs: number,
 ): Promise<Job> {
   const invocation: Invocation = {
@@ -313,7 +314,7 @@ async function jobOf(
   const plan = await planRun(invocation, local, flags, io.cwd);
   if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
     line(io.stderr, UNMASKED_STDOUT);
-  return { flags, invocation, plan, foundMs };
+  return { flags, invocation, plan, foundMs, variables, absoluteResults };
 }
 
 /** Returns the job with the full name of the node that `--node` means. */
@@ -341,6 +342,7 @@ async function run(session: Session, given: Job): Promise<number> {
   const { io, client, batch } = session;
   const { flags } = given;
   const { local } = given.plan;
+  const sharing = await probeResultDirectories(session, given);
   await hintAtShares(io, client, local);
   const mayStream =
     local.items !== undefined && flags.requestKey === undefined && batch.journal?.isOpen === true;
@@ -354,7 +356,7 @@ async function run(session: Session, given: Job): Promise<number> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   await (stream?.begin({ spec, sent }, requestKey) ?? upload.begin(spec, requestKey));
   const submit = async (): Promise<string> => {
-    const submission = await adaptToNodes(session, job, spec);
+    const submission = await adaptToNodes(session, job, spec, sharing);
     const { runId } = await upload
       .submit(() => postSubmission(session, submission, requestKey))
       .catch((error: unknown) => {

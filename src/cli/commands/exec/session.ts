@@ -17,6 +17,7 @@ import { reportFailures } from './outcome.ts';
 import { mixedBuildsWarning, recordPins } from './batches/packages.ts';
 import { Delivery } from './delivery/results.ts';
 import { say, resumeCommand, warnOfEditedInputs } from './batches/resume.ts';
+import type { Mention } from './command/findings.ts';
 import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './delivery/stdout.ts';
 import { BatchStream } from './streaming/batch-stream.ts';
@@ -38,7 +39,12 @@ export interface Job {
   readonly plan: Plan;
   /** A time before the local files were read. */
   readonly foundMs: number;
-  /** The line that was advised before the start, because the command certainly lacks something. */
+  /** The environment variables without which an item must not run. */
+  readonly variables: readonly string[];
+  readonly absoluteResults: readonly Mention[];
+  /** The corrected line, if it has relative paths in place of all those. */
+  readonly relativeLine?: string | undefined;
+  /** The line that was advised before the start, because the command may lack something. */
   readonly advisedLine?: string | undefined;
 }
 

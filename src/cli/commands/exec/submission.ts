@@ -8,6 +8,8 @@ import { isLive } from '../../io.ts';
 import { say } from './batches/resume.ts';
 import { withInvocations } from './invocation.ts';
 import { withRequiredPrograms } from './programs.ts';
+import { withRequiredVariables } from './required-variables.ts';
+import { onSharingNodes, type Sharing } from './result-directories.ts';
 import { choosePlatform, onPlatformOf, sentPrograms } from './sent-programs.ts';
 import type { Job, Session } from './session.ts';
 import { shareResultsOf, testedAmong } from './share-results.ts';
@@ -26,6 +28,7 @@ export async function adaptToNodes(
   { io, client, batch }: Session,
   job: Job,
   compiled: RunSpec,
+  sharing: Sharing | undefined,
 ): Promise<Submission> {
   const { flags, invocation, plan } = job;
   const isOnShare = plan.local.items?.some((item) => item.isOnShare) === true;
@@ -46,10 +49,11 @@ export async function adaptToNodes(
       `note: ${path} may be half written after a failure, so it is renamed before its item runs again; if it only records that a step is done, add --keep-file ${shellQuote(path)}`,
     );
   const hasResults = paths.length > 0 || markers.length > 0;
-  const needsNodes = sendsFiles(job) || hasResults;
+  const needsNodes = sendsFiles(job) || hasResults || sharing !== undefined;
   const nodes = needsNodes ? (await client.call('GET /api/v1/nodes')).nodes : [];
 
-  let spec = withUmask(job, compiled, nodes);
+  let spec = withRequiredVariables(job, withUmask(job, compiled, nodes));
+  if (sharing !== undefined) spec = onSharingNodes(io, job, spec, sharing, nodes);
   if (hasResults) {
     const shareResults = {
       batch: batch.journal!.id,

@@ -125,15 +125,10 @@ test('`:::` lists items, unless a script may mean it as an argument', async (t) 
     ['echo ::: a', 'echo ::: a\n', /as text.*: skein exec --dry-run -- echo \{\} ::: a\n/],
     ['-- echo ::: a', 'echo ::: a\n', /as text/],
     ['-- echo {} ::: a', 'echo a\n', /^$/],
-    ['-- echo {} ::: a', 'echo piped ::: a\n', /as text.*a pipe/, 'piped'],
-    ['echo {} ::: a', 'echo piped ::: a\n', /as text.*a pipe/, 'piped'],
+    ['-- echo {} ::: a', 'echo piped ::: a\n', /as text.*standard input/, 'piped'],
+    ['echo {} ::: a', 'echo piped ::: a\n', /as text.*standard input/, 'piped'],
     ['echo {} :::: a ::: b', 'echo piped :::: a ::: b\n', /as text/, 'piped'],
-    [
-      'rm {} ::: a',
-      '',
-      /as text.*nothing was run\. To use the items after :::, add `< \S+`\.\n$/s,
-      '',
-    ],
+    ['rm {} ::: a', 'rm a\n', /^$/, ''],
     ['parallel echo {} ::: a', 'parallel echo piped ::: a\n', /^$/, 'piped'],
     ['--literal echo {} ::: a', "echo '{}' ::: a\n", /^$/],
   ];

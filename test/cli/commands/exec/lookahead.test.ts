@@ -23,7 +23,10 @@ import {
   formatCommandLine,
   quoteWord,
 } from '../../../../src/cli/commands/exec/lookahead/command-line.ts';
-import { lookAhead } from '../../../../src/cli/commands/exec/lookahead/lookahead.ts';
+import {
+  lookAhead,
+  type Lookahead,
+} from '../../../../src/cli/commands/exec/lookahead/lookahead.ts';
 
 const FILES = [
   'a.mp4',
@@ -57,6 +60,11 @@ function workspace(t: TestContext) {
   return { home, cwd, look };
 }
 
+function findingsOf({ warnings, refusal, absoluteResults }: Lookahead): string[] {
+  const others = [refusal?.advice, absoluteResults[0]?.path];
+  return [...warnings, ...others.filter((text) => text !== undefined)];
+}
+
 test('does not warn about a command that has all that it needs', async (t) => {
   const { look } = workspace(t);
   for (const script of [
@@ -74,11 +82,49 @@ test('does not warn about a command that has all that it needs', async (t) => {
     'cp {} /tmp/{#}.x; gzip < /tmp/{#}.x; rm /tmp/{#}.x',
     `RATE=1; echo {} $RATE $HOME`,
     `awk '{ print $RATE }' {}`,
+    'cp {} {.}.srt; sort {} -o bb.srt; wc bb.srt',
   ])
-    assert.deepEqual((await look(script)).warnings, [], script);
+    assert.deepEqual(findingsOf(await look(script)), [], script);
 });
 
-test('warns once about unsent files, and not after its advice is followed', async (t) => {
+test('refuses only if the command certainly meets the local file', async (t) => {
+  const { cwd, look } = workspace(t);
+  writeFileSync(join(cwd, 'a.log'), 'text');
+  for (const [script, isRefused] of [
+    ['tool {} < a.log', true],
+    ['tool {} | cat a.log -', true],
+    ['tool {}; echo done >> {.}.log', true],
+    ['tool {}; [ -f {.}.log ] && echo yes', true],
+    ['uniq -c a.log; echo {}', true],
+    ['dd if={} of=a.log conv=notrunc', true],
+    ['cp -n {} {.}.log', true],
+    ['test -e ~/work/a.log && echo {}', false],
+    ['tool {}; cat {.}.log', false],
+    ['tool {} && [ -f {.}.log ]', false],
+    ['tool {} {.}.log; echo done >> {.}.log', false],
+    ['tool {} && touch -r {} {.}.log', false],
+    ['tool {} a.log', false],
+    ['rm -f {.}.log', false],
+    ['tool {} >> bb.srt', false],
+  ] as const)
+    assert.equal((await look(script)).refusal !== undefined, isRefused, script);
+  assert.ok((await look('tool {} >> {.}.log', { out: ['a.log'] })).refusal);
+});
+
+test('requires the exported variables that a script reads before it sets them', async (t) => {
+  const { look } = workspace(t);
+  for (const [script, variables] of [
+    ['echo {} ${RATE:-1}', ['RATE']],
+    ['awk -v RATE="$RATE" 1 {}', ['RATE']],
+    ['IFS=, read -r a RATE < {}; echo $RATE', []],
+    ['echo {} # at $RATE', []],
+    ['. /etc/rates; echo {} $RATE', []],
+    ["cat {} - <<'END'\n$RATE\nEND", []],
+  ] as const)
+    assert.deepEqual((await look(script)).variables, variables, script);
+});
+
+test('names unsent files once, and not after its advice is followed', async (t) => {
   const { look } = workspace(t);
   const certain = /^(?:test|\.\/sort|echo|cd|cp) /;
   for (const [script, ...inputs] of [
@@ -98,19 +144,20 @@ test('warns once about unsent files, and not after its advice is followed', asyn
     ['cp -n {} "kept [1]/"', 'kept [1]/{/}'],
     ['rsync -au {.}.mp4 "kept [1]"', 'kept [1]/{/.}.mp4'],
   ] as const) {
-    const { warnings, remedy } = await look(script);
+    const ahead = await look(script);
+    const findings = findingsOf(ahead);
     const options = inputs.flatMap((input) => ['--in', input]);
     assert.deepEqual(
-      [warnings.length, remedy?.options],
+      [findings.length, ahead.correction?.options],
       [1, certain.test(script) ? options : undefined],
       script,
     );
-    assert.ok(warnings[0]!.endsWith(options.map(quoteWord).join(' ')), warnings[0]);
-    assert.deepEqual((await look(script, { in: inputs })).warnings, [], script);
+    assert.ok(findings[0]!.endsWith(options.map(quoteWord).join(' ')), findings[0]);
+    assert.deepEqual(findingsOf(await look(script, { in: inputs })), [], script);
   }
 });
 
-test('advises the relative form of an absolute result', async (t) => {
+test('corrects an absolute result to its relative form', async (t) => {
   const { home, look } = workspace(t);
   for (const [script, advised] of [
     [`timeout -s KILL 5 cp {} ${home}/dest/small-{/}`, 'timeout -s KILL 5 cp {} ../dest/small-{/}'],
@@ -118,13 +165,13 @@ test('advises the relative form of an absolute result', async (t) => {
     ['dd if={} of="$HOME/dest/$(basename {})"', 'dd if={} of="../dest/$(basename {})"'],
     ['mkdir -p ~/new && sort {} >~/new/{/}', 'mkdir -p ../new && sort {} >../new/{/}'],
   ] as const) {
-    assert.deepEqual((await look(script)).remedy, { options: [], words: [advised] });
-    assert.deepEqual((await look(advised)).warnings, [], advised);
-    assert.deepEqual((await look(script, { local: true })).warnings, [], script);
+    assert.deepEqual((await look(script)).correction, { options: [], words: [advised] });
+    assert.deepEqual(findingsOf(await look(advised)), [], advised);
+    assert.deepEqual(findingsOf(await look(script, { local: true })), [], script);
   }
 });
 
-test('warns of an absolute path that may be data, but advises no line', async (t) => {
+test('notices an absolute path that may be data, but corrects no line', async (t) => {
   const { home, look } = workspace(t);
   for (const script of [
     `sed -i "s|D:/Films|${home}/dest|" {}`,
@@ -140,21 +187,21 @@ test('warns of an absolute path that may be data, but advises no line', async (t
     `cp {} '~/dest'`,
     'cp() { echo "$@"; }; cp {} ~/dest',
   ]) {
-    const { warnings, remedy } = await look(script, { in: ['d'] });
-    assert.match(warnings.join('\n'), /^if the command (?:opens|writes to) /, script);
-    assert.equal(remedy, undefined, script);
+    const ahead = await look(script, { in: ['d'] });
+    assert.notDeepEqual(findingsOf(ahead), [], script);
+    assert.equal(ahead.correction, undefined, script);
   }
 });
 
-test('advises no line while a guess or another difference remains', async (t) => {
+test('a correction is incomplete while a guess or another difference remains', async (t) => {
   const { home, look } = workspace(t);
   for (const script of [
     `sed "s|x|${home}/dest|" {} > ~/dest/{#}`,
     'wc -l bb.srt > ~/dest/{#}',
     'realpath {} > ~/dest/{#}',
   ]) {
-    const { warnings, remedy } = await look(script);
-    assert.deepEqual([warnings.length, remedy], [2, undefined], script);
+    const ahead = await look(script);
+    assert.deepEqual([findingsOf(ahead).length, ahead.isCorrectionComplete], [2, false], script);
   }
 });
 
@@ -190,7 +237,7 @@ test('an advised path keeps its wildcards and its literal characters', async (t)
     ['cat {} "$HOME"/dest/*', 'cat {} "../dest/"*'],
     [`cp {} ~/dest/'$5 "a"'`, String.raw`cp {} "../dest/\$5 \"a\""`],
   ] as const)
-    assert.deepEqual((await look(script)).remedy?.words, [advised]);
+    assert.deepEqual((await look(script)).correction?.words, [advised]);
 });
 
 test('an advised line does not print control characters in the names of items', () => {
@@ -206,9 +253,9 @@ test('warns about effects that no option brings home', async (t) => {
     ['touch -d 2001-01-01 {}', /modification time/],
     ['wc {} | tee -a bb.srt', /not combined/],
   ] as const) {
-    const { warnings, remedy } = await look(script);
+    const { warnings, correction } = await look(script);
     assert.match(warnings.join('\n'), warning);
-    assert.equal(remedy, undefined, script);
+    assert.equal(correction, undefined, script);
   }
 });
 
@@ -220,8 +267,8 @@ test('a directory of --in may have a final slash as an item', async (t) => {
 test('a request key keeps the request independent of the directories for results', async (t) => {
   const { cwd, look } = workspace(t);
   assert.deepEqual((await look('cp {} out')).local.directories, [join(cwd, 'out')]);
-  const { local, remedy } = await look('cp {} out', { requestKey: 'key' });
-  assert.deepEqual([local.directories, remedy?.options], [[], ['--in', 'out']]);
+  const { local, correction } = await look('cp {} out', { requestKey: 'key' });
+  assert.deepEqual([local.directories, correction?.options], [[], ['--in', 'out']]);
 });
 
 test('`--in` with a placeholder sends each item only its own matches', async (t) => {

@@ -19,7 +19,7 @@ import { Batch, type Command } from './batch.ts';
 import type { ExecFlags } from '../flags.ts';
 import { digestOf, reopenJournal, storedBatches, type StoredBatch } from './journal.ts';
 import { filesOfTask, nameOf, type RunTask, type SentFile } from '../delivery/layout.ts';
-import type { LocalFiles } from '../inputs/local-files.ts';
+import type { Item, LocalFiles } from '../inputs/local-files.ts';
 import { hasPlaceholder } from '../inputs/placeholders.ts';
 import { recordPins } from './packages.ts';
 import type { Delivery } from '../delivery/results.ts';
@@ -340,8 +340,51 @@ export async function warnOfEditedInputs(io: CliIo, batch: Batch, runId: string)
 }
 
 /**
- * Warns of finished items whose own files have changed, but which do not run again: a new file may
- * be a renamed result, a deleted one may only have freed its space, and an item that has edited its
+ * Marks the items to run again for which a placeholder of `--in` now matches a new file. An item
+ * that has edited its own files stays finished, because it would edit them twice.
+ * @param find Returns the files that these items would get now.
+ */
+export async function checkNewInputs(
+  io: CliIo,
+  batch: Batch,
+  wanted: ReadonlySet<number>,
+  find: (numbers: readonly number[]) => Promise<LocalFiles>,
+): Promise<void> {
+  if (batch.command?.flags.in?.some(hasPlaceholder) !== true) return;
+  const tasks = [...tasksOf(batch)].filter((task) => {
+    const onShare = batch.shareItems.get(task.number);
+    const hasEdited = hasReplacedInput(batch, task) || onShare?.after !== onShare?.before;
+    return (
+      wanted.has(task.number) && batch.isDone(task.number) && !hasEdited && !isDeleted(io, task)
+    );
+  });
+  if (tasks.length === 0) return;
+  const { items = [] } = withoutResults(io, batch, await find(tasks.map(({ number }) => number)));
+  const repeated = tasks.filter((task, at) => {
+    const item = items[at]!;
+    return addedFiles(batch, task, item).some(
+      (file) => item.directory === undefined || !isWithin(item.directory, file),
+    );
+  });
+  if (repeated.length === 0) return;
+  say(
+    io,
+    `repeating ${formatCount(repeated.length, 'item')} with a new file of --in, such as ${repeated[0]!.argument}`,
+  );
+  batch.add({ type: 'redo', numbers: repeated.map(({ number }) => number) });
+}
+
+/** Returns the files that an item would get now, but did not get in its run. */
+function addedFiles(batch: Batch, task: RunTask, { inputs }: Item): string[] {
+  const sent = new Set(filesOfTask(task).map((file) => file.path));
+  return (inputs?.files ?? [])
+    .map((file) => file.path)
+    .filter((file) => !sent.has(file) && !isOutputFile(batch, file));
+}
+
+/**
+ * Warns of finished items whose own files have changed, but which do not run again: a new file in an
+ * item's directory may be a renamed result, a deleted one may only have freed its space, and an item that has edited its
  * files would edit them twice.
  * @param find Returns the files that these items would get now.
  */
@@ -360,12 +403,8 @@ export async function warnOfOutdatedItems(
   const { items = [] } = withoutResults(io, batch, await find(tasks.map(({ number }) => number)));
   const examples: string[] = [];
   for (const [at, task] of tasks.entries()) {
-    const sent = new Set(filesOfTask(task).map((file) => file.path));
-    const added = items[at]!.inputs?.files.find(
-      (file) => !sent.has(file.path) && !isOutputFile(batch, file.path),
-    );
     const file =
-      added?.path ??
+      addedFiles(batch, task, items[at]!)[0] ??
       firstDeleted(io, batch, task) ??
       (await firstEdited(batch, task.inputs ?? [], task.foundMs));
     if (file !== undefined) examples.push(`${path.relative(io.cwd, file)} of ${nameOf(task)}`);

@@ -2,6 +2,8 @@
  * Recognises the arguments that a standard program certainly opens as files, and neither prints nor
  * stores. `wc` and `ls` print their operands, and `tar` and `ln -s` store them, so they are not here.
  */
+import type { Access } from './findings.ts';
+import type { PathUse } from './path-uses.ts';
 
 interface Usage {
   /** Matches the options without a value that keep the promise above. */
@@ -48,6 +50,28 @@ export function fileArguments(program: string, args: readonly string[]): Readonl
     return positions((at) => /^-[defrswx]$/.test(args[at - 1] ?? ''));
   const usage = USAGES.get(program);
   return new Set(usage && filesByUsage(usage, args));
+}
+
+/**
+ * Returns what a standard program does with one of its `fileArguments`.
+ * @param fileCount The number of those arguments.
+ */
+export function accessOfFile(
+  program: string,
+  args: readonly string[],
+  use: PathUse,
+  fileCount: number,
+): Access | undefined {
+  if (/^(?:test|\[\[?)$/.test(program)) return 'test';
+  if (/^(?:cd|mkdir|rm|rmdir)$/.test(program)) return undefined;
+  const keepsContent =
+    use === 'append' ||
+    program === 'touch' ||
+    (program === 'tee' && args.some((arg) => /^(?:-a|--append)$/.test(arg))) ||
+    (program === 'dd' && use === 'write' && args.some((arg) => /notrunc|^seek=/.test(arg)));
+  if (keepsContent) return 'extend';
+  const isResult = use === 'write' || (program === 'uniq' && use === 'last' && fileCount > 1);
+  return isResult ? 'replace' : 'read';
 }
 
 /** One unknown option may change the meaning of every argument, so there are then none. */

@@ -17,6 +17,15 @@ export type Certainty = 'certain' | 'guessed';
  */
 export type PathPurpose = 'test' | 'marker' | 'state' | 'continued';
 
+/**
+ * What a command certainly does with the file that is at a path before the command starts.
+ * - `read`: it needs the content.
+ * - `test`: it asks whether the file exists, or what kind it is.
+ * - `extend`: it keeps the content, as `>>` and `touch` do. An empty file is as good as none.
+ * - `replace`: it discards the content, so only a directory at that path matters.
+ */
+export type Access = 'read' | 'test' | 'extend' | 'replace';
+
 /** One word of a command. */
 export interface Word {
   /** The word without its quotes. */
@@ -38,6 +47,8 @@ export interface Mention {
   readonly program: string;
   readonly use: PathUse;
   readonly purpose?: PathPurpose | undefined;
+  /** It is undefined if that is unknown, or if the command may have made the file first. */
+  readonly access?: Access | undefined;
   /** Whether the shell or the program expands wildcards in it. */
   readonly isPattern: boolean;
   readonly certainty: Certainty;

@@ -4,10 +4,22 @@ import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
 import { programName } from '../../../../pipeline/shell/interpreters.ts';
 import { hasWildcard } from '../inputs/path-search.ts';
 import { hasPlaceholder } from '../inputs/placeholders.ts';
-import { fileArguments } from './file-arguments.ts';
-import { certainIf, isCertain, type Call, type Mention, type Word } from './findings.ts';
+import { accessOfFile, fileArguments } from './file-arguments.ts';
+import {
+  certainIf,
+  isCertain,
+  type Access,
+  type Call,
+  type Mention,
+  type Word,
+} from './findings.ts';
 import { purposeInScript, purposeOfArgument } from './path-purposes.ts';
-import { comparedCopies, readsWorkingDirectory, useOfArgument, type PathUse } from './path-uses.ts';
+import {
+  comparedCopies,
+  mayWriteUnnamed,
+  readsWorkingDirectory,
+  useOfArgument,
+} from './path-uses.ts';
 
 const VARIABLE = /\$(?:(\w+)|\{(\w+)(?::?[?-][^{}]*)?\})/g;
 const SEPARATORS = /[\s"'`=<>|;&(),:@]+/;
@@ -17,14 +29,14 @@ const OPTION_WITH_VALUE = /^([\w-]+(?==)|-[a-zA-Z](?=[./~{]))=?(.+)$/s;
 const ATTACHED_FILE = /^-[a-zA-Z]*?f(.{3,})$/s;
 const REMOTE_PATH = /^(?:\w+:\/\/|[\w.@-]{2,}:[/~])/;
 const DIRECTORY_CHANGE = /\b(?:cd|pushd|popd)\b/g;
-const REDIRECTIONS: Readonly<Record<string, PathUse>> = {
-  '<': 'read',
-  '>': 'overwrite',
-  '>>': 'append',
+const REDIRECTIONS: Readonly<Record<string, Pick<Mention, 'use' | 'access'>>> = {
+  '<': { use: 'read', access: 'read' },
+  '>': { use: 'overwrite', access: 'replace' },
+  '>>': { use: 'append', access: 'extend' },
 };
 
 /** What a command does with a word. */
-interface Role extends Pick<Mention, 'program' | 'use' | 'purpose'> {
+interface Role extends Pick<Mention, 'program' | 'use' | 'purpose' | 'access'> {
   /** Whether it certainly opens the word as a file. */
   readonly isFile: boolean;
 }
@@ -45,6 +57,12 @@ export class PathFinder {
   /** Where `cd` has led. */
   #directory = '';
   #isInDoubt = false;
+  /** Whether the current pipeline has a program that may write files which it does not name. */
+  #isWriting = false;
+  /** Whether an earlier pipeline had one. */
+  #hasWritten = false;
+  /** Whether the current command runs only if such a program has just succeeded. */
+  #followsSuccess = false;
 
   constructor(script: string, functions: ReadonlySet<string>, values: ReadonlyMap<string, string>) {
     this.#script = script;
@@ -63,6 +81,14 @@ export class PathFinder {
   leaveSubshell(): void {
     if (this.#directory !== '') this.doubtRest();
     this.#directory = '';
+  }
+
+  /** Takes the text between two parts of a script. The commands of one pipeline run together. */
+  separator(text: string): void {
+    if (!/[;\n]|&&|\|\|/.test(text)) return;
+    this.#followsSuccess = this.#isWriting && text.includes('&&');
+    this.#hasWritten ||= this.#isWriting;
+    this.#isWriting = false;
   }
 
   /** Takes the words of a command that only sets variables. */
@@ -90,7 +116,7 @@ export class PathFinder {
     const before = this.#script.slice(0, word.inScript!.start);
     // Between `[[` and `]]`, `<` and `>` compare texts.
     const isFile = before.lastIndexOf('[[') <= before.lastIndexOf(']]');
-    this.#add(word, { program: '', use: REDIRECTIONS[operator]!, isFile });
+    this.#add(word, { program: '', ...REDIRECTIONS[operator]!, isFile });
   }
 
   /** Finds the purposes that depend on the rest of the script, so this is called last. */
@@ -103,27 +129,37 @@ export class PathFinder {
 
   readCommand(head: Word, given: readonly Word[]): void {
     const program = programName(head.text);
-    if (head.text.includes('/')) this.#add(head, { program, use: 'program', isFile: true });
+    if (head.text.includes('/'))
+      this.#add(head, { program, use: 'program', access: 'read', isFile: true });
     const args = program === 'for' ? given.slice(2) : given;
     const texts = args.map(({ text }) => text);
     // A function or a sent script may have the name of a standard program.
     const isStandard =
       /^(?:(?:\/usr)?\/bin\/)?[^/]+$/.test(head.text) && !this.#functions.has(program);
     const files = fileArguments(isStandard ? program : '', texts);
+    const copies = comparedCopies(program, texts);
     for (const [at, word] of args.entries()) {
       const [, option, value] = OPTION_WITH_VALUE.exec(word.text) ?? [];
       const use = useOfArgument(program, texts, at, option ?? texts[at - 1] ?? '');
       const purpose = purposeOfArgument(isStandard ? program : '', texts, at);
-      this.#argument(word, { program, use, purpose, isFile: files.has(at) }, value ?? word.text);
+      const isFile = files.has(at);
+      const isCompared = use === 'write' && copies.length > 0;
+      const access = isCompared ? 'test' : accessOfFile(program, texts, use, files.size);
+      this.#argument(word, { program, use, purpose, access, isFile }, value ?? word.text);
       const attached = use === 'read' ? ATTACHED_FILE.exec(word.text)?.[1] : undefined;
       if (attached !== undefined && value === undefined)
         this.#add(word, { program, use, isFile: false }, attached);
     }
-    const copying: Role = { program, use: 'write', isFile: files.has(args.length - 1) };
-    for (const copy of comparedCopies(program, texts))
-      if (!REMOTE_PATH.test(copy)) this.#add(args.at(-1)!, copying, copy);
+    const copying: Role = {
+      program,
+      use: 'write',
+      access: 'test',
+      isFile: files.has(args.length - 1),
+    };
+    for (const copy of copies) if (!REMOTE_PATH.test(copy)) this.#add(args.at(-1)!, copying, copy);
     if (readsWorkingDirectory(program, texts))
       this.#add(head, { program, use: 'read', isFile: false }, '.');
+    this.#isWriting ||= !isStandard || mayWriteUnnamed(program);
   }
 
   #argument(word: Word, role: Role, text: string): void {
@@ -145,7 +181,7 @@ export class PathFinder {
 
   #add(
     word: Word,
-    { program, use, purpose, isFile }: Role,
+    { program, use, purpose, access, isFile }: Role,
     typed = word.text,
   ): Mention | undefined {
     const isExpanded = expandsWildcards(word.inScript?.text ?? '');
@@ -155,6 +191,7 @@ export class PathFinder {
     const isAbsolute = path.isAbsolute(text) || isSharePath(text);
     // The relative form of an absolute path depends on every `cd`, except for the only `cd`'s own.
     const hasKnownBase = this.#directoryChanges <= (isAbsolute && use !== 'enter' ? 0 : 1);
+    const isKnown = isFile && hasKnownBase && !this.#isInDoubt && this.#hasKnownValue(word);
     const mention: Mention = {
       path: this.#directory === '' || isAbsolute ? text : `${this.#directory}/${text}`,
       typed,
@@ -162,11 +199,21 @@ export class PathFinder {
       program,
       use,
       purpose,
+      access: isKnown && !this.#mayMeetNewFile(access, program) ? access : undefined,
       isPattern: isExpanded || (seemsPattern && !isFile),
-      certainty: certainIf(isFile && hasKnownBase && !this.#isInDoubt && this.#hasKnownValue(word)),
+      certainty: certainIf(isKnown),
     };
     this.found.push(mention);
     return mention;
+  }
+
+  /**
+   * Whether the file may be the unnamed result of an earlier program, as in `cc -c {} && mv {.}.o lib`.
+   * A test is taken for a check of such a result only after `&&`, as in `lame {} && test -s {.}.mp3`.
+   */
+  #mayMeetNewFile(access: Access | undefined, program: string): boolean {
+    if (access === 'test') return this.#followsSuccess && !/^(?:cp|mv)$/.test(program);
+    return this.#hasWritten && (access === 'read' || program === 'touch');
   }
 
   /** Whether the shell expands the variables and the `~` of a word as `#expand` does. */

@@ -77,6 +77,13 @@ export function useOfArgument(
   return isLast ? 'last' : 'unknown';
 }
 
+/** Whether a program may write a file that its arguments do not name, as `gzip` and `make` do. */
+export function mayWriteUnnamed(program: string): boolean {
+  if (/^(?:[gm]?awk|find|sed)$/.test(program)) return true;
+  if (/^(?:[:}]|dd|done|esac|export|false|fi|for|set|sort|true|uniq)$/.test(program)) return false;
+  return !PROGRAMS.some(([, names]) => names.test(program));
+}
+
 function useInTar(args: readonly string[], option: string): PathUse {
   const hasMode = (mode: RegExp): boolean =>
     args.some((arg, at) => mode.test(at === 0 ? arg.replace(/^\b/, '-') : arg));

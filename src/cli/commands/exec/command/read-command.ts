@@ -17,6 +17,10 @@ const ASSIGNMENT = /^\w+\+?=/;
 const FUNCTION = /\bfunction\s+([\w.+-]+)|(?<![\w.+-])([\w.+-]+)\s*\(\)/g;
 /** A shell with one of these options reads a profile, which may change its PATH. */
 const READS_PROFILE = /^(?:-[a-z]*[il]|--login)/;
+/** The text does not show which variables these commands set. */
+const SETS_VARIABLES = /^(?:\.|eval|getopts|let|mapfile|readarray|source|unset)$/;
+/** The shell expands no variables in such a here-document. */
+const QUOTED_DOCUMENT = /(?<!<)<<-?\s*['"\\]/;
 
 export interface TypedCommand {
   readonly words: readonly string[];
@@ -48,7 +52,10 @@ export function readCommand(
   if (!isOwnScript) reader.paths.doubtRest();
   if (!isOwnScript || readsProfile || resetsEnvironment) reader.programs.doubtRest();
   reader.script(script, scriptAt);
-  const certainty = certainIf(isOwnScript && !resetsEnvironment);
+  const mayHideVariables =
+    QUOTED_DOCUMENT.test(script) ||
+    reader.calls.some(({ program }) => SETS_VARIABLES.test(program));
+  const certainty = certainIf(isOwnScript && !resetsEnvironment && !mayHideVariables);
   return {
     words,
     programs: reader.programs.found,
@@ -108,7 +115,9 @@ class Reader {
     ];
     let end = 0;
     for (const step of steps.toSorted((a, b) => a.start - b.start)) {
-      if (script.slice(end, step.start).includes(')')) this.paths.leaveSubshell();
+      const between = script.slice(end, step.start);
+      if (between.includes(')')) this.paths.leaveSubshell();
+      this.paths.separator(between);
       const last = 'words' in step ? step.words.at(-1)! : step;
       end = Math.max(end, last.start + last.text.length);
       if ('words' in step) this.readCommand(step.words.map(wordOf), true);
@@ -136,9 +145,14 @@ class Reader {
 }
 
 function variablesOf(script: string): string[] {
-  const expanded = script.replaceAll(/\\.|'[^']*'|("(?:\\.|[^"\\])*")/gs, '$1');
+  const expanded = script.replaceAll(/\\.|'[^']*'|(?<!\S)#[^\n]*|("(?:\\.|[^"\\])*")/gs, '$1');
   const namesAt = (pattern: RegExp): string[] =>
-    Array.from(expanded.matchAll(pattern), ([, name]) => name!);
-  const own = new Set([...namesAt(/\b(\w+)=/g), ...namesAt(/\b(?:for|read(?: -r)?) (\w+)/g)]);
+    Array.from(expanded.matchAll(pattern), ([, names]) => names!.split(/\s+/)).flat();
+  const own = new Set([
+    // `N=${N:-4}` and `awk -v N="$N"` read the variable before they set anything.
+    ...namesAt(/\b(\w+)=(?![^\s;&|]*\$\{?\1\b)/g),
+    ...namesAt(/\b(?:for|select|printf -v) (\w+)/g),
+    ...namesAt(/\bread ([^;&|<\n]+)/g),
+  ]);
   return [...new Set(namesAt(/\$\{?([A-Za-z_]\w*)/g))].filter((name) => !own.has(name));
 }

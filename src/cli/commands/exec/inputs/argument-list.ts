@@ -16,13 +16,25 @@ export interface SplitArguments {
   /** It is absent if the arguments have no list. */
   readonly listed?: string[];
   readonly notice?: string;
-  /** Says how to use a list that is passed on as text only because the input is piped. */
-  readonly listAdvice?: string;
+}
+
+/** Returns the position of the mark that ends the command, or -1. */
+function markPosition(typed: readonly string[], flags: ExecFlags): number {
+  const at = typed.findIndex((word) => ANY_MARK.test(word));
+  const runsParallel = typed.slice(0, at).some((word) => /\bparallel$/.test(word));
+  return at < 1 || runsParallel || flags.literal === true ? -1 : at;
+}
+
+/** Whether the command takes items, and is followed by a list of them. */
+export function offersList(typed: readonly string[], flags: ExecFlags): boolean {
+  const at = markPosition(typed, flags);
+  return at !== -1 && takesItems(typed.slice(0, at), flags);
 }
 
 /**
  * Separates the command from its list. `:::` stays an argument of a command that runs once, and of
- * one whose standard input could hold its items, even none, because scripts rely on that.
+ * one that gets items on standard input, because scripts rely on that.
+ * @param isPiped Whether standard input has any content for the command.
  * @param options The options of `skein exec` as typed.
  * @throws SkeinError OPTION_INVALID, LIMIT_EXCEEDED
  */
@@ -32,16 +44,15 @@ export function splitArguments(
   isPiped: boolean,
   options: readonly string[],
 ): SplitArguments {
-  const at = typed.findIndex((word) => ANY_MARK.test(word));
+  const at = markPosition(typed, flags);
+  if (at === -1) return { words: typed };
   const words = typed.slice(0, at);
-  const runsParallel = words.some((word) => /\bparallel$/.test(word));
-  if (at < 1 || runsParallel || flags.literal === true) return { words: typed };
 
   const listed = typed.slice(at + 1);
   const isOneList = !listed.some((word) => ANY_MARK.test(word));
   const hasItems = takesItems(words, flags);
   if (!hasItems || isPiped) {
-    const reason = hasItems ? 'standard input is a pipe or a file' : 'it has no {}';
+    const reason = hasItems ? 'its items come from standard input' : 'it has no {}';
     const meant = { options, words: hasItems ? words : [...words, '{}'] };
     const line =
       typed[at] === LIST_MARK
@@ -51,9 +62,6 @@ export function splitArguments(
     return {
       words: typed,
       notice: `warning: the command gets ${typed[at]!} as text, because ${reason}. ${advice}`,
-      ...(hasItems && {
-        listAdvice: `To use the items after ${LIST_MARK}, add \`< ${NO_INPUT}\`.`,
-      }),
     };
   }
 

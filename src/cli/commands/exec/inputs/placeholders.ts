@@ -1,5 +1,6 @@
 /** Finds the placeholders in the arguments of `skein exec`. */
 import { placeholderVariables, PLACEHOLDER } from '../../../../core/lib/paths/exec-item.ts';
+import { usageError } from '../../../../errors.ts';
 import type { ExecFlags } from '../flags.ts';
 
 export {
@@ -30,11 +31,24 @@ export function takesItems(words: readonly string[], flags: ExecFlags): boolean 
   return words.some(hasPlaceholder) || flags.null === true || flags.values === true;
 }
 
-/** Returns a warning if the command has a placeholder that only GNU parallel replaces. */
-export function foreignPlaceholderWarning(words: readonly string[]): string | undefined {
-  const foreign = FOREIGN_PLACEHOLDER.exec(words.join(' '))?.[0];
+/**
+ * Checks the command for the placeholders that only GNU parallel replaces. A plain number gives only
+ * a warning, which is returned, because regular expressions and format strings have `{2}` too.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function checkPlaceholders(words: readonly string[]): string | undefined {
+  const foreign = words.join(' ').match(new RegExp(FOREIGN_PLACEHOLDER, 'gs')) ?? [];
+  const known = `\`skein exec\` replaces only ${Object.keys(placeholderVariables).join(' ')}`;
+  const misspelt = foreign.find((text) => !/^\{-?\d+\}$/.test(text));
+  if (misspelt !== undefined)
+    throw usageError(
+      `${misspelt} is a placeholder of GNU parallel, but ${known}`,
+      words.some(hasPlaceholder)
+        ? 'To pass it as text, put it into a variable with --env, and read that with --shell.'
+        : 'To pass it as text, add --literal.',
+    );
   return (
-    foreign &&
-    `skein: warning: ${foreign} is a placeholder of GNU parallel, but the command gets it as text. \`skein exec\` replaces only ${Object.keys(placeholderVariables).join(' ')}`
+    foreign[0] &&
+    `skein: warning: ${foreign[0]} is a placeholder of GNU parallel, but the command gets it as text. ${known}`
   );
 }

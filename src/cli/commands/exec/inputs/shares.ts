@@ -26,14 +26,13 @@ export class DeclaredShares {
   readonly #io: CliIo;
   readonly #flags: ExecFlags;
   #names: ReadonlySet<string> | undefined;
-  #hasWarned = false;
 
   constructor(io: CliIo, flags: ExecFlags) {
     this.#io = io;
     this.#flags = flags;
   }
 
-  /** Text that starts with `share:` stays text unless a node declares that share. */
+  /** @throws SkeinError OPTION_INVALID if an item names a share that no node declares */
   async pathsAmong(items: readonly string[] = []): Promise<Set<string>> {
     const { values, out } = this.#flags;
     const texts = [...(values === true ? [] : items), ...(out || [])];
@@ -41,19 +40,18 @@ export class DeclaredShares {
     for (const text of texts.filter((one) => isOnShare(one, this.#io.cwd))) {
       this.#names ??= await withClient(this.#io, this.#flags, shareNames);
       if (this.#names.has(shareOfTool(text.split('/')[0]!)!)) paths.add(text);
-      else this.#warn(text, [...this.#names].sort().join(', '));
+      else if (!(out || []).includes(text)) throw unknownShare(text, [...this.#names].sort());
     }
     return paths;
   }
+}
 
-  #warn(text: string, names: string): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
-    say(
-      this.#io,
-      `warning: ${text} is taken as plain text, because no node has such a share${names && ` (the shares are: ${names})`}`,
-    );
-  }
+function unknownShare(item: string, names: readonly string[]): Error {
+  const known = names.length === 0 ? '' : `The shares are: ${names.join(', ')}. `;
+  return usageError(
+    `No node has the share of the item ${item}`,
+    `${known}To pass the items as text, add --values.`,
+  );
 }
 
 async function shareNames(client: Client): Promise<Set<string>> {

@@ -17,7 +17,7 @@ interface Site {
   readonly items: readonly Item[];
 }
 
-export interface AbsolutePaths {
+interface AbsolutePaths {
   readonly written: readonly Mention[];
   /** The user's own files, which other nodes are unlikely to have. */
   readonly read: readonly Mention[];

@@ -5,7 +5,13 @@ import { tryOr } from '../../../../errors.ts';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { isSystemFile } from '../../../../core/lib/paths/system-files.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
-import { fixedPartOf, isCertain, type Certainty, type Mention } from '../command/findings.ts';
+import {
+  fixedPartOf,
+  isCertain,
+  type Access,
+  type Certainty,
+  type Mention,
+} from '../command/findings.ts';
 import type { PathUse } from '../command/path-uses.ts';
 import { pathsOfItem, type LocalFiles } from '../inputs/local-files.ts';
 import { PathSearch, statOf } from '../inputs/path-search.ts';
@@ -27,6 +33,8 @@ export interface UnsentPath {
   /** One local path that it stands for. */
   readonly example: string;
   readonly certainty: Certainty;
+  /** Whether the command certainly reads, tests or extends it. */
+  readonly isNeeded: boolean;
 }
 
 /**
@@ -69,15 +77,19 @@ function mayReplaceLink({ program, path: written }: Mention, local: string): boo
   return tryOr(() => lstatSync(local).isSymbolicLink(), false);
 }
 
-/** Returns the mentioned paths that exist here, but that some item would not find. */
+/**
+ * Returns the mentioned paths that exist here, but that some item would not find.
+ * @param ignored The paths that the command has made itself, and must not find when it is repeated.
+ */
 export async function unsentPaths(
   mentions: readonly Mention[],
   local: LocalFiles,
   cwd: string,
+  ignored: ReadonlySet<string>,
 ): Promise<UnsentPath[]> {
   const { items = [] } = local;
   const search = new PathSearch(cwd, items);
-  const node = new NodeFiles(local, cwd, search);
+  const node = new NodeFiles(local, cwd, search, ignored);
   const unsent: UnsentPath[] = [];
   const needs = needsOf(mentions);
   for (const [position, item] of (local.items ?? [undefined]).entries()) {
@@ -88,13 +100,17 @@ export async function unsentPaths(
       // A pattern that cannot be read is an ordinary argument.
       const matches = await search.find(template, item, isPattern).catch(() => []);
       const example = node.firstMissing(matches, need, own);
-      if (example !== undefined) unsent.push({ input: template, example, certainty });
+      if (example !== undefined)
+        unsent.push({ input: template, example, certainty, isNeeded: isNeeded(need) });
       const isAbsentForAll = position === 0 && matches.length === 0 && !hasPlaceholder(template);
       if (example !== undefined || isAbsentForAll) needs.delete(need);
     }
   }
   const byInput = Map.groupBy(unsent, ({ input }) => input);
-  return Array.from(byInput.values(), (same) => same.find(isCertain) ?? same[0]!);
+  return Array.from(
+    byInput.values(),
+    (same) => same.find((each) => each.isNeeded) ?? same.find(isCertain) ?? same[0]!,
+  );
 }
 
 interface Need {
@@ -102,27 +118,60 @@ interface Need {
   readonly isPattern: boolean;
   /** Whether the files in it are needed too, if it is a directory. */
   readonly isRead: boolean;
+  readonly access?: Access | undefined;
   readonly certainty: Certainty;
+}
+
+function isNeeded({ access }: Need): boolean {
+  return access !== undefined && access !== 'replace';
+}
+
+/** Whether the command could behave differently without what is at a local path. */
+function matters(local: string, { access }: Need): boolean {
+  if (access === 'replace') return statOf(local)?.isDirectory() === true;
+  return access !== 'extend' || statOf(local)?.size !== 0;
 }
 
 /** Returns what must exist before the command starts, which excludes what it makes first. */
 function needsOf(mentions: readonly Mention[]): Set<Need> {
   const needs = new Map<string, Need>();
   const made = new Set<string>();
+  /** The paths that an earlier part of the command may have written or removed. */
+  const changed = new Set<string>();
   const add = (need: Need): void => {
     const isItem = /^(?:\.\/)?\{\}$/.test(need.template);
     if (!isItem && !made.has(need.template)) needs.set(JSON.stringify(need), need);
   };
-  for (const { path: written, use, isPattern, certainty } of mentions) {
-    const template = written.replace(/(?<=.)\/\.?$/, '');
+  for (const [at, mention] of mentions.entries()) {
+    const { use, isPattern, certainty } = mention;
+    const template = templateOf(mention);
+    const next = mentions[at + 1];
+    // `test -d out || mkdir out` ends the same way with and without the directory.
+    if (mention.access === 'test' && next?.use === 'create' && templateOf(next) === template)
+      continue;
+    const mayBeChanged = changed.has(path.posix.normalize(template));
+    const access = mayBeChanged && mention.access !== 'replace' ? undefined : mention.access;
     if (use === 'overwrite' || use === 'create') made.add(template);
-    add({ template, isPattern, isRead: !DESTINATIONS.has(use), certainty });
+    add({
+      template,
+      isPattern,
+      isRead: !DESTINATIONS.has(use) && access !== 'test',
+      access,
+      certainty,
+    });
+    if (access === 'replace') made.add(template);
+    if (!['read', 'program', 'append', 'enter', 'text'].includes(use))
+      changed.add(path.posix.normalize(template));
     const parent = parentOf(template);
     const mayWrite = use === 'last' || (DESTINATIONS.has(use) && use !== 'create');
     if (parent !== undefined && mayWrite && !isPattern)
       add({ template: parent, isPattern, isRead: false, certainty });
   }
   return new Set(needs.values());
+}
+
+function templateOf(mention: Mention): string {
+  return mention.path.replace(/(?<=.)\/\.?$/, '');
 }
 
 /** Returns the directory of a path. `{}` and `{.}` bring the item's own: `out/{//}` for `out/{}`. */
@@ -145,8 +194,10 @@ function withParents(paths: readonly string[]): Set<string> {
 class NodeFiles {
   readonly #search: PathSearch;
   readonly #named: ReadonlySet<string>;
-  /** The paths in which the user has chosen what to send, or has declared results. */
+  /** The paths in which the user has chosen what to send. */
   readonly #chosen: ReadonlySet<string>;
+  readonly #ignored: ReadonlySet<string>;
+  readonly #outputs: ReadonlySet<string>;
   readonly #present: ReadonlySet<string>;
   readonly #lacking = new WeakMap<readonly string[], readonly string[]>();
   readonly #entries = new Map<string, readonly string[]>();
@@ -155,26 +206,34 @@ class NodeFiles {
     { named = new Set(), outputs, directories }: LocalFiles,
     cwd: string,
     search: PathSearch,
+    ignored: ReadonlySet<string>,
   ) {
+    this.#ignored = ignored;
     this.#search = search;
     this.#named = named;
-    this.#chosen = new Set([...withParents([...named]), ...outputs]);
+    this.#chosen = withParents([...named]);
+    this.#outputs = new Set(outputs);
     this.#present = withParents([cwd, ...directories]);
   }
 
   /** @param own The paths that only this item gets, with their parents. */
   firstMissing(
     matches: readonly string[],
-    { isRead }: Need,
+    need: Need,
     own: ReadonlySet<string>,
   ): string | undefined {
     const lacking = getOrCreate(this.#lacking, matches, () =>
       matches.filter((local) => !this.#chosen.has(local) && !isWithinAny(this.#named, local)),
     );
     return lacking.find((local) => {
-      if (!own.has(local) && !this.#present.has(local)) return true;
-      return isRead && this.#entriesOf(local).some((entry) => !own.has(entry));
+      if (this.#isResult(local, need)) return false;
+      if (!own.has(local) && !this.#present.has(local)) return matters(local, need);
+      return need.isRead && this.#entriesOf(local).some((entry) => !own.has(entry));
     });
+  }
+
+  #isResult(local: string, need: Need): boolean {
+    return this.#ignored.has(local) || (this.#outputs.has(local) && !isNeeded(need));
   }
 
   #entriesOf(local: string): readonly string[] {

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import test from 'node:test';
 import { readItems } from '../../../../../src/cli/commands/exec/inputs/items.ts';
 import { itemDirectories } from '../../../../../src/cli/commands/exec/command/fragments.ts';
-import { foreignPlaceholderWarning } from '../../../../../src/cli/commands/exec/inputs/placeholders.ts';
+import { checkPlaceholders } from '../../../../../src/cli/commands/exec/inputs/placeholders.ts';
 import { TestBed } from '../../../harness.ts';
 
 const read = (text: string, encoding: BufferEncoding, endsWithNul = false): Promise<string[]> =>
@@ -55,19 +55,25 @@ test('a padded file name or a line of spaces is a value, and draws a warning wit
   );
 });
 
-test("GNU parallel's other placeholders draw a warning, but shell code does not", () => {
-  for (const word of '{1} {-1} {12.} {1/} {2//} {1/.} {%} {##} {..} {/..} {+/} {=s/a/b/=} {1=uq=}'.split(
+test("GNU parallel's other placeholders are refused, but numbers and shell code are not", () => {
+  for (const word of '{12.} {1/} {2//} {1/.} {%} {##} {..} {/..} {+/} {=s/a/b/=} {1=uq=}'.split(
     ' ',
   ))
-    assert.ok(foreignPlaceholderWarning(['echo', `a${word}b`])?.includes(` ${word} is`), word);
-  assert.match(foreignPlaceholderWarning(['echo', '{=', 's/a/b/', '=}'])!, /\{= s\/a\/b\/ =\}/);
+    assert.throws(
+      () => checkPlaceholders(['echo', '{2}', `a${word}b`]),
+      ({ message }: Error) => message.startsWith(`${word} is`),
+      word,
+    );
+  assert.throws(() => checkPlaceholders(['echo', '{=', 's/a/b/', '=}']), /\{= s\/a\/b\/ =\}/);
+  for (const word of ['{1}', '{-1}'])
+    assert.ok(checkPlaceholders(['echo', `a${word}b`])?.includes(` ${word} is`), word);
   for (const word of String.raw`{} {/.} {#} {a,b} {1..3} {1,2} [0-9]{3} \d{4} (a){2} {a=1}`.split(
     ' ',
   ))
-    assert.equal(foreignPlaceholderWarning(['echo', word, '${1}', '${##}']), undefined, word);
+    assert.equal(checkPlaceholders(['echo', word, '${1}', '${##}']), undefined, word);
 });
 
-test('a command with such a placeholder still runs, and --literal silences the warning', async (t) => {
+test('a command with a numbered placeholder still runs, and --literal silences the warning', async (t) => {
   const bed = new TestBed(t);
   const warned = await bed.run(['exec', 'echo', '{}', '{1}'], { stdin: 'a' });
   assert.match(warned.stderr, /warning: \{1\} is a placeholder of GNU parallel.*API_UNREACHABLE/s);
