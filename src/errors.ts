@@ -92,6 +92,8 @@ export const errorCodes = {
   MODULE_NODE_UNAVAILABLE:
     'A module with `foreach: nodes` could not run on one of its nodes, or found no node to run on.',
   MODULE_FOREACH: 'The `foreach` list is invalid, or one of its items failed.',
+  MODULE_DISK_FULL:
+    'A disk or share was full while the module wrote files, so they may be incomplete. It is not retried.',
   MODULE_INPUT:
     'An input file of the module could not be fetched, or its name cannot be used on the node.',
   INPUT_MISSING:

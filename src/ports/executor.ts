@@ -74,8 +74,8 @@ export interface Execution {
    * new files of such a success cannot be trusted.
    */
   readonly onFullDisk?: (report: FullDiskReport) => void;
-  /** Whether the worker will distrust the files of this outcome for that reason. */
-  readonly hasMetFullDisk?: (outcome: Outcome) => boolean;
+  /** Says how the node's disk was full while the module ran, or returns ''. The worker sets it. */
+  readonly whyDiskFull?: (outcome: Outcome) => string;
   /** Whether the run replaces cached results, so that no process of an earlier run may serve it. */
   readonly replacesResults?: boolean;
   /** For an item of `skein exec` on a share: whether it is certain that no node has run it yet. */

@@ -59,10 +59,20 @@ export type ResultFinding =
 export interface ResultPath extends SharePath {
   /** When the file is not renamed, whatever its mark says. */
   readonly stays?: 'always' | 'ifEmpty';
+  /**
+   * The present version of the checkpoints from which a program may continue the file, or '' if
+   * there are none. The file stays if they were written together with it.
+   */
+  readonly checkpoint?: string;
+}
+
+export interface SpoiltFile {
+  readonly path: SharePath;
+  readonly mayBeDirectory: boolean;
 }
 
 export interface BegunResult {
-  readonly path: SharePath;
+  readonly path: ResultPath;
   readonly finding: ResultFinding;
   /** The state of the file that the command finds, or '' if there is none. */
   readonly version: string;
@@ -84,6 +94,22 @@ export interface ResultMarks {
     writer: ResultWriter,
     done: (result: readonly BegunResult[] | Error) => void,
   ): () => void;
+  /** Returns the version of each checkpoint, or '' if it has no content. `others` are not part of any. */
+  checkpoints(
+    paths: readonly SharePath[],
+    others: readonly SharePath[],
+    done: (result: readonly string[] | Error) => void,
+  ): () => void;
+  /** Tells for each file whether it has appeared or changed since `begin`. */
+  written(
+    begun: readonly BegunResult[],
+    done: (result: readonly boolean[] | Error) => void,
+  ): () => void;
+  /** Renames files that may be cut off. Returns each new name, or '' if the file has stayed. */
+  setAside(
+    files: readonly SpoiltFile[],
+    done: (result: readonly string[] | Error) => void,
+  ): () => void;
   /** Removes the marks of the files that are finished, or were not written. */
   end(
     begun: readonly BegunResult[],
@@ -93,9 +119,41 @@ export interface ResultMarks {
   ): () => void;
 }
 
+/** An item of `skein exec` that is kept until its command has been judged. */
+export interface ItemHold {
+  readonly id: string;
+  readonly item: SharePath;
+  /** Whether the command may remove the item's directory, which an open file can prevent. */
+  readonly mayRemoveDirectory: boolean;
+}
+
+/**
+ * What a command has done to its item.
+ * - `hasNewNeighbour`: a file has appeared beside it, on a share that was full from the start.
+ * - `freedBytes`: the size of an original that was overwritten or not kept open, and otherwise 0.
+ */
+export type ItemChange =
+  | { readonly type: 'none'; readonly hasNewNeighbour: boolean }
+  | { readonly type: 'removed'; readonly hasNewNeighbour: boolean; readonly freedBytes: number }
+  | { readonly type: 'moved'; readonly to: string }
+  | { readonly type: 'edited'; readonly freedBytes: number };
+
+/** Keeps the originals of items without copying them. No method calls back synchronously. */
+export interface HeldItems {
+  hold(hold: ItemHold, done: (error: Error | undefined) => void): void;
+  /** An item counts as edited if its share does not answer. */
+  change(hold: ItemHold, done: (change: ItemChange) => void): void;
+  /** @param done Receives a clause that says why the item is not as it was, or ''. */
+  restore(hold: ItemHold, done: (problem: string) => void): void;
+  /** @param done Receives the share's space just before a removed original has freed its own. */
+  release(hold: ItemHold, done: (space: DiskSpace | undefined) => void): void;
+}
+
 export interface Shares {
   /** It is absent if commands cannot write to the shares, as in the simulator. */
   readonly marks?: ResultMarks;
+  /** It is absent like `marks`. */
+  readonly items?: HeldItems;
   /** Returns the share's directory with symlinks resolved, or undefined while it is unavailable. */
   root(name: string): string | undefined;
   /**

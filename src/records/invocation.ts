@@ -4,6 +4,7 @@
  */
 import { COMMAND_LENGTH_MAX, NAME_LENGTH_MAX, SHARE_RESULTS_MAX } from './limits.ts';
 import { flag, list, struct, text, values, whole, type Infer, trailing } from './shape.ts';
+import { added, drop } from './spec-field.ts';
 
 const anyText = text(COMMAND_LENGTH_MAX);
 const texts = values(anyText, COMMAND_LENGTH_MAX);
@@ -55,6 +56,21 @@ export const invocation = struct({
           }),
           SHARE_RESULTS_MAX,
         ),
+      ),
+      /** Further results, which stay if their program has written a checkpoint to continue from. */
+      continued: added(
+        11,
+        list(
+          struct({
+            path: anyText,
+            /** The values of the program's options such as `--checkpoint`, which may be only inputs. */
+            checkpoints: values(anyText, SHARE_RESULTS_MAX),
+            /** The paths of the `markers` whose steps write it. */
+            markers: values(anyText, SHARE_RESULTS_MAX),
+          }),
+          SHARE_RESULTS_MAX,
+        ),
+        drop('nodes leave these results in place, as those of the previous release do'),
       ),
     }),
   ),

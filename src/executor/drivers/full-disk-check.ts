@@ -34,10 +34,17 @@ export class FullDiskCheck {
     this.#tools = tools;
   }
 
+  /** Whether it is a command of `skein exec` that may move its files to a share. */
+  get #mayEditShare(): boolean {
+    const { program, shareRoots = [] } = this.#head;
+    return program !== undefined && shareRoots.length > 0;
+  }
+
   /** Call this before anything is written for the execution. */
   begin(): void {
     const { outputs, caches, checkpoint } = this.#head;
-    if (outputs.length === 0 && (caches ?? checkpoint) === undefined) return;
+    const keepsFiles = outputs.length > 0 || (caches ?? checkpoint) !== undefined;
+    if (!keepsFiles && !this.#mayEditShare) return;
     this.#since = performance.now();
     this.#stopWatching ??= this.#tools.diskPressure?.watch();
   }
@@ -75,10 +82,9 @@ export class FullDiskCheck {
    */
   async distrust(full: FullDiskReport, taken: readonly StagedFile[]): Promise<void> {
     const staged = taken.filter((file) => file.taken !== '');
-    if (staged.every(({ origin }) => origin !== undefined)) return;
+    if (staged.every(({ origin }) => origin !== undefined) && !this.#mayEditShare) return;
     this.#tools.onFullDisk?.(this.#id, full);
-    const { effectful, program, shareRoots = [] } = this.#head;
-    if (effectful || (program !== undefined && shareRoots.length > 0)) return;
+    if (this.#head.effectful || this.#mayEditShare) return;
     const parent = dirname(staged[0]!.taken);
     const paths = parent === this.#tools.folder ? staged.map((file) => file.taken) : [parent];
     for (const path of paths) await rm(path, { recursive: true, force: true });

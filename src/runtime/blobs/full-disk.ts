@@ -1,27 +1,41 @@
 /** Judges the outcome of a module that may have met a full disk. */
-import { sentence } from '../../core/cell/spec/sentences.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import { ITEM_STAMP } from '../../core/lib/paths/exec-item.ts';
 import { DOUBTFUL_FILES, reportsNoSpace } from '../../ports/disk.ts';
 
 /**
  * Requeues a success whose files were written on a full disk, whatever it has printed. One that
- * must not be repeated gets a warning instead.
+ * must not be repeated fails instead.
  * @param why Describes the measurement, or is '' if the disk was not full.
  */
 export function distrustingFiles(outcome: Outcome, why: string, isEffectful: boolean): Outcome {
-  const hasFiles = Object.values(outcome.files ?? {}).some(({ count }) => count > 0);
-  if (why === '' || !outcome.ok || !hasFiles) return outcome;
-  const message = `${why}: ${DOUBTFUL_FILES}`;
+  if (why === '' || !outcome.ok || !hasFiles(outcome)) return outcome;
   // A success has this value only if it has changed its item on a share.
-  if (isEffectful || ITEM_STAMP in outcome.values) return withDoubtfulFiles(outcome, why);
+  const mayRunAgain = !isEffectful && !(ITEM_STAMP in outcome.values);
+  return mayRunAgain ? requeuedForSpace(outcome, why) : failedForSpace(outcome, why);
+}
+
+export function hasFiles({ files = {} }: Outcome): boolean {
+  return Object.values(files).some(({ count }) => count > 0);
+}
+
+/** Turns a success into a requeue, which counts because it has a log. */
+export function requeuedForSpace(outcome: Outcome, why: string): Outcome {
+  const message = `${why}: ${DOUBTFUL_FILES}`;
   return requeued({ ...outcome, tail: outcome.tail || `${message}\n` }, message);
 }
 
-/** Warns that the files of a success may be incomplete. The warning comes first, because a long note is cut off. */
-export function withDoubtfulFiles(outcome: Outcome, why: string): Outcome {
-  const warning = sentence('warning', { warning: sentence('filesDoubtful', { why }) });
-  return { ...outcome, remark: [warning, outcome.remark ?? []].flat().join('; ') };
+/** Turns a success into a failure that is not retried, because the command has had its effects. */
+export function failedForSpace(outcome: Outcome, why: string): Outcome {
+  const { files: _files, ...rest } = outcome;
+  const stamp = outcome.values[ITEM_STAMP];
+  return {
+    ...rest,
+    ok: false,
+    values: stamp === undefined ? {} : { [ITEM_STAMP]: stamp },
+    error: { code: 'MODULE_DISK_FULL', message: `${why}: ${DOUBTFUL_FILES}` },
+    isFinal: true,
+  };
 }
 
 /**

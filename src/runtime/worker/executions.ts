@@ -601,7 +601,7 @@ export class Executions {
       ...execution,
       ...(opened && { secrets: opened.secrets }),
       onFullDisk: witness.onFullDisk,
-      hasMetFullDisk: witness.hasMetFullDisk,
+      whyDiskFull: witness.whyDiskFull,
     };
     this.#init.hooks.inputs.start(given, filesOfClaim(item, spec), {
       mayBegin,

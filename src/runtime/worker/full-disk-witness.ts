@@ -31,8 +31,7 @@ export class FullDiskWitness {
     this.#report = report;
   };
 
-  readonly hasMetFullDisk = (outcome: Outcome): boolean =>
-    distrustingFiles(outcome, this.#whyFull(outcome), false) !== outcome;
+  readonly whyDiskFull = (outcome: Outcome): string => this.#whyFull(outcome);
 
   /** The space that the execution had taken, if the executor has found the disk full. */
   get usedBytes(): number | undefined {

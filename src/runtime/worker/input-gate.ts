@@ -173,6 +173,7 @@ export class InputGate {
     const preparation = this.#preparationOf(pending);
     const wrappers: Wrapper[] = [];
     let { execution } = claim;
+    let { callbacks } = pending;
     for (const step of this.#steps) {
       if (step.runsWithOthers !== true && !step.applies(claim, this.#tools)) continue;
       const begun = step.prepare(execution, preparation);
@@ -180,10 +181,11 @@ export class InputGate {
       if ('error' in result) return this.#endUnstarted(pending, result);
       execution = result.execution;
       if (result.wrap !== undefined) wrappers.push(result.wrap);
+      if (result.keepsSlot === true) callbacks = { ...callbacks, exited: undefined };
     }
     if (pending.isCancelled) return;
     if (!pending.callbacks.mayBegin()) return this.#fence(pending);
-    this.#executePrepared(pending, execution, wrappers);
+    this.#executePrepared(pending, execution, callbacks, wrappers);
   }
 
   #preparationOf(pending: Pending): Preparation {
@@ -200,8 +202,12 @@ export class InputGate {
   }
 
   /** Starts an execution with what the steps have left of its timeout. */
-  #executePrepared(pending: Pending, execution: Execution, wrappers: readonly Wrapper[]): void {
-    const { callbacks } = pending;
+  #executePrepared(
+    pending: Pending,
+    execution: Execution,
+    callbacks: ExecutionCallbacks,
+    wrappers: readonly Wrapper[],
+  ): void {
     const { spec } = execution;
     this.#endPreparation(pending);
     const ready: Execution = {

@@ -6,7 +6,8 @@ import { sentence } from '../../core/cell/spec/sentences.ts';
 import { replacedOriginalProblem } from '../../core/cell/spec/shares/replaced-originals.ts';
 import { sharePathText } from '../../core/cell/spec/shares/share-path.ts';
 import { skippedLinksProblem } from '../../core/cell/spec/shares/skipped-links.ts';
-import type { FilesRef, ModuleError, ModuleSpec, Outcome } from '../../core/cell/spec/types.ts';
+import type { FilesRef, ModuleError, Outcome } from '../../core/cell/spec/types.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { totalSize } from '../../core/lib/total-size.ts';
@@ -17,9 +18,7 @@ import { scriptOf } from '../../records/actions.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import { sharedPathsOf, type ShareUse } from './share-files.ts';
-import { ShareSpace, type ShareWrites } from './share-space.ts';
-import { ITEM_STAMP } from '../../core/lib/paths/exec-item.ts';
-import { withDoubtfulFiles } from '../blobs/full-disk.ts';
+import { ShareSpace } from './share-space.ts';
 import { changedItemError, containsItem, editableItemOf, withItemStamp } from './editable-item.ts';
 
 /** The worker requeues a module with this code, and keeps offering its slots for other work. */
@@ -47,6 +46,14 @@ export interface ShareCheck {
   readonly version: string;
 }
 
+/** A share that was full while an item of a run was edited. */
+interface FullShare {
+  /** The number of items that are being restored, and need all the space that there is. */
+  restoring: number;
+  /** The free space after the last of them, which was not enough. */
+  freeBytes: number;
+}
+
 type Stamped = readonly Stamps[] | Error;
 
 export class ShareGuard {
@@ -56,8 +63,8 @@ export class ShareGuard {
   readonly #ending = new Map<Fence, (code: string) => void>();
   /** Counts the executions that may have read a changing file. Their processes may remember it. */
   #disturbed = 0;
-  /** By run and share, the free space that was left after an edit on the full share. */
-  readonly #freeAfterFull = new Map<string, number>();
+  /** By run and share. */
+  readonly #fullShares = new Map<string, FullShare>();
 
   constructor(context: NodeContext) {
     this.#context = context;
@@ -112,23 +119,39 @@ export class ShareGuard {
     return { uses, stamps, item, differing, version: hasher.hex() };
   }
 
-  /** One edit on a full share may have destroyed its item, and the next ones would do the same. */
+  /**
+   * Starts no further item of a run until the share has more space.
+   * @returns A function to call once the item is restored, and the share is measured again.
+   */
+  stopEdits(runId: string, name: string): () => void {
+    const create = (): FullShare => ({ restoring: 0, freeBytes: 0 });
+    const full = getOrCreate(this.#fullShares, `${runId} ${name}`, create);
+    trimOldest(this.#fullShares, FULL_SHARES_MAX);
+    full.restoring++;
+    return () => {
+      full.restoring--;
+      full.freeBytes = this.space.freeBytes(name) ?? 0;
+    };
+  }
+
+  /** The next edits would fail too, and one that writes into its item cannot be undone. */
   *#stillFull(
     { runId }: Execution,
     { share: { name } }: ShareUse,
     itemBytes: number,
   ): Flow<ModuleError | undefined> {
-    const before = this.#freeAfterFull.get(`${runId} ${name}`);
-    if (before === undefined) return undefined;
+    const full = this.#fullShares.get(`${runId} ${name}`);
+    if (full === undefined) return undefined;
     yield* wait((done) => this.space.measure([name], done));
-    if ((this.space.freeBytes(name) ?? 0) >= before + itemBytes) return undefined;
-    const message = `it was not started, because share ${name} was full while an earlier item was edited; free space there first`;
+    const hasGrown = (this.space.freeBytes(name) ?? 0) >= full.freeBytes + itemBytes;
+    if (hasGrown && full.restoring === 0) return undefined;
+    const message = `it was not started, because share ${name} was full while an earlier item was edited; free space there, or run fewer items at once with -j`;
     return { code: 'MODULE_INPUT', message };
   }
 
   /** Watches the shares of a starting execution. Pass its outcome to the returned function. */
   during(
-    { fence, spec, runId }: Execution,
+    { fence, spec }: Execution,
     check: ShareCheck,
     done: (outcome: Outcome) => void,
   ): (outcome: Outcome) => void {
@@ -144,26 +167,14 @@ export class ShareGuard {
       executor.cancel(fence, 'now', 'NODE_EXHAUSTED');
     };
     let timer = this.#context.after(LOOK_EVERY_MS, look);
-    // A publisher checks its own writes.
-    const names = spec.publishes === undefined ? check.uses.map(({ share }) => share.name) : [];
-    const fullShares = this.space.watch(names);
     return (outcome) => {
       timer.cancel();
       const end = (error: ModuleError | undefined, own = outcome): void => {
         this.#ending.delete(fence);
         if (error !== undefined) this.#disturbed++;
-        const writes = writesOf(spec, check, own);
-        const full = fullShares(writes);
-        for (const name of own.ok && writes.replacedBytes > 0 ? full : []) {
-          // Anything beyond the replaced item was freed since, and counts for the next one.
-          const freeBytes = Math.min(this.space.freeBytes(name) ?? 0, writes.replacedBytes);
-          this.#freeAfterFull.set(`${runId} ${name}`, freeBytes);
-        }
-        trimOldest(this.#freeAfterFull, FULL_SHARES_MAX);
-        done(warningOfFullShares(judged(own, check, error, spec.effectful), full, check));
+        done(judged(own, check, error, spec.effectful));
       };
       if (outcome.error !== null && !isOwnFailure(outcome.error.code)) return end(stop);
-      if (outcome.ok) this.space.measure(names);
       const abandon = this.#stamp(check.uses, (result) => {
         const { item, uses } = check;
         const error = changeSince(check, result);
@@ -187,29 +198,6 @@ export class ShareGuard {
     );
     return this.#context.ports.shares!.stamp(requests, done);
   }
-}
-
-function writesOf(spec: ModuleSpec, check: ShareCheck, outcome: Outcome): ShareWrites {
-  const { item, uses, stamps } = check;
-  const namesResults = spec.invocation?.shareResults !== undefined;
-  // A command such as `rm {}` writes nothing, and may be what frees the share.
-  const hasEdited =
-    ITEM_STAMP in outcome.values && (namesResults || outcome.values[ITEM_STAMP] !== '');
-  const writes = hasEdited || namesResults;
-  return {
-    share: writes ? item?.share.name : undefined,
-    replacedBytes: hasEdited && item ? totalSize(stamps[uses.indexOf(item)]!) : 0,
-  };
-}
-
-function warningOfFullShares(
-  outcome: Outcome,
-  names: readonly string[],
-  { item }: ShareCheck,
-): Outcome {
-  if (!outcome.ok || names.length === 0) return outcome;
-  const when = item === undefined ? '' : ` during the work on ${sharePathText(item.share)}`;
-  return withDoubtfulFiles(outcome, `share ${names[0]!} was full${when}`);
 }
 
 export function shareLost(name: string): ModuleError {

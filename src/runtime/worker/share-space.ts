@@ -1,6 +1,6 @@
 /**
  * Watches the free space of the shares that an execution reads, because it may also write there. A
- * command that ignores a failed write leaves a truncated file, which Skein can only warn about.
+ * command that ignores a failed write leaves a truncated file, and may still succeed.
  */
 import type { SharePath } from '../../core/cell/spec/shares/share-path.ts';
 import { wasDiskFull, type DiskSpace } from '../../ports/disk.ts';
@@ -8,23 +8,26 @@ import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 
 /** The time between two measurements of a share, which all executions have in common. */
-const SAMPLE_MS = 1000;
+export const SAMPLE_MS = 1000;
+/** A share with less free space can fill up and be freed again within that time. */
+const TIGHT_BYTES = 1024 * 1024 * 1024;
+const TIGHT_SAMPLE_MS = 100;
+
+/** A share that is `full` was so from the start. One that has `filled` had space before. */
+export type Fullness = 'free' | 'full' | 'filled';
 
 /** What one execution has seen of one share. */
 interface Watch {
   readonly name: string;
-  /** Whether the share had space at some time, so that it has filled up if it is full now. */
   hadSpace: boolean;
-  wasFull: boolean;
-  hasFilledUp: boolean;
+  fullness: Fullness;
 }
 
-/** What is known about the writes of an execution that has ended. */
-export interface ShareWrites {
-  /** The share to which it is known to write. One that is always full is probably read-only. */
-  readonly share: string | undefined;
-  /** The size of a file that it has replaced there, which has freed as much. */
-  readonly replacedBytes: number;
+export interface SpaceWatch {
+  seen(): Map<string, Fullness>;
+  /** Takes the size of a file that was just replaced. The share was full if only that much is free. */
+  freed(name: string, bytes: number): void;
+  stop(): void;
 }
 
 export class ShareSpace {
@@ -39,23 +42,26 @@ export class ShareSpace {
     this.#context = context;
   }
 
-  /** Starts to watch. The returned function stops it, and returns the shares that were full. */
-  watch(names: readonly string[]): (writes?: ShareWrites) => string[] {
-    const watches = [...new Set(names)].map((name): Watch => {
-      const latest = this.#latest.get(name);
-      return {
-        name,
-        hadSpace: latest !== undefined && !wasDiskFull(latest),
-        wasFull: false,
-        hasFilledUp: false,
-      };
-    });
-    for (const watch of watches) this.#watches.add(watch);
-    for (const { name } of watches) if (!this.#latest.has(name)) this.#sample(name);
+  /** Starts to watch shares that have just been measured. */
+  watch(names: readonly string[]): SpaceWatch {
+    const watches = names.map((name): Watch => ({ name, hadSpace: false, fullness: 'free' }));
+    const update = (watch: Watch, freedBytes = 0): void => {
+      const latest = this.#latest.get(watch.name);
+      if (latest !== undefined) record(watch, wasDiskFull(latest, freedBytes));
+    };
+    for (const watch of watches) {
+      update(watch);
+      this.#watches.add(watch);
+    }
     this.#sampleLater();
-    return (writes) => {
-      for (const watch of watches) this.#watches.delete(watch);
-      return watches.filter((watch) => this.#hasMetFullShare(watch, writes)).map((w) => w.name);
+    return {
+      seen: () => new Map(watches.map(({ name, fullness }) => [name, fullness])),
+      freed: (name, bytes) => {
+        for (const watch of watches) if (watch.name === name) update(watch, bytes);
+      },
+      stop: () => {
+        for (const watch of watches) this.#watches.delete(watch);
+      },
     };
   }
 
@@ -76,7 +82,7 @@ export class ShareSpace {
       shares!.space!(
         name,
         (space) => {
-          this.#measured(name, space);
+          this.measured(name, space);
           if (left.delete(name) && left.size === 0) done?.();
         },
         written?.name === name ? written.path : undefined,
@@ -88,37 +94,33 @@ export class ShareSpace {
     this.#asked.add(name);
     this.#context.ports.shares?.space?.(name, (space) => {
       this.#asked.delete(name);
-      this.#measured(name, space);
+      this.measured(name, space);
     });
   }
 
-  #measured(name: string, space: DiskSpace | undefined): void {
+  /** Passes a measurement to the executions that watch the share. */
+  measured(name: string, space: DiskSpace | undefined): void {
     if (space === undefined) return;
     this.#latest.set(name, space);
-    for (const watch of this.#watches) {
-      if (watch.name !== name) continue;
-      if (!wasDiskFull(space)) watch.hadSpace = true;
-      else Object.assign(watch, { wasFull: true, hasFilledUp: watch.hadSpace });
-    }
-  }
-
-  #hasMetFullShare(
-    { name, hasFilledUp, wasFull }: Watch,
-    writes: ShareWrites | undefined,
-  ): boolean {
-    if (writes?.share !== name) return hasFilledUp;
-    const latest = this.#latest.get(name);
-    return wasFull || (latest !== undefined && wasDiskFull(latest, writes.replacedBytes));
+    for (const watch of this.#watches) if (watch.name === name) record(watch, wasDiskFull(space));
   }
 
   #sampleLater(): void {
     const { shares } = this.#context.ports;
     if (this.#timer !== undefined || this.#watches.size === 0 || shares?.space === undefined)
       return;
-    this.#timer = this.#context.after(SAMPLE_MS, () => {
+    const isTight = [...this.#watches].some(
+      ({ name }) => (this.freeBytes(name) ?? Infinity) < TIGHT_BYTES,
+    );
+    this.#timer = this.#context.after(isTight ? TIGHT_SAMPLE_MS : SAMPLE_MS, () => {
       this.#timer = undefined;
       for (const { name } of this.#watches) this.#sample(name);
       this.#sampleLater();
     });
   }
+}
+
+function record(watch: Watch, isFull: boolean): void {
+  if (isFull) watch.fullness = watch.hadSpace ? 'filled' : 'full';
+  else watch.hadSpace = true;
 }

@@ -26,10 +26,13 @@ const KEEP_ADVICE =
 
 export interface NamedResults {
   readonly writer: ResultWriter;
+  readonly item: SharePath;
   readonly markers: readonly ResultPath[];
   readonly results: readonly SharePath[];
   /** Each marker with one of the results of its step, as texts. */
   readonly guards: readonly (readonly [marker: string, result: string])[];
+  /** The checkpoints from which a program may continue a result, by that result as a text. */
+  readonly checkpoints: ReadonlyMap<string, readonly SharePath[]>;
 }
 
 /** Returns the files on this node's shares that the command names through its item. */
@@ -48,11 +51,19 @@ export function namedResultsOf(
     const isFile = path !== undefined && 'name' in path && path.path !== '';
     return isFile && sharePathText(path) !== argument ? [path] : [];
   };
-  const steps = declared.markers ?? [];
+  const continued = declared.continued ?? [];
+  const steps = (declared.markers ?? []).map((step) => {
+    const more = continued.filter((result) => result.markers.includes(step.path));
+    return { ...step, results: [...step.results, ...more.map(({ path }) => path)] };
+  });
   const markers = steps.flatMap(({ path, isKept }) =>
     locate(path).map((marker): ResultPath => ({ ...marker, stays: isKept ? 'always' : 'ifEmpty' })),
   );
-  const named = [...declared.paths, ...steps.flatMap(({ results }) => results)].flatMap(locate);
+  const named = [
+    ...declared.paths,
+    ...steps.flatMap(({ results }) => results),
+    ...continued.map(({ path }) => path),
+  ].flatMap(locate);
   const results = [...new Map(named.map((path) => [sharePathText(path), path])).values()];
   const guards = steps.flatMap((step) =>
     locate(step.path).flatMap((marker) =>
@@ -62,7 +73,13 @@ export function namedResultsOf(
     ),
   );
   const writer = { batch: declared.batch, item: row.number, execution: `${runId} ${fence}` };
-  return markers.length + results.length === 0 ? undefined : { writer, markers, results, guards };
+  const checkpoints = new Map(
+    continued.flatMap((result) =>
+      locate(result.path).map((path) => [sharePathText(path), result.checkpoints.flatMap(locate)]),
+    ),
+  );
+  if (markers.length + results.length === 0) return undefined;
+  return { writer, item: own, markers, results, guards, checkpoints };
 }
 
 /** A result whose marker has appeared is finished. Its step is skipped, so renaming it would lose it. */

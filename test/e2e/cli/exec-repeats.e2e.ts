@@ -152,14 +152,35 @@ scenario(
       const train = 'echo step >> $2; wc -l < $2 | tr -d " " >> $3; test $(wc -l < $2) = 2';
       const user = userOf(cluster, desk, { train });
       write(nas, { 'state/a.in': '' });
-      const first = await user.run(
+      await user.run(
         'echo share:nas/state/a.in | skein exec --in train -- sh train --checkpoint {.}.ckpt {.}.out',
       );
-      assert.match(first.stderr, /note: .* leaves \{\.\}\.ckpt and \{\.\}\.out in place/);
       const { code, stderr } = await user.run('skein exec --resume');
       const result = readFileSync(join(nas, 'state/a.out'), 'utf8');
       assert.deepEqual([code, result], [0, '1\n2\n'], stderr);
     });
+
+    const saves = (file: string): string => `echo 1 >> ${file}; `;
+    for (const [directory, title, save, between, expected] of [
+      ['model', 'is renamed beside a model that was only read', '', '', 'whole'],
+      ['mended', 'is renamed although the user has changed the model', '', 'new', 'whole'],
+      ['older', 'stays if an older checkpoint was updated', saves('$2'), '', 'half whole'],
+      ['wal', 'stays if a further file of the checkpoint was', saves('$2-wal'), '', 'half whole'],
+    ] as const)
+      await step(`a half-written result ${title}`, async () => {
+        const repaired = join(nas, directory, 'repaired');
+        const train = `test -e ${repaired} || { printf 'half ' > $3; ${save}exit 1; }; printf whole >> $3`;
+        const user = userOf(cluster, desk, { train });
+        write(nas, { [`${directory}/a.in`]: '', [`${directory}/model`]: 'weights' });
+        await user.run(
+          `echo share:nas/${directory}/a.in | skein exec --in train -- sh train --checkpoint {//}/model {.}.out`,
+        );
+        write(nas, { [`${directory}/repaired`]: '' });
+        if (between !== '') write(nas, { [`${directory}/model`]: between });
+        const { code, stderr } = await user.run('skein exec --resume');
+        const result = readFileSync(join(nas, directory, 'a.out'), 'utf8');
+        assert.deepEqual([code, result], [0, expected], stderr);
+      });
 
     await step('--keep-file can be added to --resume, and lasts for the batch', async () => {
       const user = userOf(cluster, desk);

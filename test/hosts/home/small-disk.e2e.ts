@@ -77,8 +77,9 @@ test(
 
     await desk.run('cp a.mkv /opt/nas; touch -d yesterday /opt/nas/a.mkv');
     const grow = 'cat /dev/urandom > {.}.mp4 2> /dev/null; sleep 1';
-    const text = await desk.run(`skein exec --shell '${grow}' ::: share:nas/a.mkv 2>&1`);
-    assert.match(text, /may be incomplete, because share nas was full/);
+    const { code, text } = await desk.attempt(`skein exec --shell '${grow}' ::: share:nas/a.mkv`);
+    assert.notEqual(code, 0);
+    assert.match(text, /share nas was full/);
   },
 );
 
@@ -151,7 +152,7 @@ test('runs a silent command again if its file was written on a full disk', optio
 test('edits no further item on a share that an earlier one has filled', options, async (t) => {
   const { desk, calls, record } = await smallNode(t, 48);
   await desk.run(
-    'cd /opt/nas; for f in a b c; do head -c 2M /dev/urandom > $f.mkv; done; touch -d yesterday *; cp b.mkv ~',
+    'cd /opt/nas; for f in a b c; do head -c 2M /dev/urandom > $f.mkv; done; touch -d yesterday *; cp *.mkv ~',
   );
   const command = `${record}; cat {} {} > {.}.tmp 2> /dev/null; sleep 0.1; mv {.}.tmp {}`;
   const items = 'share:nas/a.mkv share:nas/b.mkv share:nas/c.mkv';
@@ -159,7 +160,7 @@ test('edits no further item on a share that an earlier one has filled', options,
   assert.notEqual(code, 0);
   assert.match(text, /b.mkv.*share nas was full while an earlier item was edited/);
   assert.equal(calls().length, 1);
-  await desk.run('cmp b.mkv /opt/nas/b.mkv');
+  await desk.run('cmp a.mkv /opt/nas/a.mkv && cmp b.mkv /opt/nas/b.mkv');
 });
 
 test('lets a batch delete its items from a full share', options, async (t) => {
@@ -230,31 +231,115 @@ test('one item that is too large does not cancel the others', options, async (t)
   assert.ok(calls().length <= 10, calls().join(' '));
 });
 
-test('repeats neither an effectful module nor one without files', options, async (t) => {
+test('fails an effectful module without a retry, but not one without files', options, async (t) => {
   const { desk, calls, record } = await smallNode(t, 48);
   const fill = `${record}; ${FILL} || true; sleep 0.2; rm ballast`;
+  const run = `${fill}; echo done > report`;
   const modules = {
-    deploy: { run: `${fill}; echo done > report`, outputs: { report: 'report' }, effectful: true },
-    check: { needs: ['deploy'], run: fill, outputs: { report: { path: '*.xml', optional: true } } },
+    check: { run: fill, outputs: { report: { path: '*.xml', optional: true } } },
+    deploy: { needs: ['check'], run, outputs: { report: 'report' }, effectful: true, retry: 3 },
   };
   desk.write('pipeline.json', JSON.stringify({ modules }));
-  const text = await desk.run('skein run pipeline.json 2>&1');
-  assert.match(
-    text,
-    /warning: module deploy: .* may be incomplete, because the disk of .* is full/,
-  );
-  assert.doesNotMatch(text, /warning: module check/);
+  const { code, text } = await desk.attempt('skein run pipeline.json');
+  assert.equal(code, 1, text);
+  assert.match(text, /the disk of .* is full.*may be incomplete/);
   assert.equal(calls().length, 2);
 });
 
-test('warns if a share is full while a command edits its item there', options, async (t) => {
+test('fails a module that has filled a share, and does not cache it', options, async (t) => {
   const { desk, calls, record } = await smallNode(t, 48);
   await desk.run('cd /opt/nas; head -c 5M /dev/urandom > a.mkv; touch -d yesterday a.mkv');
-  const command = `${record}; cat {} > {.}.tmp 2> /dev/null; mv {.}.tmp {}`;
-  const text = await desk.run(`skein exec --shell '${command}' ::: share:nas/a.mkv 2>&1`);
-  assert.match(text, /may be incomplete, because share nas was full .* share:nas\/a.mkv/);
-  assert.equal(calls().length, 1);
+  const run = `${record}; cat "$FILM" > /opt/nas/copy 2> /dev/null || true`;
+  const modules = { copy: { inputs: { FILM: 'share:nas/a.mkv' }, run, cache: true, retry: 3 } };
+  desk.write('pipeline.json', JSON.stringify({ modules }));
+  for (const count of [1, 2]) {
+    const { code, text } = await desk.attempt('rm -f /opt/nas/copy; skein run pipeline.json');
+    assert.deepEqual([code, calls().length], [1, count], text);
+    assert.match(text, /share nas was full/);
+  }
 });
+
+const CARELESS = 'cat {} > {.}.new 2> /dev/null';
+const BALLAST = 'cat /dev/zero > /opt/nas/ballast 2> /dev/null; true';
+
+for (const [title, command, prepare = 'true'] of [
+  ['replaces', `${CARELESS}; mv {.}.new {}`],
+  ['removes', `${CARELESS}; rm {}`],
+  ['moves', `${CARELESS}; mv {} {.}.old`],
+  ['replaces before it fails', `${CARELESS}; mv {.}.new {}; false`],
+  ['removes in a script', 'cat {} > $(echo {} | sed s/mkv$/unnamed/); rm {}', BALLAST],
+  ['replaces from a full disk', `${FILL}; cat {} > t 2> /dev/null; sleep 0.2; rm ballast; mv t {}`],
+] as const)
+  test(`restores an item that a command without space ${title}`, options, async (t) => {
+    const { desk, calls, record } = await smallNode(t, 48);
+    await desk.run('head -c 5M /dev/urandom > a.mkv; chmod 640 a.mkv; cp -p a.mkv /opt/nas');
+    await desk.run(prepare);
+    const attributes = (): Promise<string> => desk.run("stat -c '%a %.6Y' /opt/nas/a.mkv");
+    const before = await attributes();
+    const line = `skein exec --shell '${record}; ${command}' ::: share:nas/a.mkv`;
+    const { code, text } = await desk.attempt(line);
+    assert.notEqual(code, 0);
+    assert.match(text, /full.*share:nas\/a.mkv was restored/);
+    await desk.run('cmp a.mkv /opt/nas/a.mkv && test ! -e /opt/nas/a.new');
+    assert.deepEqual([calls().length, await attributes()], [1, before]);
+  });
+
+test('fails a command that has copied a cut-off file into its item', options, async (t) => {
+  const { desk } = await smallNode(t, 48);
+  await desk.run('head -c 5M /dev/urandom > /opt/nas/a.mkv');
+  const command = `${CARELESS}; cat {.}.new > {}; rm {.}.new`;
+  const { code, text } = await desk.attempt(`skein exec --shell '${command}' ::: share:nas/a.mkv`);
+  assert.notEqual(code, 0);
+  assert.match(text, /a.mkv was not restored: the command has written into the file itself/);
+});
+
+test('repeats a step whose marker was touched on a full share', options, async (t) => {
+  const { desk } = await smallNode(t, 48);
+  await desk.run(`head -c 1M /dev/urandom > /opt/nas/a.mkv; ${BALLAST}`);
+  const step = `test -e {.}.done || { test -e {.}.new || ${CARELESS}; touch {.}.done; }`;
+  assert.notEqual((await desk.attempt(`skein exec --shell '${step}' ::: share:nas/a.mkv`)).code, 0);
+  await desk.run('rm /opt/nas/ballast; skein exec --resume && cmp /opt/nas/a.mkv /opt/nas/a.new');
+});
+
+test('reads, renames and deletes on a full share, and then compresses', options, async (t) => {
+  const { desk } = await smallNode(t, 48);
+  await desk.run('cd /opt/nas; for f in a b c d; do seq 200000 > $f.txt; echo > $f.srt; done');
+  const each = (command: string, items: string): Promise<string> =>
+    desk.run(`echo 'share:nas/${items}' | skein exec -j1 ${command}`);
+  await each("--shell 'true'", 'a.txt');
+  await desk.run(BALLAST);
+  await each("--shell 'cd {//} && cat {} {.}.srt | wc -l; test ! -e {.}.none'", '*.txt');
+  await each('-- mv {} {.}.text', '*.txt');
+  await each("--shell 'rm {} {.}.srt'", 'a.text');
+  await each('-- gzip {}', '[bc].text');
+  await each("--shell 'head -n 3 {} > {.}.tmp && mv {.}.tmp {}'", 'd.text');
+  const found = await desk.run('cd /opt/nas; ls -A; cat d.text; zcat b.text.gz | wc -l');
+  const names = 'b.srt b.text.gz ballast c.srt c.text.gz d.srt d.text';
+  assert.equal(found.replaceAll('\n', ' '), `${names} 1 2 3 200000`);
+});
+
+const lacksSox = spawnSync('sox', ['--version']).error !== undefined;
+
+test(
+  'sox edits a library in place, with four slots on a share that has space for one result',
+  { ...options, skip: homeProblem || (lacksSox && 'sox is not installed') },
+  async (t) => {
+    const { desk } = await smallNode(t, 48, '--slots 4');
+    const takes = 'for f in a b c d e f; do';
+    await desk.run(`${takes} sox -n -r 44100 -b 16 $f.wav synth 12 sine 440 gain -6; done`);
+    await desk.run(`cp *.wav /opt/nas; ${takes} sox -R $f.wav $f.right.wav gain -3; done`);
+    // The pause makes the first four overlap, as longer recordings do.
+    const edit = 'sox -R {} {.}.tmp.wav gain -3 && sleep 1 && mv {.}.tmp.wav {}';
+    const first = await desk.attempt(`echo 'share:nas/?.wav' | skein exec --shell '${edit}'`);
+    assert.notEqual(first.code, 0, first.text);
+    await desk.run(
+      `${takes} cmp -s $f.wav /opt/nas/$f.wav || cmp $f.right.wav /opt/nas/$f.wav || exit; done`,
+    );
+    await desk.run('skein exec --resume -j1');
+    await desk.run(`${takes} cmp $f.right.wav /opt/nas/$f.wav || exit; done`);
+    assert.equal(await desk.run('ls -A /opt/nas | xargs'), 'a.wav b.wav c.wav d.wav e.wav f.wav');
+  },
+);
 
 test(
   'starts an item that has used up all space only once, and names the sizes',

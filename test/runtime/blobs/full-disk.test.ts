@@ -51,15 +51,17 @@ test('requeues a silent success whose files were written on a full disk, and cou
   assert.notEqual(log, '');
 });
 
-test('warns instead if the module is effectful, or has edited its item on a share', () => {
+test('fails without a retry if the module is effectful, or has edited its item on a share', () => {
   const edited = { ...silent, values: { [ITEM_STAMP]: 'c' } };
   for (const [outcome, isEffectful] of [
     [silent, true],
     [edited, false],
   ] as const) {
-    const { ok, files, remark } = distrustingFiles(outcome, STORE_WAS_FULL, isEffectful);
-    assert.deepEqual([ok, files], [true, outcome.files]);
-    assert.match(remark!, /^warning: .*may be incomplete/);
+    const { ok, files, error, isFinal } = distrustingFiles(outcome, STORE_WAS_FULL, isEffectful);
+    assert.deepEqual(
+      [ok, files, error?.code, isFinal],
+      [false, undefined, 'MODULE_DISK_FULL', true],
+    );
   }
 });
 

@@ -19,15 +19,15 @@ const RENUMBERS =
 
 type ShareCommand = Pick<Invocation, 'words' | 'isShell' | 'env'>;
 
-type Marker = NonNullable<NonNullable<InvocationSpec['shareResults']>['markers']>[number];
+type ShareResults = NonNullable<InvocationSpec['shareResults']>;
 
 export interface ResultPaths {
   /** The paths that a node renames before an item runs again. */
   readonly paths: readonly string[];
   /** The markers that the command tests. A node decides about them and their results. */
-  readonly markers: readonly Marker[];
-  /** The paths that are left alone because an option says that the command keeps state. */
-  readonly states: readonly string[];
+  readonly markers: NonNullable<ShareResults['markers']>;
+  /** The results of programs that may write a checkpoint. A node sees whether they have. */
+  readonly continued: NonNullable<ShareResults['continued']>;
 }
 
 /**
@@ -40,12 +40,10 @@ export function shareResultsOf(command: ShareCommand, kept: readonly string[] = 
   const isKept = (mentions: readonly Mention[]): boolean =>
     kept.some((text) => isNamedBy(text, mentions));
   const files = filesOf(all);
-  // A checkpoint says how far its results have got, so they stay together.
-  const hasState = files.some(isState);
-  const staysWithState = (mentions: readonly Mention[]): boolean =>
-    isState(mentions) || (hasState && isContinued(mentions));
-  const written = files.filter((mentions) => !isMarker(mentions) && !isKept(mentions));
-  const results = written.filter((mentions) => !staysWithState(mentions));
+  const states = files.filter(isState);
+  const written = files.filter((one) => !isMarker(one) && !isKept(one) && !isState(one));
+  const continued = states.length > 0 ? written.filter(isContinued) : [];
+  const results = written.filter((one) => !continued.includes(one));
   const steps = files
     .filter((mentions) => (isMarker(mentions) || isKept(mentions)) && mentions.some(isTest))
     .map((marker) => ({ marker, guarded: results.filter((one) => isGuarded(all, one, marker)) }));
@@ -59,8 +57,19 @@ export function shareResultsOf(command: ShareCommand, kept: readonly string[] = 
         results: pathsOf(guarded),
       }))
       .slice(0, SHARE_RESULTS_MAX),
-    states: pathsOf(written.filter(staysWithState)),
+    continued: continued.slice(0, SHARE_RESULTS_MAX).map((result) => ({
+      path: result[0]!.path,
+      checkpoints: pathsOf(statesOf(result, states)),
+      markers: pathsOf(steps.map(({ marker }) => marker).filter((m) => isGuarded(all, result, m))),
+    })),
   };
+}
+
+/** Returns the states of the program that writes a result, or all if a redirection writes it. */
+function statesOf(result: readonly Mention[], states: readonly Mention[][]): readonly Mention[][] {
+  const { program } = firstWriterOf(result)!;
+  const own = states.filter((state) => state.some((mention) => mention.program === program));
+  return own.length > 0 ? own : states;
 }
 
 /** Returns those of `paths` that the command tests. Such a file may be a marker after all. */
@@ -78,8 +87,12 @@ export function checkKeptFiles(command: ShareCommand, kept: readonly string[] = 
   const files = filesOf(mentionsOnShares(command));
   const unknown = kept.find((text) => !files.some((mentions) => isNamedBy(text, mentions)));
   if (unknown === undefined) return;
-  const { paths: always, markers } = shareResultsOf(command);
-  const paths = [...always, ...markers.flatMap(({ path, results }) => [path, ...results])];
+  const { paths: always, markers, continued } = shareResultsOf(command);
+  const paths = [
+    ...always,
+    ...markers.flatMap(({ path, results }) => [path, ...results]),
+    ...continued.map(({ path }) => path),
+  ];
   throw usageError(
     `--keep-file ${unknown} is not a path on a share that the command names with a placeholder`,
     paths.length === 0

@@ -1,4 +1,5 @@
 /** Adapts the run of `skein exec` to the nodes of its cluster, and submits it. */
+import { supports } from '../../../core/cell/spec/level.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { isSkeinError } from '../../../errors.ts';
@@ -35,30 +36,30 @@ export async function adaptToNodes(
   const {
     paths = [],
     markers = [],
-    states = [],
+    continued = [],
   } = isOnShare ? shareResultsOf(invocation, flags.keepFile) : {};
   if (!isOnShare && flags.keepFile !== undefined) say(io, NOTHING_TO_KEEP);
-  if (states.length > 0)
-    say(
-      io,
-      `note: the command seems to keep its own state, so Skein leaves ${states.join(' and ')} in place when an item runs again, even if half written`,
-    );
   for (const path of paths.length > 0 ? testedAmong(invocation, paths) : [])
     say(
       io,
       `note: ${path} may be half written after a failure, so it is renamed before its item runs again; if it only records that a step is done, add --keep-file ${shellQuote(path)}`,
     );
-  const hasResults = paths.length > 0 || markers.length > 0;
+  const hasResults = paths.length > 0 || markers.length > 0 || continued.length > 0;
   const needsNodes = sendsFiles(job) || hasResults || sharing !== undefined;
   const nodes = needsNodes ? (await client.call('GET /api/v1/nodes')).nodes : [];
 
   let spec = withRequiredVariables(job, withUmask(job, compiled, nodes));
   if (sharing !== undefined) spec = onSharingNodes(io, job, spec, sharing, nodes);
   if (hasResults) {
+    // A node of the previous release refuses a field that it does not know.
+    const isKnown = nodes.every(
+      ({ level }) => level === undefined || supports(level, 'continuedResults'),
+    );
     const shareResults = {
       batch: batch.journal!.id,
       paths,
       ...(markers.length > 0 && { markers }),
+      ...(continued.length > 0 && isKnown && { continued }),
     };
     spec = withInvocations(spec, { shareResults });
   }

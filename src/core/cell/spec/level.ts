@@ -14,14 +14,14 @@ export const LEVEL = 11;
 export const LEVEL_MIN = 10;
 
 /** The level of each feature that the previous release lacks. */
-export const featureLevels = {} satisfies Record<string, number>;
+export const featureLevels = {
+  /** A node accepts a run with `invocation.shareResults.continued`. */
+  continuedResults: 11,
+} satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;
 
-/**
- * Whether a cell or a node at this level has a feature.
- * @public It has no callers while `featureLevels` is empty.
- */
+/** Whether a cell or a node at this level has a feature. */
 export function supports(level: number, feature: Feature): boolean {
   return level >= featureLevels[feature];
 }

@@ -291,8 +291,8 @@ export interface Outcome {
    */
   readonly keepsOrder?: true;
   /**
-   * Set on a task's failure that must not be retried: its error is named in `retry.never`, or its
-   * function has returned a result that cannot be sent.
+   * Set on a failure that must not be retried: a task's error is named in `retry.never`, its function
+   * has returned a result that cannot be sent, or a command has succeeded on a full disk or share.
    */
   readonly isFinal?: true;
   /** Only the reducer sets this (`core/cell/streams`). */

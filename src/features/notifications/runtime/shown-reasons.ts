@@ -13,6 +13,7 @@ const FAILURE_PHRASES: ReadonlyMap<string, string> = new Map([
   ['MODULE_THREW', 'threw an exception'],
   ['MODULE_TIMEOUT', 'timed out'],
   ['MODULE_OUTPUT', 'has an invalid output'],
+  ['MODULE_DISK_FULL', 'wrote to a full disk or share'],
   ['MODULE_INPUT', 'could not get an input file'],
   ['MODULE_CONDITION', 'has a condition that cannot be evaluated'],
   ['MODULE_FOREACH', 'has an invalid list or a failed item'],

@@ -2,13 +2,23 @@
 import { relative, isAbsolute, sep } from 'node:path';
 import type { SharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
+import { errorMessage } from '../../../errors.ts';
 import type { ModuleUser } from '../../../executor/shared/confinement.ts';
 import type { DiskSpace } from '../../../ports/disk.ts';
-import type { ResultMarks, Shares, StampRequest, Stamps } from '../../../ports/shares.ts';
+import type {
+  HeldItems,
+  ItemChange,
+  ResultMarks,
+  Shares,
+  StampRequest,
+  Stamps,
+} from '../../../ports/shares.ts';
 import { byShare } from './by-share.ts';
 import { SHARE_CHECK_MS } from './limits.ts';
 import type { ReaderRequest, ReaderResults, ShareHealth } from './messages.ts';
 import { ReaderLink, unavailable } from './reader-link.ts';
+
+const UNKNOWN_CHANGE: ItemChange = { type: 'edited', freedBytes: 0 };
 
 export class LocalShares implements Shares {
   /** Called when the health of a share changes, before any request fails because of it. */
@@ -25,6 +35,31 @@ export class LocalShares implements Shares {
         (name, paths, signal) => this.request(name, { type: 'begin', paths, writer }, signal),
         done,
       ),
+    checkpoints: (all, allOthers, done) =>
+      askEachShare(
+        all,
+        ({ name }) => name,
+        (name, own, signal) => {
+          const paths = own.map(({ path }) => path);
+          const others = allOthers.filter((one) => one.name === name).map(({ path }) => path);
+          return this.request(name, { type: 'checkpoints', paths, others }, signal);
+        },
+        done,
+      ),
+    written: (all, done) =>
+      askEachShare(
+        all,
+        ({ path }) => path.name,
+        (name, begun, signal) => this.request(name, { type: 'written', begun }, signal),
+        done,
+      ),
+    setAside: (all, done) =>
+      askEachShare(
+        all,
+        ({ path }) => path.name,
+        (name, files, signal) => this.request(name, { type: 'setAside', files }, signal),
+        done,
+      ),
     end: (all, writer, hasSucceeded, done) =>
       askEachShare(
         all,
@@ -33,6 +68,26 @@ export class LocalShares implements Shares {
           this.request(name, { type: 'end', begun, writer, hasSucceeded }, signal),
         done,
       ),
+  };
+
+  readonly items: HeldItems = {
+    hold: (hold, done) => {
+      this.request(hold.item.name, { type: 'hold', hold }).then(done, done);
+    },
+    change: ({ id, item }, done) => {
+      this.request(item.name, { type: 'change', id }).then(
+        (change) => done(change ?? UNKNOWN_CHANGE),
+        () => done(UNKNOWN_CHANGE),
+      );
+    },
+    restore: ({ id, item }, done) => {
+      this.request(item.name, { type: 'restore', id }).then(done, (error: unknown) =>
+        done(errorMessage(error)),
+      );
+    },
+    release: ({ id, item }, done) => {
+      this.request(item.name, { type: 'release', id }).then(done, () => done(undefined));
+    },
   };
 
   /** @param user The module user. Only files that a module could find are then listed. */

@@ -9,8 +9,11 @@ import type { DiskSpace } from '../../../ports/disk.ts';
 import type {
   BegunResult,
   EndedResult,
+  ItemChange,
+  ItemHold,
   ResultPath,
   ResultWriter,
+  SpoiltFile,
   StampRequest,
   Stamps,
 } from '../../../ports/shares.ts';
@@ -27,6 +30,17 @@ export type ReaderRequest =
       readonly writer: ResultWriter;
       readonly hasSucceeded: boolean;
     }
+  | {
+      readonly type: 'checkpoints';
+      readonly paths: readonly string[];
+      readonly others: readonly string[];
+    }
+  | { readonly type: 'written'; readonly begun: readonly BegunResult[] }
+  | { readonly type: 'setAside'; readonly files: readonly SpoiltFile[] }
+  | { readonly type: 'hold'; readonly hold: ItemHold }
+  | { readonly type: 'change'; readonly id: string }
+  | { readonly type: 'restore'; readonly id: string }
+  | { readonly type: 'release'; readonly id: string }
   | { readonly type: 'read'; readonly path: string; readonly bytesMax: number };
 
 /** A tree has no CID until the node has stored its `list`. */
@@ -43,6 +57,13 @@ export interface ReaderResults {
   readonly stamp: readonly Stamps[];
   readonly begin: readonly BegunResult[];
   readonly end: readonly EndedResult[];
+  readonly checkpoints: readonly string[];
+  readonly written: readonly boolean[];
+  readonly setAside: readonly string[];
+  readonly hold: undefined;
+  readonly change: ItemChange | undefined;
+  readonly restore: string;
+  readonly release: DiskSpace | undefined;
   readonly read: Uint8Array | ShareProblem;
 }
 

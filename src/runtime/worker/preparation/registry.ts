@@ -10,6 +10,7 @@ import { publishStep } from './publish.ts';
 import { shareCheckStep } from './share-check.ts';
 import { sharePathsStep } from './share-paths.ts';
 import { shareResultsStep } from './share-results.ts';
+import { shareWritesStep } from './share-writes.ts';
 import { spaceStep } from './space.ts';
 import type { PreparationStep } from './step.ts';
 import { typedNeedsStep } from './typed-needs.ts';
@@ -29,7 +30,8 @@ import { programsStep } from './programs.ts';
  * - `cachesStep` follows `pinsStep`, because the pinned packages are part of a cache's scope.
  * - `shareCheckStep` follows all that takes long, so that it sees the shares as they are when the
  *   module starts. It may also discard the checkpoint that `checkpointStep` has fetched.
- * - `shareResultsStep` is last, so that nothing is renamed for an item that does not start.
+ * - `shareResultsStep` follows, so that nothing is renamed for an item that does not start.
+ * - `shareWritesStep` is last, so that the others see its verdict, and the item that it has restored.
  *
  * The outcome passes through the steps' wrappers in reverse order. The check of the shares thus
  * decides whether the module has succeeded before any earlier step sees the outcome.
@@ -50,4 +52,5 @@ export const preparationSteps: readonly PreparationStep[] = [
   typedNeedsStep,
   shareCheckStep,
   shareResultsStep,
+  shareWritesStep,
 ];

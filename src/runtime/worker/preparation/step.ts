@@ -19,6 +19,7 @@ import type { Flow } from '../../flow.ts';
 import type { ClaimImages, PinnedImages } from '../../pins/claim-images.ts';
 import type { ClaimFiles } from '../claim-files.ts';
 import type { Fetcher } from '../fetcher.ts';
+import type { ItemResults } from '../item-results.ts';
 import type { RecentTrees } from '../recent-trees.ts';
 import type { SpaceAdmission } from '../space-admission.ts';
 import type { ShareUse } from '../share-files.ts';
@@ -48,6 +49,8 @@ export interface Prepared {
   /** The execution for the next step. */
   readonly execution: Execution;
   readonly wrap?: Wrapper;
+  /** Whether the execution keeps its slot after its processes have ended, until it has an outcome. */
+  readonly keepsSlot?: boolean;
 }
 
 /** The execution ends without starting. Later steps do not run, and no wrapper is called. */
@@ -122,6 +125,8 @@ export interface Findings {
   itemFile?: BlobFile;
   /** Set if the execution reads from or writes to shares. */
   shares?: { readonly roots: readonly string[]; readonly uses: readonly ShareUse[] };
+  /** Set if the command names files on shares through its item. */
+  results?: ItemResults;
   /** Set if the execution uses images or packages. */
   pinned?: PinnedImages;
 }

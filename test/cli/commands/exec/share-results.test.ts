@@ -49,7 +49,11 @@ test('leaves a file that the command touches or locks, and otherwise only tests'
     const markers = script.includes('.sent')
       ? [{ path: '{.}.sent', isKept: false, results: [] }]
       : [];
-    assert.deepEqual(shareResultsOf(scriptOf(script)), { paths: [], markers, states: [] }, script);
+    assert.deepEqual(
+      shareResultsOf(scriptOf(script)),
+      { paths: [], markers, continued: [] },
+      script,
+    );
   }
 });
 
@@ -64,7 +68,7 @@ test('follows the parameters of `sh -c`, unless the script may pass them on', ()
   assert.deepEqual(resultsOf(marking), {
     paths: [],
     markers: [{ path: '{.}.x', isKept: false, results: [] }],
-    states: [],
+    continued: [],
   });
   for (const script of [
     'work "$1" "$2"; touch "$2"',
@@ -86,13 +90,13 @@ test('pairs a marker with the results that are written between its test and its 
   );
   const paths = ['{.}.a', '{.}.c'];
   const markers = [{ path: '{.}.done', isKept: false, results: ['{.}.b'] }];
-  assert.deepEqual(shareResultsOf(command), { paths, markers, states: [] });
+  assert.deepEqual(shareResultsOf(command), { paths, markers, continued: [] });
   for (const step of ['flac {} && test -s {.}.b', 'encode {} {.}.b']) {
     const dated = scriptOf(`test -e {.}.done || { ${step} && date > {.}.done; }`);
     assert.deepEqual(shareResultsOf(dated, ['{.}.done']), {
       paths: [],
       markers: [{ ...markers[0], isKept: true }],
-      states: [],
+      continued: [],
     });
   }
 });
@@ -125,7 +129,7 @@ test('lists a file that may be half written, even if it is also tested, touched 
   ])
     assert.deepEqual(
       shareResultsOf(scriptOf(script)),
-      { paths: ['{.}.out'], markers: [], states: [] },
+      { paths: ['{.}.out'], markers: [], continued: [] },
       script,
     );
 });
@@ -138,24 +142,25 @@ test('pairs no result with a marker that appears before the result is finished',
     assert.deepEqual(shareResultsOf(scriptOf(script), ['{.}.log']).paths, ['{.}.out'], script);
 });
 
-test('leaves and reports the value of an option that names state', () => {
+test('leaves the value of an option that names state', () => {
   for (const script of [
     'test -e {.}.out || train --checkpoint {.}.ckpt {} {.}.out',
     'train --state-file={.}.ckpt && ffmpeg -n -i {} {.}.out',
     'train --save {.}.ckpt --resume {.}.ckpt > {.}.out',
     'test -e {.}.ckpt && train --resume_from_checkpoint {.}.ckpt; export-model {.}.ckpt {.}.out',
   ]) {
-    const expected = { paths: ['{.}.out'], markers: [], states: ['{.}.ckpt'] };
+    const expected = { paths: ['{.}.out'], markers: [], continued: [] };
     assert.deepEqual(shareResultsOf(scriptOf(script)), expected, script);
   }
 });
 
-test('leaves the results that a program may continue from its checkpoint', () => {
+test('pairs the results that a program may continue with its checkpoint', () => {
   for (const script of [
     'embed {} --checkpoint {.}.ckpt --out {.}.out',
     'embed {} --checkpoint {.}.ckpt >> {.}.out',
   ]) {
-    const expected = { paths: [], markers: [], states: ['{.}.ckpt', '{.}.out'] };
+    const continued = [{ path: '{.}.out', checkpoints: ['{.}.ckpt'], markers: [] }];
+    const expected = { paths: [], markers: [], continued };
     assert.deepEqual(shareResultsOf(scriptOf(script)), expected, script);
   }
 });
@@ -165,7 +170,7 @@ test('leaves the files of --keep-file, and refuses one that the command does not
   for (const log of ['{.}.log', '{/.}.log', '{//}/{/.}.log']) {
     const kept = [log, '{.}.db'];
     checkKeptFiles(command, kept);
-    const expected = { paths: ['{.}.out', '{//}'], markers: [], states: [] };
+    const expected = { paths: ['{.}.out', '{//}'], markers: [], continued: [] };
     assert.deepEqual(shareResultsOf(command, kept), expected, log);
   }
   assert.throws(() => checkKeptFiles(scriptOf('work {} >> {.}.log'), ['a.log']), {

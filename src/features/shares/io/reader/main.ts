@@ -3,14 +3,16 @@
  * are the directory, its last known mount point, and optionally the module user as JSON.
  */
 import { sizeText } from '../../../../core/text/size.ts';
-import { errorMessage } from '../../../../errors.ts';
+import { errorMessage, tryOr } from '../../../../errors.ts';
 import type { ModuleUser } from '../../../../executor/shared/confinement.ts';
 import type { Stamps } from '../../../../ports/shares.ts';
 import { becomeUser } from '../../../../executor/isolation/become-user.ts';
 import type { FromReader, ReaderRequest, ReaderResults, ToReader } from '../messages.ts';
+import { checkpointVersion } from './checkpoint-version.ts';
 import { HealthCheck } from './health.ts';
+import { HeldItem } from './held-item.ts';
 import { PathProblem, problemOf } from './problem.ts';
-import { beginResult, endResult } from './result-marks.ts';
+import { beginResult, endResult, isWritten, setAside } from './result-marks.ts';
 import { measureShare } from './share-space.ts';
 import { ShareView } from './share-view.ts';
 import { Stamper } from './stamper.ts';
@@ -22,6 +24,7 @@ if (user !== undefined) becomeUser(JSON.parse(user) as ModuleUser);
 
 const health = new HealthCheck(directory, lastMountPoint);
 const running = new Map<number, AbortController>();
+const held = new Map<string, HeldItem>();
 
 async function perform(
   request: ReaderRequest,
@@ -44,9 +47,35 @@ async function perform(
       return request.paths.map((path) => beginResult(view, path, request.writer));
     case 'end':
       return request.begun.map((one) => endResult(view, one, request.writer, request.hasSucceeded));
+    case 'checkpoints':
+      return request.paths.map((path) => checkpointVersion(view, path, request.others));
+    case 'written':
+      return request.begun.map((one) => isWritten(view, one));
+    case 'setAside':
+      return request.files.map((file) => setAside(view, file));
+    case 'hold': {
+      // An item that has just vanished is its command's problem, and not the share's.
+      const item = tryOr(() => new HeldItem(view, request.hold), undefined);
+      if (item !== undefined) held.set(request.hold.id, item);
+      return undefined;
+    }
+    case 'change':
+      return held.get(request.id)?.change();
+    case 'restore':
+      return held.get(request.id)?.restore().catch(errorMessage) ?? 'it was no longer open';
+    case 'release': {
+      const space = measureShare(view, undefined);
+      release(request.id);
+      return space;
+    }
     case 'read':
       return read(view, request.path, request.bytesMax).catch(problemOf);
   }
+}
+
+function release(id: string): void {
+  held.get(id)?.close();
+  held.delete(id);
 }
 
 async function read(view: ShareView, path: string, bytesMax: number): Promise<Uint8Array> {
@@ -72,6 +101,7 @@ async function answer(
       throw new Error(`${directory} was mounted again while it was being read`);
     return { id, health: { root, mountPoint }, result };
   } catch (error) {
+    if (request.type === 'release') release(request.id);
     return { id, health: { problem: errorMessage(error) } };
   }
 }

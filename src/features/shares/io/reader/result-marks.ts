@@ -14,6 +14,7 @@ import type {
   ResultFinding,
   ResultPath,
   ResultWriter,
+  SpoiltFile,
 } from '../../../../ports/shares.ts';
 import { isRecord } from '../../../../records/json.ts';
 import type { ShareView } from './share-view.ts';
@@ -28,6 +29,8 @@ interface Mark extends ResultWriter {
   readonly isShared?: boolean;
   /** Set if the file of an earlier execution was renamed, which may still be running. */
   readonly hasRenamed?: boolean;
+  /** The version of the file's checkpoints before it was begun. An attempt that wrote none removes it. */
+  readonly checkpoint?: string | undefined;
 }
 
 type Owner = 'nobody' | 'item' | 'batch' | 'other';
@@ -41,7 +44,7 @@ function ownerOf(mark: Mark | undefined, { batch, item }: ResultWriter): Owner {
 /** Prepares a path for a command that is about to start. */
 export function beginResult(view: ShareView, path: ResultPath, writer: ResultWriter): BegunResult {
   const file = new MarkedFile(view, path.path);
-  const finding = findingIfLeft(file, path) ?? prepare(file, writer);
+  const finding = findingIfLeft(file, path) ?? prepare(file, writer, path.checkpoint);
   return { path, finding, version: file.version() };
 }
 
@@ -53,7 +56,12 @@ function findingIfLeft(file: MarkedFile, { stays }: ResultPath): ResultFinding |
   return { type: file.readMark() === undefined ? 'clear' : 'left' };
 }
 
-function prepare(file: MarkedFile, writer: ResultWriter): ResultFinding {
+function prepare(
+  file: MarkedFile,
+  by: ResultWriter,
+  checkpoint: string | undefined,
+): ResultFinding {
+  const writer = { ...by, checkpoint };
   const there = file.stats();
   let mark = file.readMark();
   if (there === undefined && mark === undefined) {
@@ -72,6 +80,7 @@ function prepare(file: MarkedFile, writer: ResultWriter): ResultFinding {
     file.replaceMark(owner === 'item' ? { ...mark, ...writer } : writer);
     return { type: 'clear' };
   }
+  if (hasCheckpoint(mark, checkpoint)) return { type: 'left' };
   if (owner === 'other' || mark.isShared === true || !there.isFile()) return { type: 'doubtful' };
   // The mark comes first, so that an execution that still runs cannot miss the renaming.
   file.replaceMark({ ...writer, hasRenamed: true });
@@ -80,6 +89,22 @@ function prepare(file: MarkedFile, writer: ResultWriter): ResultFinding {
   } catch (error) {
     return { type: 'stuck', reason: systemErrorName(error) || errorMessage(error) };
   }
+}
+
+/** Whether a checkpoint has been written since the marked file was begun, and so describes it. */
+function hasCheckpoint({ checkpoint: before }: Mark, now: string | undefined): boolean {
+  return before !== undefined && now !== undefined && now !== '' && now !== before;
+}
+
+export function isWritten(view: ShareView, { path, version }: BegunResult): boolean {
+  return !['', version].includes(new MarkedFile(view, path.path).version());
+}
+
+/** Renames a file that may be cut off, unless other items write it too. Returns its new name, or ''. */
+export function setAside(view: ShareView, { path, mayBeDirectory }: SpoiltFile): string {
+  const file = new MarkedFile(view, path.path);
+  const isOwn = (mayBeDirectory || file.stats()?.isFile()) && file.readMark()?.isShared !== true;
+  return isOwn === true ? tryOr(() => file.rename(), '') : '';
 }
 
 /** Removes the mark after a command has ended, unless the file may be half written. */
@@ -98,6 +123,9 @@ export function endResult(
   const isFinished = hasSucceeded && !isSuperseded && (isOfItem || file.version() !== version);
   const isUnwritten = isOwn && mark.hasRenamed !== true && file.stats() === undefined;
   if (isFinished || isUnwritten) file.removeMark();
+  // A later change, such as a corrected model, must not count as this attempt's checkpoint.
+  else if (isOwn && mark.checkpoint !== undefined && !hasCheckpoint(mark, path.checkpoint))
+    file.replaceMark({ ...mark, checkpoint: undefined });
   return { path, isSuperseded: isSuperseded && hasSucceeded };
 }
 
@@ -172,6 +200,8 @@ class MarkedFile {
         return true;
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+        // A full share takes the name but not the text, which would look like another batch's mark.
+        tryOr(() => fs.unlinkSync(join(directory, this.#markName)), undefined);
       }
     return false;
   }
