@@ -90,12 +90,19 @@ scenario('modules read files on a share', {}, async (cluster, step) => {
     write(cwd, { 'nas/ref': 'new' });
     assert.match(skein(['exec', '--resume']).stderr, /share:lab\/ref of --in has changed/);
   });
-  await step('exec takes text that names no share of the cluster as it is', async () => {
-    const command = ['exec', '--', 'echo', '{}', 'share:lab/ref'];
-    const { stdout, stderr } = skein(command, 'share:price/*\nshare: 5%\n');
-    assert.equal(stdout, 'share:price/* share:lab/ref\nshare: 5% share:lab/ref\n', stderr);
-    assert.match(stderr, /plain text.*the shares are: lab.*name it in --in/s);
-  });
+  await step(
+    'exec refuses an item on an unknown share, but takes other text as it is',
+    async () => {
+      const command = ['--', 'echo', '{}', 'share:lab/ref'];
+      const refused = skein(['exec', ...command], 'share:price/*\n');
+      assert.match(refused.stderr, /No node has the share.*The shares are: lab.*--values/s);
+      const values = skein(['exec', '--values', ...command], 'share:price/*\n');
+      assert.equal(values.stdout, 'share:price/* share:lab/ref\n', values.stderr);
+      const { stdout, stderr } = skein(['exec', ...command], 'share: 5%\n');
+      assert.equal(stdout, 'share: 5% share:lab/ref\n', stderr);
+      assert.match(stderr, /name it in --in/);
+    },
+  );
   await step('a compiled run is refused after a change, unless its request is resent', async () => {
     const client = new Client({ endpoints: () => [{ shown: 'n0', socketPath: node.socketPath }] });
     const query = { name: 'lab', path: 'one', type: 'file', checksum: false } as const;

@@ -20,6 +20,8 @@ import { mayHaveEdited } from '../batches/share-items.ts';
 
 /** A smaller upload is not worth a request for the node's shares. */
 const HINTED_BYTES_MIN = 1024 * 1024;
+/** Any other item that starts with `share:`, such as `share: 5%`, is text. */
+const NAMES_SHARE = /^share:[\w.-]+(?:\/|$)/;
 
 /** Tells which items and `--out` paths are on a share. It asks the cluster at most once. */
 export class DeclaredShares {
@@ -40,7 +42,8 @@ export class DeclaredShares {
     for (const text of texts.filter((one) => isOnShare(one, this.#io.cwd))) {
       this.#names ??= await withClient(this.#io, this.#flags, shareNames);
       if (this.#names.has(shareOfTool(text.split('/')[0]!)!)) paths.add(text);
-      else if (!(out || []).includes(text)) throw unknownShare(text, [...this.#names].sort());
+      else if (NAMES_SHARE.test(text) && !(out || []).includes(text))
+        throw unknownShare(text, [...this.#names].sort());
     }
     return paths;
   }
