@@ -14,8 +14,14 @@ import { formatCount } from '../../core/text/count.ts';
 import { commaList, firstLines } from '../../core/text/list.ts';
 import { errorMessage, tryOr } from '../../errors.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
-import { REPLACED_DIRECTORY } from '../../io/results/backups.ts';
-import { canRecord, updateRecord, withoutPaths } from '../../io/results/leftovers/result-record.ts';
+import { REPLACED_DIRECTORY } from '../../core/lib/paths/system-files.ts';
+import {
+  canRecord,
+  updateRecord,
+  withLatestGeneration,
+  withoutPaths,
+  withUnknownGenerations,
+} from '../../io/results/leftovers/result-record.ts';
 import { linkVersion, sweepLeftovers, type Sweep } from '../../io/results/leftovers/sweep.ts';
 import { line, type CliIo } from '../io.ts';
 import { oneLine } from '../output/format.ts';
@@ -80,7 +86,7 @@ export class DownloadLeftovers {
     if (this.#saved.length === 0) return;
     const { env, stderr } = this.#io;
     const earlier = readResults(env, this.#folder).map((result) =>
-      action === 'remove' ? this.#withBackups(result) : result,
+      withUnknownGenerations(action === 'remove' ? this.#withBackups(result) : result),
     );
     const { record, leftovers } = updateRecord(earlier, this.#saved, this.#found, {
       scope,
@@ -94,7 +100,7 @@ export class DownloadLeftovers {
     );
     for (const text of this.#linesOf(sweep)) line(stderr, text);
     try {
-      writeResults(env, this.#folder, withoutPaths(record, sweep.gone));
+      writeResults(env, this.#folder, withoutPaths(record, sweep.gone).map(withLatestGeneration));
     } catch (error) {
       // A download also works with a read-only home directory.
       if (action === 'remove')

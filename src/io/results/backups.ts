@@ -1,13 +1,8 @@
 /** Names the places to which a file moves when a result replaces it, or no longer has it. */
 import { lstatSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { REPLACED_DIRECTORY } from '../../core/lib/paths/system-files.ts';
 import { tryOr } from '../../errors.ts';
-
-/**
- * The directory in a destination that keeps the files of Skein's earlier results. It is hidden, so
- * that a pattern such as `part-*` finds only one version.
- */
-export const REPLACED_DIRECTORY = '.skein-replaced';
 
 /** Returns the first free name of the form `NAME.~1~`. */
 export function numberedBackup(file: string): string {

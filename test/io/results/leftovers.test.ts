@@ -9,6 +9,8 @@ import {
   isResultRecord,
   RECORDED_FILES_MAX,
   updateRecord,
+  withUnknownGenerations,
+  type RecordUpdate,
 } from '../../../src/io/results/leftovers/result-record.ts';
 
 /** The paths of each item's files, separated by spaces. A module without items has only ''. */
@@ -91,4 +93,27 @@ test('a record of results that accumulate forgets the oldest files [full]', () =
   const earlier = resultsOf('out', { '': `${paths} oldest` });
   const { record } = updateRecord(earlier, resultsOf('out', { '': 'new' }), new Set());
   assert.ok(record[0]!.files.map(([path]) => path).join(' ') === `new ${paths}`);
+});
+
+/** Returns the files that the last run moves away. Each run saves one result of the same output. */
+function supersededBy(record: readonly SavedResult[], ...runs: string[]): string {
+  let update: RecordUpdate = { record, leftovers: [] };
+  for (const paths of runs)
+    update = updateRecord(update.record, resultsOf('out', { '': paths }), new Set());
+  const superseded = update.leftovers.filter(({ relation }) => relation === 'superseded');
+  return superseded.map(({ path }) => path).join(' ');
+}
+
+test('repeating an earlier night supersedes no other night', () => {
+  const nights = ['README mon', 'README tue', 'README wed'];
+  assert.equal(supersededBy([], ...nights, 'README tue'), '');
+  assert.equal(supersededBy([], ...nights, 'README wed'), '');
+  assert.equal(supersededBy([], 'README mon mon.log', 'README tue', 'README mon'), 'mon.log');
+});
+
+test('a record that does not say which files were saved together supersedes none', () => {
+  const record = resultsOf('out', { '': 'tue mon' }).map(withUnknownGenerations);
+  assert.equal(supersededBy(record, 'tue'), '');
+  assert.equal(supersededBy(record, 'tue', 'tue'), '');
+  assert.equal(supersededBy(record, 'wed wed.log', 'wed'), 'wed.log');
 });

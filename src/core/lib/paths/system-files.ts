@@ -1,4 +1,10 @@
-/** Recognises the files that operating systems and file servers leave in users' directories. */
+/** Recognises the files that operating systems, file servers and Skein leave in users' directories. */
+
+/**
+ * The directory in a destination that keeps the files of Skein's earlier results. It is hidden, so
+ * that a pattern such as `part-*` finds only one version.
+ */
+export const REPLACED_DIRECTORY = '.skein-replaced';
 
 const names: ReadonlySet<string> = new Set([
   '.ds_store',

@@ -19,6 +19,8 @@ export const RECORDED_FILES_MAX = 100_000;
 
 /** The generation of the files that a newer version of their result lacks, until they are moved. */
 const SUPERSEDED = 'superseded';
+/** The generation of the files that may be from any number of results, so that none is superseded. */
+const UNKNOWN_GENERATION = 'unknown';
 
 export interface Leftover {
   readonly path: string;
@@ -110,9 +112,27 @@ function versionsOf({ files }: SavedResult): [path: string, version: string][] {
 
 /** Names the latest files of a recorded result, so that they stay apart from earlier ones. */
 function generationOf({ files }: SavedResult): string {
-  const [path = '', version = ''] =
-    files.find(([, , generation]) => generation === undefined) ?? [];
-  return hash('sha256', `${path} ${version}`, 'base64url').slice(0, 8);
+  const latest = files.filter(([, , generation]) => generation === undefined);
+  return hash('sha256', JSON.stringify(latest), 'base64url').slice(0, 8);
+}
+
+/** Marks the latest files of a result as saved together, for a record that has no ledger to say so. */
+export function withLatestGeneration(result: SavedResult): SavedResult {
+  return withGeneration(result, generationOf(result));
+}
+
+/** Version 0.7.0 lists the files of a result and of its earlier ones without a generation. */
+export function withUnknownGenerations(result: SavedResult): SavedResult {
+  return withGeneration(result, UNKNOWN_GENERATION);
+}
+
+function withGeneration(result: SavedResult, otherwise: string): SavedResult {
+  const files = result.files.map(([path, version, generation = otherwise]): SavedFile => [
+    path,
+    version,
+    generation,
+  ]);
+  return { ...result, files };
 }
 
 class NewResult {
@@ -140,10 +160,14 @@ class NewResult {
   relationTo({ files }: SavedResult): (file: SavedFile) => Leftover['relation'] {
     const common = files.filter(([path]) => this.#files.has(path));
     const replaced = new Set(common.map(([, , generation]) => generation));
-    const relation = common.length === this.#files.size ? 'superseded' : 'unclear';
+    const addsFiles = common.length < this.#files.size;
+    // The latest files come first. A repetition of an older result adds names to them.
+    const latest = files[0]?.[2];
     return ([, , generation]) => {
       if (generation === SUPERSEDED) return 'superseded';
-      return replaced.has(generation) ? relation : 'apart';
+      if (!replaced.has(generation)) return 'apart';
+      const addsNames = addsFiles || (generation === latest && replaced.size > 1);
+      return addsNames || generation === UNKNOWN_GENERATION ? 'unclear' : 'superseded';
     };
   }
 

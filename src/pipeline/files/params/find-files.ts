@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { FILES_COUNT_MAX } from '../../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../../core/cell/spec/types.ts';
-import { isSystemFile } from '../../../core/lib/paths/system-files.ts';
+import { isSystemFile, REPLACED_DIRECTORY } from '../../../core/lib/paths/system-files.ts';
 import { isFileName, type FileParamType } from '../../params/given-files.ts';
 import { descends, globOf, GlobSearch } from '../glob.ts';
 import { quote } from '../../text/problems.ts';
@@ -294,6 +294,7 @@ class FolderWalk {
     for (const name of names.toSorted()) {
       const file = path.join(real, name);
       const where = inTree === '' ? name : `${inTree}/${name}`;
+      if (name === REPLACED_DIRECTORY) continue;
       if (isSystemFile(name) && this.#found.skipsSystemFile(where)) continue;
       const { behind, link, there } = await this.#lookAt(file, true);
       if (!there.isDirectory()) {

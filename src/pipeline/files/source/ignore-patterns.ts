@@ -1,11 +1,12 @@
 /** Reads and rewrites patterns in the syntax of `.gitignore`. The web UI uses this file too. */
+import { REPLACED_DIRECTORY } from '../../../core/lib/paths/system-files.ts';
 import { lenientText } from '../../text/decode-text.ts';
 
 /**
- * Files that are ignored by default because they may contain secrets. They are uploaded only if git
- * tracks them or `source` names them explicitly.
+ * Files that are ignored by default because they may contain secrets or replaced results. They are
+ * uploaded only if git tracks them or `source` names them explicitly.
  */
-export const IGNORED_BY_DEFAULT = ['.git', '.env'];
+export const IGNORED_BY_DEFAULT = ['.git', '.env', REPLACED_DIRECTORY];
 const LINE_FEED = 0x0a;
 
 /**

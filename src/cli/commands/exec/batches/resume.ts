@@ -7,7 +7,7 @@ import { shellQuote } from '../../../../core/text/shell-quote.ts';
 import { isSkeinError, tryOr, usageError } from '../../../../errors.ts';
 import { hashFile } from '../../../../io/blobs/import-file.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
-import { REPLACED_DIRECTORY } from '../../../../io/results/backups.ts';
+import { REPLACED_DIRECTORY } from '../../../../core/lib/paths/system-files.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
 import type { Client } from '../../../../client/client.ts';
 import { pathExists } from '../../../download/backup-file.ts';

@@ -33,7 +33,8 @@ export function findLeftovers(
     files: result.files.map(([path, version, generation]): SavedFile => {
       const together =
         generation ?? ledgers.runOf(destination.path, joinPath(destination.path, path));
-      return together === undefined ? [path, version] : [path, version, together];
+      // A file whose run is forgotten stands alone, so that no other result supersedes it.
+      return [path, version, together ?? path];
     }),
   }));
   const recorded = pathsOf(record);

@@ -11,7 +11,7 @@ import {
   type LeftoverReport,
   type Publication,
 } from '../../../../ports/executor.ts';
-import { REPLACED_DIRECTORY } from '../../../../io/results/backups.ts';
+import { REPLACED_DIRECTORY } from '../../../../core/lib/paths/system-files.ts';
 import { isShareFullError, writePublication } from './write-publication.ts';
 import { ignoreWarningSignals } from '../../../../process/warning-signals.ts';
 
