@@ -178,6 +178,7 @@ async function submitAndFollow(
       ...followOptionsOf(flags),
       spec,
       file: file === '-' ? undefined : file,
+      out: flags.out,
       isLocal,
       beforeOutput: warnOfSameWork,
       onArtifacts: prefetch?.listener(spec),

@@ -219,8 +219,8 @@ interface SummaryOptions {
   readonly isLocal?: boolean;
   /** Whether the run is of a task, which need not be the default export of its file. */
   readonly isJob?: boolean;
-  /** Whether a new run is the better way to continue after an edit. */
-  readonly isIncremental?: boolean;
+  /** The value of `--out`. A resume without it would take the downloads for new source files. */
+  readonly out?: string | undefined;
 }
 
 export function summaryBlock(
@@ -270,16 +270,10 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
   // In a followed repository, changed files arrive with the next push.
   if (git?.event !== undefined) return [`   Retry: ${rerun}`];
   if (isJob && !canResumeJob(run)) return [`   Retry: ${rerun}`];
-  const resume = `skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}`;
+  const out = origin.out === undefined ? '' : ` --out ${oneLine(shellQuote(origin.out))}`;
+  const resume = `skein run ${oneLine(shellQuoteFile(file))} --resume ${shortId}${out}`;
   if (trigger === undefined)
-    return [
-      `   Retry: ${rerun}`,
-      `   Retry with changed files: ${resume}`,
-      // A resume keeps a success even if its source files have changed.
-      ...(origin.isIncremental === true
-        ? ['   To also repeat the successes that an edit affects, leave out --resume']
-        : []),
-    ];
+    return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];
   if (isJob && triggerUpdate === undefined && trigger.name === run.name)
     return [
       `   After an edit: ${REDEPLOY_TASKS}`,

@@ -10,7 +10,13 @@ import { setImmediate } from 'node:timers/promises';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { escapePattern } from '../../core/patterns/pattern.ts';
-import { descends, globOf, GlobSearch, type FileKind } from '../../pipeline/files/glob.ts';
+import {
+  descends,
+  globOf,
+  GlobSearch,
+  writtenPattern,
+  type FileKind,
+} from '../../pipeline/files/glob.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { suggest } from '../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../protocol/blobs/tree-codec.ts';
@@ -152,8 +158,9 @@ export class OutputFinder {
     const none = new Set<string>();
     const notice =
       (await this.directoryNotice(output, none)) || (await this.hiddenNotice(output, none));
-    const hint = notice === '' ? await this.#nearest(pattern) : `; it ${notice}`;
-    throw new NothingFound(`output "${output}": no file matches ${JSON.stringify(pattern)}${hint}`);
+    const written = writtenPattern(pattern);
+    const hint = notice === '' ? await this.#nearest(written) : `; it ${notice}`;
+    throw new NothingFound(`output "${output}": no file matches ${JSON.stringify(written)}${hint}`);
   }
 
   /**

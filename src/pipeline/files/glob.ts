@@ -201,3 +201,8 @@ export function descends(pattern: string): boolean {
 export function withDirectories(pattern: string): string {
   return pattern.endsWith('*') && !descends(pattern) ? `${pattern}{,/**}` : pattern;
 }
+
+/** Undoes `withDirectories`, so that a message shows the pattern that the user wrote. */
+export function writtenPattern(pattern: string): string {
+  return pattern.replace(/(?<=\*)\{,\/\*\*\}$/, '');
+}

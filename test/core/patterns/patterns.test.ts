@@ -20,6 +20,7 @@ import { packCache } from '../../../src/executor/workdir/cache-archive.ts';
 import { NothingFound, OutputFinder } from '../../../src/executor/workdir/find-outputs.ts';
 import { watchMatcher } from '../../../src/pipeline/files/watch-patterns.ts';
 import { findFiles } from '../../../src/pipeline/files/params/find-files.ts';
+import { findSource } from '../../../src/pipeline/files/source/find-source.ts';
 import {
   globMatcher,
   globOf,
@@ -252,6 +253,21 @@ test('names the directories that the pattern of items skips, and a pattern that 
   assert.deepEqual(await collect('web/**/*'), ['', 2]);
   assert.deepEqual(await collect('web/dist/*', '**/app.js'), ['', 2]);
   assert.deepEqual(await collect('web/dist/*.html'), ['', 1]);
+});
+
+test('a cached output that matches nothing is named as it was written', async (t) => {
+  const output = { name: 'o', pattern: withDirectories('dist/*') };
+  await assert.rejects(new OutputFinder(treeOf(t, ['a'])).find(output), /matches "dist\/\*"/);
+});
+
+test('a directory brings no replaced results, unless the path names them', async (t) => {
+  const root = treeOf(t, ['data/part-a', 'data/.skein-replaced/part-b']);
+  const pathsOf = ({ files }: { files: readonly { path: string }[] }): string[] =>
+    files.map(({ path }) => path);
+  assert.deepEqual(pathsOf(await findFiles(['data'], root, 'files')), ['part-a']);
+  assert.deepEqual(pathsOf(await findFiles(['*'], root, 'files')), ['data/part-a']);
+  assert.deepEqual(pathsOf(await findFiles(['data/.skein-replaced'], root, 'files')), ['part-b']);
+  assert.deepEqual([...(await findSource(['.'], root)).files.keys()], ['data/part-a']);
 });
 
 test('warns about hidden files that a file parameter omits', async (t) => {

@@ -65,7 +65,8 @@ scenario('the files of an earlier result are moved away or removed', {}, async (
   });
   await step("removal spares a failed item's files and the user's", async () => {
     for (const root of ['out', 'nas/frames']) write(join(cwd, root), { 'b/3': 'x\n', 'b/own': '' });
-    skein(1, 'run', 'remove.yaml', '-p', 'count=1', '-p', 'broken=a', '--out', 'out', ...REMOVE);
+    const args = ['run', 'remove.yaml', '-p', 'count=1', '-p', 'broken=a', '--out', 'out'];
+    assert.match(skein(1, ...args, ...REMOVE), /remove\.yaml --resume \w+ --out out\n/);
     assert.deepEqual([list('nas/frames/b'), list('out/b')], ['1 3 own', '1 3 own']);
     assert.equal(list('nas/frames/a'), '1 2 3');
     assert.equal(list('out/a'), '1 2 3');

@@ -62,7 +62,7 @@ scenario(
       const { code, stdout, stderr } = await skein(`run pipeline.ts --out ../results`);
       assert.equal(code, wantedCode, stdout + stderr);
       assert.doesNotMatch(stdout + stderr, /warning/);
-      assert.equal((stdout + stderr).includes('leave out --resume'), code !== 0);
+      assert.equal(/--resume \w+ --out \.\.\/results\n/.test(stdout), code !== 0);
       const { modules } = JSON.parse((await skein('module list latest -o json')).stdout) as {
         modules: ModuleJson[];
       };

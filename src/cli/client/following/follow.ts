@@ -1,5 +1,5 @@
 /** Follows a run until it finishes, for `skein run` and `skein runs watch`. */
-import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../core/lib/assert.ts';
 import { streamingNotice } from '../../../core/text/streaming.ts';
 import { SkeinError, usageError } from '../../../errors.ts';
@@ -26,8 +26,6 @@ import { logsOption, outputOption, timeoutOptions } from '../../options.ts';
 import { writer } from '../writes/write.ts';
 import { failureAdvice } from '../../hints/failure-advice.ts';
 import { isFailedJob } from '../is-job.ts';
-import { filesOf } from '../../../core/cell/spec/files/files.ts';
-import { SOURCE_VARIABLE } from '../../../core/cell/spec/files/source.ts';
 import { independentRowsHint } from '../../output/row-lines.ts';
 
 export interface FollowOptions {
@@ -48,6 +46,8 @@ export interface FollowOptions {
   readonly spec?: RunSpec;
   /** The pipeline file as the user typed it, for the commands that the summary suggests. */
   readonly file?: string | undefined;
+  /** The value of `--out`, for the same commands. */
+  readonly out?: string | undefined;
   /** The command that adds the run's trigger again and runs it, which the summary suggests. */
   readonly triggerUpdate?: string | undefined;
   /**
@@ -394,7 +394,7 @@ class Follower {
   async #tellPeople(final: RunJson): Promise<void> {
     const io = this.#io;
     const paint = painter(hasColour(io, io.stdout));
-    const { spec, file, triggerUpdate, isLocal = false } = this.#options;
+    const { spec, file, out, triggerUpdate, isLocal = false } = this.#options;
     for (const block of failureBlocks(final, paint, {
       groups: io.env['GITHUB_ACTIONS'] === 'true',
       tails: this.#logs === undefined,
@@ -405,8 +405,7 @@ class Follower {
     const hint = spec && independentRowsHint(spec, final);
     if (hint !== undefined) line(io.stdout, hint);
     const isJob = file === undefined && (await isFailedJob(this.#client, final));
-    const isIncremental = spec !== undefined && isIncrementalBuild(spec);
-    const origin = { file, triggerUpdate, isLocal, isJob, isIncremental };
+    const origin = { file, out, triggerUpdate, isLocal, isJob };
     const summary = summaryBlock(final, io.now(), paint, origin);
     line(io.stdout, `\n${summary}`);
     const result = spec && taskResultLine(spec, final);
@@ -422,12 +421,4 @@ class Follower {
         : `view: ${this.#client.origin ?? httpUrl}/runs/${final.runId}`,
     );
   }
-}
-
-/** Whether a new run would repeat only what an edit affects, and no effect. */
-function isIncrementalBuild({ modules }: RunSpec): boolean {
-  const cachesSources = (module: ModuleSpec): boolean =>
-    module.cache === true &&
-    filesOf(module).inputs.some(({ variable }) => variable === SOURCE_VARIABLE);
-  return modules.some(cachesSources) && !modules.some(({ effectful }) => effectful);
 }

@@ -4,7 +4,7 @@ import { shareFilesText } from '../../../core/cell/spec/shares/share-files.ts';
 import { isSharePath, readSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import { FilesProblem, hasPattern, systemFilesChoice } from './find-files.ts';
-import { withDirectories } from '../glob.ts';
+import { withDirectories, writtenPattern } from '../glob.ts';
 import type { BlobPlace, LeftOut, ShareQuery } from './param-files.ts';
 import type { GivenFiles } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
@@ -63,8 +63,9 @@ export async function listShare(
   { type, checksum }: Wanted,
   { place, isOnlySeen, warn, sidecars }: Lister,
 ): Promise<FilesRef> {
+  const shown = quote(writtenPattern(text));
   const refuse = (problem: string): never => {
-    throw new FilesProblem(`refers to ${quote(text)}, which ${problem}`);
+    throw new FilesProblem(`refers to ${shown}, which ${problem}`);
   };
   const share = readSharePath(text);
   if ('problem' in share) return refuse(share.problem);
@@ -81,8 +82,7 @@ export async function listShare(
   if (!('problem' in found)) {
     const { leftOut, sidecar, ...ref } = found;
     if (sidecar !== undefined) sidecars?.set(ref.cid, sidecar);
-    for (const notice of leftOut ? noticesOf(leftOut, refuse) : [])
-      warn?.(`${quote(text)} ${notice}`);
+    for (const notice of leftOut ? noticesOf(leftOut, refuse) : []) warn?.(`${shown} ${notice}`);
     return ref;
   }
   if (type !== 'any') return refuse(found.problem);
