@@ -72,7 +72,7 @@ test('files that a new version lacks move to the hidden directory, each under a 
     assert.deepEqual(await publish(run + 1, ['a'], BY_DEFAULT), []);
     assert.deepEqual(list(), ['a']);
   }
-  const hidden = fs.readdirSync(at('.skein-replaced'), { recursive: true });
+  const hidden = fs.readdirSync(at('.skein-replaced'), { recursive: true, encoding: 'utf8' });
   assert.deepEqual(hidden.sort(), ['b', 'b.~1~', 'd', 'd/e', 'd/e.~1~']);
 });
 
