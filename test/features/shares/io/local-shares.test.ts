@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { LocalShares } from '../../../../src/features/shares/io/local-shares.ts';
 import { currentMounts } from '../../../../src/features/shares/io/mounts.ts';
+import { withDirectories } from '../../../../src/pipeline/files/glob.ts';
 import { findFiles } from '../../../../src/pipeline/files/params/find-files.ts';
 import type { Stamps } from '../../../../src/ports/shares.ts';
 import { BLOB_BYTES_MAX } from '../../../../src/protocol/limits.ts';
@@ -62,7 +63,7 @@ test('selects the same files as a local parameter [full]', { skip }, async (t) =
   const patterns =
     'in in/* in/** **/*.txt in/*/c.txt in/{a,B,z}.txt in/.* in/[1].txt in/link/* */Thumbs.db in/link';
   for (const pattern of ['', ...patterns.split(' ')]) {
-    const local = await findFiles([pattern], root, 'files');
+    const local = await findFiles([pattern], root, 'files', true);
     const { share, files } = await list(pattern);
     assert.deepEqual(
       files.map(({ path }) => path),
@@ -78,6 +79,11 @@ test('selects the same files as a local parameter [full]', { skip }, async (t) =
         files.map(({ cid }) => cid),
       );
   }
+  const deep = await findFiles(['in/s/*'], root, 'files');
+  assert.deepEqual(
+    await paths(withDirectories('in/s/*')),
+    deep.files.map(({ path }) => path).sort(),
+  );
   fs.writeFileSync(join(root, 'in/s/d/.skein-1'), '');
   for (const pattern of ['in/s/d', 'in/s/d/{*,.*}', 'in/s/d/{e.mov,.skein-1}'])
     assert.deepEqual(await paths(pattern), ['e.mov']);
