@@ -138,13 +138,19 @@ export type ItemChange =
   | { readonly type: 'moved'; readonly to: string }
   | { readonly type: 'edited'; readonly freedBytes: number };
 
+export interface RestoredItem {
+  /** A clause that says why the item is not as it was, or ''. */
+  readonly problem: string;
+  /** The new names of older files that the command had moved into the item's place. */
+  readonly kept: readonly string[];
+}
+
 /** Keeps the originals of items without copying them. No method calls back synchronously. */
 export interface HeldItems {
   hold(hold: ItemHold, done: (error: Error | undefined) => void): void;
   /** An item counts as edited if its share does not answer. */
   change(hold: ItemHold, done: (change: ItemChange) => void): void;
-  /** @param done Receives a clause that says why the item is not as it was, or ''. */
-  restore(hold: ItemHold, done: (problem: string) => void): void;
+  restore(hold: ItemHold, done: (restored: RestoredItem) => void): void;
   /** @param done Receives the share's space just before a removed original has freed its own. */
   release(hold: ItemHold, done: (space: DiskSpace | undefined) => void): void;
 }

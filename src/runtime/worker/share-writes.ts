@@ -15,13 +15,14 @@ export interface WriteFacts {
   readonly shares: ReadonlyMap<string, Fullness>;
 }
 
-/** Whether a module is unable to write to a share, or its command is known not to. */
+/** Whether a module is unable to write to a share, or its command only reads, moves or deletes. */
 export function writesNothing({ invocation, container, sandbox }: ModuleSpec): boolean {
   if (container !== undefined || sandbox === true) return true;
   if (invocation === undefined) return false;
   const program = invocation.words[0]?.pieces.join('') ?? '';
   return (
-    isReadOnlyCommand(program, invocation.isShell) || (!invocation.isShell && program === 'rm')
+    isReadOnlyCommand(program, invocation.isShell) ||
+    (!invocation.isShell && /^(?:mv|rm)$/.test(program))
   );
 }
 

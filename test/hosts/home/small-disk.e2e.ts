@@ -309,7 +309,9 @@ test('reads, renames and deletes on a full share, and then compresses', options,
   await each("--shell 'true'", 'a.txt');
   await desk.run(BALLAST);
   await each("--shell 'cd {//} && cat {} {.}.srt | wc -l; test ! -e {.}.none'", '*.txt');
-  await each('-- mv {} {.}.text', '*.txt');
+  await each('-- mv {} {.}.old', '*.txt');
+  await desk.run('cd /opt/nas; for f in a b c d; do : > $f.text; done');
+  await each('-- mv {.}.old {}', '*.text');
   await each("--shell 'rm {} {.}.srt'", 'a.text');
   await each('-- gzip {}', '[bc].text');
   await each("--shell 'head -n 3 {} > {.}.tmp && mv {.}.tmp {}'", 'd.text');

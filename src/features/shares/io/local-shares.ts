@@ -82,7 +82,7 @@ export class LocalShares implements Shares {
     },
     restore: ({ id, item }, done) => {
       this.request(item.name, { type: 'restore', id }).then(done, (error: unknown) =>
-        done(errorMessage(error)),
+        done({ problem: errorMessage(error), kept: [] }),
       );
     },
     release: ({ id, item }, done) => {

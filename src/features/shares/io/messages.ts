@@ -11,6 +11,7 @@ import type {
   EndedResult,
   ItemChange,
   ItemHold,
+  RestoredItem,
   ResultPath,
   ResultWriter,
   SpoiltFile,
@@ -62,7 +63,7 @@ export interface ReaderResults {
   readonly setAside: readonly string[];
   readonly hold: undefined;
   readonly change: ItemChange | undefined;
-  readonly restore: string;
+  readonly restore: RestoredItem;
   readonly release: DiskSpace | undefined;
   readonly read: Uint8Array | ShareProblem;
 }

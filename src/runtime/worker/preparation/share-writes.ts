@@ -5,7 +5,7 @@
 import { sharePathText, type SharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { Outcome } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
-import type { ItemChange, ItemHold } from '../../../ports/shares.ts';
+import type { ItemChange, ItemHold, RestoredItem } from '../../../ports/shares.ts';
 import { failedForSpace, hasFiles, requeuedForSpace } from '../../blobs/full-disk.ts';
 import { run, wait, type Flow } from '../../flow.ts';
 import { editableItemOf } from '../editable-item.ts';
@@ -150,10 +150,15 @@ class ShareWrites {
     const { name } = hold.item;
     const ended = fullShare === name ? shares.stopEdits(this.#execution.runId, name) : undefined;
     if (fullShare !== undefined) yield* wait((done) => void context.after(SHOWN_FULL_MS, done));
-    const problem = yield* wait<string>((done) => context.ports.shares!.items!.restore(hold, done));
+    const { problem, kept } = yield* wait<RestoredItem>((done) =>
+      context.ports.shares!.items!.restore(hold, done),
+    );
     yield* wait((done) => shares.space.measure([name], done));
     ended?.();
     const item = sharePathText(hold.item);
-    return problem === '' ? `${item} was restored` : `${item} was not restored: ${problem}`;
+    return [
+      problem === '' ? `${item} was restored` : `${item} was not restored: ${problem}`,
+      ...kept.map((backup) => `the file that had replaced it was renamed to ${backup}`),
+    ].join('; ');
   }
 }

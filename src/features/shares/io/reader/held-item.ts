@@ -12,7 +12,7 @@ import { systemErrorName } from '../../../../core/lib/system-error.ts';
 import { errorMessage, tryOr } from '../../../../errors.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
 import { wasDiskFull } from '../../../../ports/disk.ts';
-import type { ItemChange, ItemHold } from '../../../../ports/shares.ts';
+import type { ItemChange, ItemHold, RestoredItem } from '../../../../ports/shares.ts';
 import { measureShare } from './share-space.ts';
 import type { ShareView } from './share-view.ts';
 
@@ -39,6 +39,7 @@ export class HeldItem {
   readonly #before: BigIntStats;
   /** The names beside the item, if the share was full from the start. */
   readonly #neighbours: ReadonlySet<string> | undefined;
+  readonly #heldAtMs = Date.now();
   #descriptor: number | undefined;
 
   constructor(view: ShareView, { item, mayRemoveDirectory }: ItemHold) {
@@ -74,12 +75,37 @@ export class HeldItem {
     return { type: 'edited', freedBytes };
   }
 
-  /** Puts the original back, and closes it. Returns a clause that says what went wrong, or ''. */
-  async restore(): Promise<string> {
-    if (this.#descriptor === undefined) return 'this share cannot keep a replaced file';
-    const stats = fs.fstatSync(this.#descriptor, { bigint: true });
+  /** Puts the original back, and closes it. */
+  async restore(): Promise<RestoredItem> {
+    if (this.#descriptor === undefined)
+      return { problem: 'this share cannot keep a replaced file', kept: [] };
+    const kept: string[] = [];
+    try {
+      for (const place of new Set([this.#real, this.#place]))
+        if (this.#hasOlderFile(place)) kept.push(renameToBackup(place));
+      return { problem: await this.#putBack(this.#descriptor), kept };
+    } catch (error) {
+      return { problem: errorMessage(error), kept };
+    }
+  }
+
+  /**
+   * Whether the file that has replaced the item may be older than the command, as after
+   * `mv {.}.small {}`. It may be the only copy, so a restore must not delete it.
+   */
+  #hasOlderFile(place: string): boolean {
+    const now = tryOr(() => fs.lstatSync(place, { bigint: true }), undefined);
+    if (now === undefined || now.ino === this.#before.ino || now.isSymbolicLink()) return false;
+    // Without birth times, the system reports 0 or the change time, which a renaming sets.
+    const bornMs = now.birthtimeNs === now.ctimeNs ? 0n : now.birthtimeMs;
+    return now.mtimeMs <= this.#heldAtMs && bornMs <= this.#heldAtMs;
+  }
+
+  /** Returns a clause that says what went wrong, or ''. */
+  async #putBack(descriptor: number): Promise<string> {
+    const stats = fs.fstatSync(descriptor, { bigint: true });
     if (statsOf(this.#real)?.ino !== stats.ino && !this.#moveBack()) {
-      const problem = await this.#copyBack(this.#descriptor, stats);
+      const problem = await this.#copyBack(descriptor, stats);
       if (problem !== '') return problem;
     }
     this.close();
@@ -147,6 +173,14 @@ function canStayOpen(file: string, mayRemoveDirectory: boolean): boolean {
   if (process.platform !== 'linux') return process.platform !== 'win32' && !mayRemoveDirectory;
   const type = Number(fs.statfsSync(file, { bigint: true }).type & 0xffffffffn);
   return !LOCKS_OPEN_FILES.has(type) && !(mayRemoveDirectory && HIDES_OPEN_FILES.has(type));
+}
+
+/** Returns the file's new name. */
+function renameToBackup(file: string): string {
+  let number = 1;
+  while (fs.lstatSync(`${file}.~${number}~`, { throwIfNoEntry: false })) number++;
+  fs.renameSync(file, `${file}.~${number}~`);
+  return `${basename(file)}.~${number}~`;
 }
 
 function statsOf(file: string): BigIntStats | undefined {

@@ -62,7 +62,7 @@ async function perform(
     case 'change':
       return held.get(request.id)?.change();
     case 'restore':
-      return held.get(request.id)?.restore().catch(errorMessage) ?? 'it was no longer open';
+      return held.get(request.id)?.restore() ?? { problem: 'it was no longer open', kept: [] };
     case 'release': {
       const space = measureShare(view, undefined);
       release(request.id);
