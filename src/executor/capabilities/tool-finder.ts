@@ -6,6 +6,7 @@
 import { statSync } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { homedir } from 'node:os';
+import { normalize } from 'node:path';
 import {
   absentProgram,
   ENGINE_TOOL,
@@ -52,6 +53,7 @@ export interface ToolFinderInit {
 export class PathToolFinder implements ToolFinder {
   readonly #init: ToolFinderInit;
   readonly #answers = new Map<string, Answer>();
+  #lastFileCheck = Promise.resolve(false);
 
   constructor(init: ToolFinderInit) {
     this.#init = init;
@@ -69,6 +71,20 @@ export class PathToolFinder implements ToolFinder {
     };
     const end = (): void => done(found, failures);
     void inParallel(tools, look).then(end, end);
+  }
+
+  /**
+   * Checks one file at a time, because a mount that hangs would otherwise take all the threads that
+   * the node needs for its own files. Resolving `..` on the disk would reveal other directories.
+   */
+  #seesFile(file: string): Promise<boolean> {
+    this.#lastFileCheck = this.#lastFileCheck
+      .then(() => access(normalize(file)))
+      .then(
+        () => true,
+        () => false,
+      );
+    return this.#lastFileCheck;
   }
 
   /** Returns the version of a tool, or undefined if the tool is not available. */
@@ -90,11 +106,7 @@ export class PathToolFinder implements ToolFinder {
     if (program !== undefined) return findTool(program, path) === undefined ? '' : undefined;
     const user = this.#init.confinement?.user;
     const probeFile = PROBE_FILE_TOOL.exec(name)?.[1]?.replace(/^~/, () => user?.home ?? homedir());
-    if (probeFile !== undefined)
-      return access(probeFile).then(
-        () => '',
-        () => undefined,
-      );
+    if (probeFile !== undefined) return (await this.#seesFile(probeFile)) ? '' : undefined;
     if (name === SANDBOX_TOOL) return (await canSandbox(path, onError, user)) ? '' : undefined;
     if (name === PACKAGES_TOOL) return (await hasMicromamba(path, onError, user)) ? '' : undefined;
     const file = findTool(name, path);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import test from 'node:test';
@@ -192,3 +192,24 @@ test(
     assert.equal(await runProbe('sh', ['-c', 'exec sleep 60'], 10), undefined);
   },
 );
+
+test('the answer about a probe file does not depend on other directories', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'skein-tools-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const probe = '.skein-probe-0123456789abcdef';
+  mkdirSync(join(directory, 'there'));
+  for (const name of [probe, 'other']) writeFileSync(join(directory, name), '');
+  const paths = [`there/${probe}`, probe, `there/../${probe}`, `absent/../${probe}`, 'other'];
+  const tools = paths.map((path) => ({
+    name: `skein:file:${directory}/${path}`,
+    withVersion: false,
+  }));
+  const finder = new PathToolFinder({ path: () => '', named: [], now: () => 0 });
+  const { promise, resolve } = Promise.withResolvers<ReadonlyMap<string, string>>();
+  finder.find(tools, resolve);
+  const found = await promise;
+  assert.deepEqual(
+    tools.map(({ name }) => found.has(name)),
+    [false, true, true, true, false],
+  );
+});
