@@ -105,6 +105,15 @@ test('refuses only if the command certainly meets the local file', async (t) => 
     ['tool {} && touch -r {} {.}.log', false],
     ['tool {} a.log', false],
     ['rm -f {.}.log', false],
+    ['test -d out || mkdir out; cp {} out', false],
+    ['[ -d out ] || mkdir -p out && cp {} out', false],
+    ['[[ -d out ]] || mkdir out; cp {} out', false],
+    ['if [ ! -d "out" ]; then mkdir "out"; fi; cp {} out', false],
+    ['[ -f {.}.log ] && rm {.}.log; tool {} > {.}.log', false],
+    ['if [ -e {.}.log ]; then rm -f {.}.log; fi; tool {} >> {.}.log', false],
+    ['test -d out || { mkdir out; tool {}; }', true],
+    ['if [ ! -d out ]; then mkdir out; tool {}; fi', true],
+    ['[ -f {.}.log ] && rm {.}.log && tool {}', true],
     ['tool {} >> bb.srt', false],
   ] as const)
     assert.equal((await look(script)).refusal !== undefined, isRefused, script);

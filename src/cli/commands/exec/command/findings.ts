@@ -49,6 +49,8 @@ export interface Mention {
   readonly purpose?: PathPurpose | undefined;
   /** It is undefined if that is unknown, or if the command may have made the file first. */
   readonly access?: Access | undefined;
+  /** Whether it is tested only to create or remove it, so that the answer changes nothing else. */
+  readonly isPreparatory?: boolean;
   /** Whether the shell or the program expands wildcards in it. */
   readonly isPattern: boolean;
   readonly certainty: Certainty;

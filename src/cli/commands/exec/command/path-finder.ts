@@ -13,7 +13,7 @@ import {
   type Mention,
   type Word,
 } from './findings.ts';
-import { purposeInScript, purposeOfArgument } from './path-purposes.ts';
+import { isPreparatoryTest, purposeInScript, purposeOfArgument } from './path-purposes.ts';
 import {
   comparedCopies,
   mayWriteUnnamed,
@@ -200,6 +200,7 @@ export class PathFinder {
       use,
       purpose,
       access: isKnown && !this.#mayMeetNewFile(access, program) ? access : undefined,
+      isPreparatory: access === 'test' && isPreparatoryTest(this.#script, word),
       isPattern: isExpanded || (seemsPattern && !isFile),
       certainty: certainIf(isKnown),
     };

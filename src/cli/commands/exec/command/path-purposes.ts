@@ -1,5 +1,5 @@
 /** Recognises the paths in which a command keeps track of its own progress. */
-import type { Call, Mention, PathPurpose } from './findings.ts';
+import type { Call, Mention, PathPurpose, Word } from './findings.ts';
 
 const STATE_OPTION =
   /^--?(?:checkpoint|ckpt|resume|state)(?:[-_]?(?:file|path|dir|from(?:[-_]checkpoint)?))?$/;
@@ -10,6 +10,14 @@ const IN_CONDITION = /(?:^|[\s;&|(])\[\[\s(?:(?!\]\]|\$\(|`)[^])*$/;
 /** Matches a script up to the file of `: > FILE`, which creates it as `touch` does. */
 const EMPTY_OUTPUT = /(?:^|[;&|(\n]|\{\s|\b(?:then|else|do)\s)\s*(?::|true)\s*>>?\s*$/;
 const FLOCK_VALUE_OPTION = /^(?:-[a-z]*[Ew]|--(?:conflict-exit-code|timeout|wait))$/;
+/** These match a script in which `FILE` stands for the tested path, from its test on. */
+const PREPARATIONS = [
+  /^-[de] FILE(?: \]\]?)? \|\| mkdir(?: -\w+)* FILE ?(?:$|[;\n]|&&)/,
+  /^! -[de] FILE(?: \]\]?)? && mkdir(?: -\w+)* FILE ?[;\n]/,
+  /^! -[de] FILE(?: \]\]?)? ?[;\n]\s*then\s+mkdir(?: -\w+)* FILE ?[;\n]\s*fi\b/,
+  /^-[def] FILE(?: \]\]?)? && rm(?: -\w+)* FILE ?[;\n]/,
+  /^-[def] FILE(?: \]\]?)? ?[;\n]\s*then\s+rm(?: -\w+)* FILE ?[;\n]\s*fi\b/,
+];
 
 /** @param program It is '' unless it is the standard program of that name. */
 export function purposeOfArgument(
@@ -50,6 +58,16 @@ export function purposeInScript(
   return isAppended && calls.some(({ args }) => stateValues(args).length > 0)
     ? 'continued'
     : undefined;
+}
+
+/** Whether a test only guards the creation or removal of its path, as `[ -d out ] || mkdir out` does. */
+export function isPreparatoryTest(script: string, { inScript }: Word): boolean {
+  if (inScript === undefined) return false;
+  const test = /(?:! )?-[def] $/.exec(script.slice(0, inScript.start))?.[0];
+  if (test === undefined) return false;
+  const rest = script.slice(inScript.start + inScript.text.length);
+  const text = `${test}FILE${rest.replace(` ${inScript.text}`, ' FILE')}`;
+  return PREPARATIONS.some((pattern) => pattern.test(text));
 }
 
 /** Whether the redirection at the end of `before` only opens a lock, as in `flock 9 … 9>FILE`. */

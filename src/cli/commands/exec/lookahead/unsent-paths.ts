@@ -142,13 +142,10 @@ function needsOf(mentions: readonly Mention[]): Set<Need> {
     const isItem = /^(?:\.\/)?\{\}$/.test(need.template);
     if (!isItem && !made.has(need.template)) needs.set(JSON.stringify(need), need);
   };
-  for (const [at, mention] of mentions.entries()) {
+  for (const mention of mentions) {
+    if (mention.isPreparatory === true) continue;
     const { use, isPattern, certainty } = mention;
     const template = templateOf(mention);
-    const next = mentions[at + 1];
-    // `test -d out || mkdir out` ends the same way with and without the directory.
-    if (mention.access === 'test' && next?.use === 'create' && templateOf(next) === template)
-      continue;
     const mayBeChanged = changed.has(path.posix.normalize(template));
     const access = mayBeChanged && mention.access !== 'replace' ? undefined : mention.access;
     if (use === 'overwrite' || use === 'create') made.add(template);
