@@ -11,7 +11,7 @@ import {
   absentProgram,
   ENGINE_TOOL,
   PACKAGES_TOOL,
-  PROBE_FILE_TOOL,
+  PROBE_FILE_PATTERN,
   SANDBOX_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
@@ -105,7 +105,10 @@ export class PathToolFinder implements ToolFinder {
     const program = absentProgram(name);
     if (program !== undefined) return findTool(program, path) === undefined ? '' : undefined;
     const user = this.#init.confinement?.user;
-    const probeFile = PROBE_FILE_TOOL.exec(name)?.[1]?.replace(/^~/, () => user?.home ?? homedir());
+    const probeFile = PROBE_FILE_PATTERN.exec(name)?.[1]?.replace(
+      /^~/,
+      () => user?.home ?? homedir(),
+    );
     if (probeFile !== undefined) return (await this.#seesFile(probeFile)) ? '' : undefined;
     if (name === SANDBOX_TOOL) return (await canSandbox(path, onError, user)) ? '' : undefined;
     if (name === PACKAGES_TOOL) return (await hasMicromamba(path, onError, user)) ? '' : undefined;

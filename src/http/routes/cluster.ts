@@ -1,6 +1,6 @@
 /** Routes for cluster status, nodes and draining. */
 import * as z from 'zod';
-import { PROBE_FILE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { PROBE_FILE_PATTERN } from '../../core/cell/spec/builtin-tools.ts';
 import { WANTED_TOOLS_MAX } from '../../core/lib/wanted-tool.ts';
 import { SkeinError } from '../../errors.ts';
 import { NAME_LENGTH_MAX } from '../../protocol/limits.ts';
@@ -135,7 +135,7 @@ export const clusterOperations = [
               name: z
                 .string()
                 .max(NAME_LENGTH_MAX)
-                .regex(new RegExp(`^(?:skein:without:)?[\\w.+-]+$|${PROBE_FILE_TOOL.source}`)),
+                .regex(new RegExp(`^(?:skein:without:)?[\\w.+-]+$|${PROBE_FILE_PATTERN.source}`)),
               withVersion: z.boolean(),
             }),
           )

@@ -2,7 +2,7 @@
 import {
   isAbsenceTool,
   isProgramTool,
-  PROBE_FILE_TOOL,
+  PROBE_FILE_PATTERN,
 } from '../../core/cell/spec/builtin-tools.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { FoundTools, WantedTool } from '../../core/lib/wanted-tool.ts';
@@ -29,7 +29,7 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     const answers: FoundTools[] = [];
     this.start({
       to: nodes,
-      ...(tools.every(({ name }) => isAbsenceTool(name) || PROBE_FILE_TOOL.test(name)) && {
+      ...(tools.every(({ name }) => isAbsenceTool(name) || PROBE_FILE_PATTERN.test(name)) && {
         timeoutMs: ABSENCE_ANSWER_MS,
       }),
       send: (id, node) =>
@@ -49,7 +49,7 @@ export class ToolSearches extends PendingRequests<Extract<WorkMessage, { type: '
     if (toolFinder === undefined)
       return void context.sendWork(from, { type: 'foundTools', id, found: [], missing: [] });
     const programs = tools.filter(
-      ({ name }) => isProgramTool(name) || isAbsenceTool(name) || PROBE_FILE_TOOL.test(name),
+      ({ name }) => isProgramTool(name) || isAbsenceTool(name) || PROBE_FILE_PATTERN.test(name),
     );
     toolFinder.find(programs, (versions, failures) => {
       if (context.stopped) return;

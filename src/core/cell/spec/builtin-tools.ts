@@ -171,7 +171,7 @@ export function isAbsenceTool(tool: string): boolean {
 /** The name of a file that a client creates to learn which nodes share its directory starts so. */
 export const PROBE_FILE_PREFIX = '.skein-probe-';
 /** Only such files can be asked for. Nodes of level 10 leave the tool out of their answer. */
-export const PROBE_FILE_TOOL = /^skein:file:(.*[\\/]\.skein-probe-[0-9a-f]{16})$/;
+export const PROBE_FILE_PATTERN = /^skein:file:(.*[\\/]\.skein-probe-[0-9a-f]{16})$/;
 
 /** Returns the tool that a node finds if it sees this file. A path may start with `~/`. */
 export function probeFileTool(file: string): string {
