@@ -133,7 +133,8 @@ modules: { m: { foreach: '\${{ params.samples }}', cache: true, run: 'true' } }`
     writeFileSync(join(directory, 'samples/b'), 'not uploaded');
     await predicts(/m \(a\) +reuse .*cached.*\nm \(b\) +run /);
     writeFileSync(join(directory, 'script'), 'not uploaded');
-    await predicts(/m \(a\) +reuse .*succeeded.*\nm \(b\) +run /, '--resume', runId);
+    await predicts(/m \(a\) +run .*\nm \(b\) +run /, '--resume', runId);
+    await predicts(/m \(a\) +reuse .*\nm \(b\) +run /, '--resume', runId, '--reuse', 'm');
     const cids = [(await hashFile(join(directory, 'script'))).cid];
     assert.deepEqual((await node.ask('POST', '/api/v1/blobs:missing', { cids })).body, { cids });
   });

@@ -6,14 +6,13 @@ import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import { evaluateEnv, evaluateOverParams } from '../../expressions/expressions.ts';
 import { namesOf } from '../../expressions/renaming.ts';
-import { withDirectories } from '../../files/glob.ts';
 import { FilesProblem } from '../../files/params/find-files.ts';
 import type { ParamFiles } from '../../files/params/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../../model.ts';
 import { withWrittenNumbers } from '../../params/number-params.ts';
 import type { GivenParams } from '../../params/spec.ts';
 import { quote } from '../../text/problems.ts';
-import { listShare, type Lister } from '../../files/params/share-files.ts';
+import { listShare, listWithDirectories, type Lister } from '../../files/params/share-files.ts';
 import type { ShareLiteral } from '../../fields/share-literal.ts';
 import { parseTemplate } from '../../expressions/syntax.ts';
 import { listParamsOf } from './list-params.ts';
@@ -52,7 +51,7 @@ export async function withShareParams(
       if (Object.hasOwn(refs, param)) return param;
       const ref = await (text === undefined
         ? listShare(share.path, { type: 'file', checksum }, { isOnlySeen: true })
-        : listShare(type === 'any' ? withDirectories(text) : text, { type, checksum }, context));
+        : (type === 'any' ? listWithDirectories : listShare)(text, { type, checksum }, context));
       refs[param] = ref;
       params[param] = declaration;
       wanted.push({ param, type: 'files', given: { from: 'ref', ref } });

@@ -54,7 +54,27 @@ export async function listGiven(
     );
   const text = given.paths[0]!;
   const takesDirectories = wanted.type === 'files' && wanted.isItems !== true;
-  return listShare(takesDirectories ? withDirectories(text) : text, wanted, lister);
+  return (takesDirectories ? listWithDirectories : listShare)(text, wanted, lister);
+}
+
+/**
+ * Is like `listShare`, but a directory that matches a final `*` brings its files. If there is no such
+ * file, the reference keeps the pattern as it was written, which identifies a request.
+ */
+export async function listWithDirectories(
+  text: string,
+  wanted: Wanted,
+  lister: Lister,
+): Promise<FilesRef> {
+  const deep = withDirectories(text);
+  const all = await listShare(deep, wanted, lister);
+  if (deep === text) return all;
+  const plain = await listShare(text, wanted, { ...lister, warn: undefined }).catch(
+    (error: unknown) => {
+      if (!(error instanceof FilesProblem)) throw error;
+    },
+  );
+  return plain?.count === all.count ? plain : all;
 }
 
 /** @throws FilesProblem */
