@@ -105,6 +105,8 @@ scenario('outputs are published to a share', {}, async (cluster, step) => {
     skein(0, 'run', 'p.yaml', '--out', 'out');
     const after = statSync(at('results/a/large'));
     assert.deepEqual([after.ino, after.mtimeMs], [ino, mtimeMs]);
+    assert.equal(content('results/b/name.~1~'), 'x');
+    rmSync(at('results/b/name.~1~'));
     assert.equal(
       spawnSync('diff', ['-r', '-x', '.skein-published', at('results'), join(cwd, 'out')]).status,
       0,
