@@ -188,8 +188,8 @@ test('commands accept the names of runs and items that a real node shows [full]'
     return ((await spec.json()) as { written: string }).written;
   };
   assert.match(await written('train', '?display=true'), /rate \$\{\{ matrix\.lr \}\}/);
-  for (const query of ['', '?unknown=1'])
-    assert.match(await written('train', query), /rate \$\{\{ item\.lr \}\}/);
+  assert.match(await written('train'), /rate \$\{\{ item\.lr \}\}/);
+  assert.equal(await written('train', '?unknown=1'), undefined);
   await skein('runs rerun sweep --module ITEM --detach');
   for (const command of ['rerun sweep', 'keep sweep', 'reject sweep gate', 'signal sweep go'])
     assert.match(await skein(`runs ${command}`, 2), /sweep has 2 runs/);
