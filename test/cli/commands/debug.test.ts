@@ -186,7 +186,7 @@ test('`skein debug` reproduces the modules of a real node [full]', async (t) => 
   await t.test(
     '`skein exec` advises --in instead of --resume for a script that was not sent',
     async () => {
-      const text = await skein('exec -- wc probe.sh {}', 1, 'sheet.csv');
+      const text = await skein('exec -- cat probe.sh {}', 125, 'sheet.csv');
       assert.match(text, /skein exec --in probe\.sh /);
       assert.doesNotMatch(text, /--resume/);
       assert.match(await skein('exec -- false {}', 1, 'a'), /skein exec --resume/);
