@@ -9,12 +9,13 @@ import { promisify } from 'node:util';
 import { connect, type TaskClient } from 'skein/tasks';
 import type { BatchAnswerJson } from '../../../src/http/submissions/job-batch.ts';
 import { skein as cli } from '../support/features/limited-tokens.ts';
+import { LAST_RELEASE } from '../../protocol/releases.ts';
 import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
 import { echo, gated } from './client-tasks.ts';
 
 const TASKS = join(import.meta.dirname, 'client-tasks.ts');
-const old = released('fa4cb333');
+const old = released(LAST_RELEASE.commit);
 
 const requests: string[] = [];
 subscribe('http.client.request.start', (message) => {
