@@ -4,14 +4,17 @@
  * so they are read synchronously, which costs a fraction of a call of the thread pool.
  */
 import { chmodSync, lstatSync, readdirSync, realpathSync, statSync, type Dirent } from 'node:fs';
-import { lstat, realpath, stat } from 'node:fs/promises';
+import { lstat, readlink, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { FOLDER_MODE } from '../../core/cell/spec/files/files.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
+import { parentsOf } from '../../core/cell/spec/shares/publishing.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { escapePattern } from '../../core/patterns/pattern.ts';
 import {
   descends,
+  dotGlobMatcher,
   globOf,
   GlobSearch,
   writtenPattern,
@@ -47,6 +50,7 @@ interface FoundFile {
 interface FoundFolder {
   readonly marks: FileMarks;
   readonly link?: string;
+  readonly isDangling?: true;
 }
 
 /** The files and directories of one output, keyed and sorted by path. */
@@ -138,7 +142,7 @@ export class OutputFinder {
     optional: isOptional = false,
     isItems = false,
   }: ResolvedOutput): Promise<FoundOutput> {
-    const found = new Findings(output);
+    const found = new Findings(output, isItems);
     const named = namedPath(pattern, pieces);
     const there = named === undefined ? undefined : this.#kindOf(named);
     try {
@@ -229,7 +233,10 @@ export class OutputFinder {
     const globs = globsOf(pieces);
     const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
     for (const tried of globs) {
+      found.globs.push(tried);
       for await (const [where, entry] of this.#search.find(tried)) {
+        // In `dist/**`, a symlink `dist` only leads to the output.
+        if (entry.isSymbolicLink() && tried === `${where}/**`) continue;
         if (!entry.isDirectory()) await this.#add(found, where, entry).catch(this.#skip);
         else if (where === '') continue;
         else if (isDeep) await this.#addFolder(found, where).catch(this.#skip);
@@ -271,7 +278,7 @@ export class OutputFinder {
       throw found.refuse(where, 'is neither a regular file nor a symlink to one');
     this.#refuseShare(file);
     const real = await realpath(followFixedLinks(file)).catch(() => '');
-    if (real === '') throw found.refuse(where, 'is a broken symlink');
+    if (real === '') return this.#addDangling(found, where, file);
     if (!isWithin(this.#root, real))
       throw found.refuse(where, 'points outside the working directory');
     const behind = await stat(real, { bigint: true });
@@ -280,6 +287,24 @@ export class OutputFinder {
       found.addFolder(where, { marks: localMetadata(real, behind).marks, link });
     else if (behind.isFile()) found.addFile(where, { real, link });
     else throw found.refuse(where, 'is a symlink to a special file');
+  }
+
+  /**
+   * Keeps a symlink whose missing target would be part of the output, as some package managers leave
+   * them. It is recorded as a symlink to a directory, because those need no content.
+   */
+  async #addDangling(found: Findings, where: string, file: string): Promise<void> {
+    const followed = followFixedLinks(file);
+    const target =
+      followed === file
+        ? path.resolve(this.#root, path.dirname(where), await readlink(file))
+        : followed;
+    const link = path.relative(this.#root, target).replaceAll(path.sep, '/');
+    const problem = await stat(followed).catch((error: NodeJS.ErrnoException) => error.code);
+    if (problem !== 'ENOENT' || !isSafePath(link) || !found.keepsDangling(link))
+      throw found.refuse(where, 'is a broken symlink');
+    const { changedUs } = localMetadata(file, await lstat(file, { bigint: true })).marks;
+    found.addFolder(where, { marks: { mode: FOLDER_MODE, changedUs }, link, isDangling: true });
   }
 
   async #addFolder(found: Findings, where: string): Promise<void> {
@@ -318,13 +343,18 @@ export class OutputFinder {
 
 /** Collects the files and directories of one output. */
 class Findings {
+  /** The globs whose matches belong to the output. */
+  readonly globs: string[] = [];
+  /** Whether its files become items. */
+  readonly #isItems: boolean;
   readonly #output: string;
   readonly #files = new Map<string, FoundFile>();
   readonly #folders = new Map<string, FoundFolder>();
   readonly #whole = new Set<string>();
 
-  constructor(output: string) {
+  constructor(output: string, isItems: boolean) {
     this.#output = output;
+    this.#isItems = isItems;
   }
 
   get hasFiles(): boolean {
@@ -338,6 +368,15 @@ class Findings {
 
   isWhole(where: string): boolean {
     return this.#whole.has(where);
+  }
+
+  /** Whether a dangling symlink may have this target. Among items, it would be a missing one. */
+  keepsDangling(target: string): boolean {
+    if (this.#isItems) return false;
+    const matchers = this.globs.map(dotGlobMatcher);
+    return ['', ...parentsOf(target), target].some(
+      (where) => this.isWhole(where) || matchers.some((matches) => matches(where, true)),
+    );
   }
 
   refuse(where: string, why: string): InvalidEntry {
@@ -377,8 +416,9 @@ class Findings {
     const isHere = (link: string): boolean => this.#files.has(link) || this.#folders.has(link);
     for (const [where, { real, link }] of this.#files)
       if (link !== undefined && !isHere(link)) this.#files.set(where, { real });
-    for (const [where, { link }] of this.#folders) {
-      if (link === undefined || (isHere(link) && !`${where}/`.startsWith(`${link}/`))) continue;
+    for (const [where, { link, isDangling }] of this.#folders) {
+      if (link === undefined || isDangling === true) continue;
+      if (isHere(link) && !`${where}/`.startsWith(`${link}/`)) continue;
       if (!skipsInvalid)
         throw this.refuse(
           where,

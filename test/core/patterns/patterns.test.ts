@@ -255,6 +255,32 @@ test('names the directories that the pattern of items skips, and a pattern that 
   assert.deepEqual(await collect('web/dist/*.html'), ['', 1]);
 });
 
+test('keeps a dangling symlink only if it points inside its output', async (t) => {
+  const root = treeOf(t, ['build/app.js', 'other/app.js']);
+  symlinkSync('.pnpm/gone', join(root, 'build/dangling'));
+  symlinkSync('dangling', join(root, 'build/chain'));
+  symlinkSync('../build/gone', join(root, 'other/outside'));
+  symlinkSync('build', join(root, 'dist'));
+  const find = (pattern: string, isItems = false) =>
+    new OutputFinder(root).find({ name: 'o', pattern, isItems });
+  for (const pattern of ['build', 'build/*', 'build/**', 'dist', 'dist/**']) {
+    const top = pattern.split('/')[0]!;
+    const { files, folders } = await find(pattern);
+    assert.deepEqual([...files.keys()], [`${top}/app.js`], pattern);
+    assert.deepEqual(
+      Array.from(folders, ([path, { link }]) => [path, link]),
+      [
+        [top, undefined],
+        [`${top}/chain`, `${top}/dangling`],
+        [`${top}/dangling`, `${top}/.pnpm/gone`],
+      ],
+      pattern,
+    );
+  }
+  await assert.rejects(find('other'), /"other\/outside" is a broken symlink/);
+  await assert.rejects(find('build/*', true), /is a broken symlink/);
+});
+
 test('a cached output that matches nothing is named as it was written', async (t) => {
   const output = { name: 'o', pattern: withDirectories('dist/*') };
   await assert.rejects(new OutputFinder(treeOf(t, ['a'])).find(output), /matches "dist\/\*"/);

@@ -204,5 +204,6 @@ test('symlinks to directories are published as copies, unless they form a loop',
   };
   const nested = paths({ 'a/l': 'a/b', m: 'a' });
   assert.equal(nested.sort().join(' '), 'a/b/f a/l a/l/f m m/b/f m/l m/l/f');
+  assert.deepEqual(paths({ 'a/gone': 'a/none', 'a/chain': 'a/gone' }), ['a/b/f']);
   assert.match(paths({ 'a/l': 'c', 'c/l': 'a' }).at(-1)!, /form a loop/);
 });

@@ -2,9 +2,13 @@
 import path from 'node:path';
 import { shareFilesText } from '../../../core/cell/spec/shares/share-files.ts';
 import { isSharePath, readSharePath } from '../../../core/cell/spec/shares/share-path.ts';
+import {
+  withDirectoriesMark,
+  withoutDirectoriesMark,
+} from '../../../core/cell/spec/shares/share-selection.ts';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import { FilesProblem, hasPattern, systemFilesChoice } from './find-files.ts';
-import { withDirectories, writtenPattern } from '../glob.ts';
+import { descends } from '../glob.ts';
 import type { BlobPlace, LeftOut, ShareQuery } from './param-files.ts';
 import type { GivenFiles } from '../../params/given-files.ts';
 import { quote } from '../../text/problems.ts';
@@ -44,37 +48,27 @@ export async function listGiven(
   directory: string | null,
   lister: Lister,
 ): Promise<FilesRef | undefined> {
+  const takesDirectories = wanted.type === 'files' && wanted.isItems !== true;
+  const list = takesDirectories ? listWithDirectories : listShare;
   if (given.from === 'ref' && given.ref.share !== undefined)
-    return listShare(shareFilesText(given.ref.share), wanted, lister);
+    return list(shareFilesText(given.ref.share), wanted, lister);
   if (given.from !== 'paths' || !given.paths.some((text) => isOnShare(text, directory)))
     return undefined;
   if (given.paths.length > 1)
     throw new FilesProblem(
       `has ${given.paths.length} paths, but files on a share take one; write a pattern such as share:NAME/{a,b}/*.txt`,
     );
-  const text = given.paths[0]!;
-  const takesDirectories = wanted.type === 'files' && wanted.isItems !== true;
-  return (takesDirectories ? listWithDirectories : listShare)(text, wanted, lister);
+  return list(given.paths[0]!, wanted, lister);
 }
 
-/**
- * Is like `listShare`, but a directory that matches a final `*` brings its files. If there is no such
- * file, the reference keeps the pattern as it was written, which identifies a request.
- */
-export async function listWithDirectories(
+/** Is like `listShare`, but a matching directory brings its files. */
+export function listWithDirectories(
   text: string,
   wanted: Wanted,
   lister: Lister,
 ): Promise<FilesRef> {
-  const deep = withDirectories(text);
-  const all = await listShare(deep, wanted, lister);
-  if (deep === text) return all;
-  const plain = await listShare(text, wanted, { ...lister, warn: undefined }).catch(
-    (error: unknown) => {
-      if (!(error instanceof FilesProblem)) throw error;
-    },
-  );
-  return plain?.count === all.count ? plain : all;
+  const mayMatchDirectory = hasPattern(text) && !descends(text);
+  return listShare(mayMatchDirectory ? withDirectoriesMark(text) : text, wanted, lister);
 }
 
 /** @throws FilesProblem */
@@ -83,11 +77,13 @@ export async function listShare(
   { type, checksum }: Wanted,
   { place, isOnlySeen, warn, sidecars }: Lister,
 ): Promise<FilesRef> {
-  const shown = quote(writtenPattern(text));
+  const shown = quote(withoutDirectoriesMark(text));
   const refuse = (problem: string): never => {
     throw new FilesProblem(`refers to ${shown}, which ${problem}`);
   };
-  const share = readSharePath(text);
+  // The path is first tried as a file's name, and only a node can tell if a directory matches.
+  const isMarked = type === 'files' && place?.shares !== undefined;
+  const share = readSharePath(isMarked ? text : withoutDirectoriesMark(text));
   if ('problem' in share) return refuse(share.problem);
   if (place?.shares === undefined) {
     if (isOnlySeen !== true) return refuse('only a node can look up');

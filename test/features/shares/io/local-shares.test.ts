@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { LocalShares } from '../../../../src/features/shares/io/local-shares.ts';
 import { currentMounts } from '../../../../src/features/shares/io/mounts.ts';
-import { withDirectories } from '../../../../src/pipeline/files/glob.ts';
+import { withDirectoriesMark } from '../../../../src/core/cell/spec/shares/share-selection.ts';
 import { findFiles } from '../../../../src/pipeline/files/params/find-files.ts';
 import type { Stamps } from '../../../../src/ports/shares.ts';
 import { BLOB_BYTES_MAX } from '../../../../src/protocol/limits.ts';
@@ -79,15 +79,34 @@ test('selects the same files as a local parameter [full]', { skip }, async (t) =
         files.map(({ cid }) => cid),
       );
   }
-  const deep = await findFiles(['in/s/*'], root, 'files');
-  assert.deepEqual(
-    await paths(withDirectories('in/s/*')),
-    deep.files.map(({ path }) => path).sort(),
-  );
   fs.writeFileSync(join(root, 'in/s/d/.skein-1'), '');
   for (const pattern of ['in/s/d', 'in/s/d/{*,.*}', 'in/s/d/{e.mov,.skein-1}'])
     assert.deepEqual(await paths(pattern), ['e.mov']);
   await assert.rejects(list('in/*dot'), /matches no files; it leaves out hidden files/);
+});
+
+test('a matching directory brings its files, hidden ones too [full]', { skip }, async (t) => {
+  const names = 'a.txt .b x.zarr/0 x.zarr/.zattrs v1/c v2/d/e v3 [id]/f [g].txt'.split(' ');
+  const root = directory(
+    t,
+    names.map((name) => `in/${name}`),
+  );
+  const { list, paths } = open(t, { lab: root });
+  for (const pattern of 'in/* in/*.zarr in/v[1-3] in/{v1,a.txt} */v2 in/[id] in/[g].txt'.split(
+    ' ',
+  )) {
+    const local = await findFiles([pattern], root, 'files');
+    const { share, files } = await list(withDirectoriesMark(pattern));
+    assert.deepEqual(
+      files.map(({ path }) => path),
+      local.files.map(({ path }) => path).sort(),
+      pattern,
+    );
+    const again = await list([share.path, ...(share.patterns ?? [])].filter(Boolean).join('/'));
+    assert.deepEqual(again.files, files, pattern);
+  }
+  assert.deepEqual(await paths(withDirectoriesMark('in/*.zarr')), ['x.zarr/.zattrs', 'x.zarr/0']);
+  assert.deepEqual((await list(withDirectoriesMark('in/*.txt'))).share.patterns, ['*.txt']);
 });
 
 test('names what it leaves out, such as the recycle bin of a NAS [full]', { skip }, async (t) => {

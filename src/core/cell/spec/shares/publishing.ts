@@ -1,12 +1,12 @@
 /** The rules for the paths of published files, which the compiler and the worker both apply. */
 import { Hasher } from '../../../lib/hash.ts';
-import { compilePattern } from '../../../patterns/pattern.ts';
 import { submittedFiles, withoutLinked } from '../files/files.ts';
 import { FILES_COUNT_MAX } from '../limits.ts';
 import { filesOfRow, submittedRows } from '../lists/rows.ts';
 import type { BlobFile, BlobFolder, FileTree, RunSpec } from '../types.ts';
 import { shareFilesText } from './share-files.ts';
 import { sharePathText, type SharePath } from './share-path.ts';
+import { selectionOf } from './share-selection.ts';
 
 /** The file in a destination that records which run has published each of the others. */
 export const LEDGER_NAME = '.skein-published';
@@ -42,7 +42,7 @@ const LINKS_PER_PATH_MAX = 40;
  * to. If that is too much, it yields a problem last, which continues a sentence about the output.
  */
 export function* withLinksFollowed(tree: FileTree): Generator<BlobFile | BlobFolder | string> {
-  const { files, folders } = withoutLinked(tree);
+  const { files, folders } = withoutDangling(withoutLinked(tree));
   const linksTo = Map.groupBy(folders, ({ link }) => link);
   const queue = [...files, ...folders].map((entry) => ({ entry, links: 0 }));
   const lengthMax = queue.length + FILES_COUNT_MAX;
@@ -60,6 +60,24 @@ export function* withLinksFollowed(tree: FileTree): Generator<BlobFile | BlobFol
   }
 }
 
+/** Leaves out the symlinks that lead to nothing, which have no content to copy. */
+function withoutDangling({ files, folders }: FileTree): FileTree {
+  const links = new Map(folders.flatMap(({ path, link }) => (link ? [[path, link]] : [])));
+  if (links.size === 0) return { files, folders };
+  const directories = new Set([
+    ...[...files, ...folders].flatMap(({ path }) => parentsOf(path)),
+    ...folders.flatMap(({ path, link }) => (link === undefined ? path : [])),
+  ]);
+  const isDangling = (path: string, followed: number): boolean => {
+    const link = [...parentsOf(path), path].find((place) => links.has(place));
+    if (link === undefined) return !directories.has(path);
+    // A loop is reported when the symlinks are followed.
+    if (followed === LINKS_PER_PATH_MAX) return false;
+    return isDangling(links.get(link)! + path.slice(link.length), followed + 1);
+  };
+  return { files, folders: folders.filter(({ path }) => !isDangling(path, 0)) };
+}
+
 /** Words the error for the output that would be published. */
 type Conflict = (module: string, output: string) => string;
 
@@ -72,26 +90,17 @@ export function readConflicts({
   modules,
 }: RunSpec): (share: string, path: string) => Conflict | undefined {
   const ofRows = modules.flatMap(submittedRows).flatMap(filesOfRow);
-  const options = { style: 'shell', dot: false, ignoreCase: false } as const;
   const reads = Map.groupBy(
     [...submittedFiles(params).values(), ...ofRows.map(({ ref }) => ref)]
       .flatMap((ref) => ref?.share ?? [])
-      .map((share) => ({
-        share,
-        matchers: share.patterns?.map((pattern) => compilePattern(pattern, options)),
-      })),
+      .map((share) => ({ share, selects: selectionOf(share) })),
     ({ share }) => sharePathText(share),
   );
   return (name, path) => {
     const file = sharePathText({ name, path });
     for (const base of [...parentsOf(file), file]) {
       const below = file.slice(base.length + 1);
-      const read = reads
-        .get(base)
-        ?.find(
-          ({ share, matchers = [] }) =>
-            (share.patterns?.includes(below) ?? true) || matchers.some((matches) => matches(below)),
-        );
+      const read = reads.get(base)?.find(({ selects }) => selects(below));
       if (read !== undefined)
         return (module, output) =>
           `the run would publish ${file}, but it also reads ${shareFilesText(read.share)}, which is listed before the run starts; publish to another directory, or read \${{ needs.${module}.outputs.${output} }} instead`;

@@ -5,6 +5,7 @@
 import { lstatSync, type Dirent } from 'node:fs';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../../../core/cell/spec/limits.ts';
+import { withoutDirectoriesMark } from '../../../../core/cell/spec/shares/share-selection.ts';
 import { isServerFile, isSystemFile } from '../../../../core/lib/paths/system-files.ts';
 import { hasPattern } from '../../../../pipeline/files/params/find-files.ts';
 import { globMatcher, globOf, GlobSearch } from '../../../../pipeline/files/glob.ts';
@@ -26,6 +27,8 @@ export function splitSelection(view: ShareView, where: string): [base: string, p
 export class Selection {
   /** The files by their paths below the base directory. */
   readonly files = new Map<string, Entry>();
+  /** Whether a matching directory has brought any of them. */
+  hasDirectoryFiles = false;
   readonly #systemFiles: string[] = [];
   #findHidden: (() => Promise<string>) | undefined;
   readonly #view: ShareView;
@@ -37,11 +40,13 @@ export class Selection {
   }
 
   /** @param pattern A pattern, the name of a file, or '' for everything. */
-  async add(pattern: string): Promise<void> {
+  async add(marked: string): Promise<void> {
+    const pattern = withoutDirectoriesMark(marked);
     if (kindAt(this.#view, this.#base) !== 'directory')
       throw new PathProblem('refers to a directory that does not exist', true);
     if (pattern === '') return this.#walk('', [this.#find('').real]);
-    if (kindAt(this.#view, below(this.#base, pattern)) === undefined) return this.#match(pattern);
+    if (kindAt(this.#view, below(this.#base, pattern)) === undefined)
+      return this.#match(pattern, pattern !== marked);
     if (!isSkipped(pattern, pattern)) this.#take(pattern, this.#find(pattern));
   }
 
@@ -70,7 +75,7 @@ export class Selection {
     }
   }
 
-  async #match(pattern: string): Promise<void> {
+  async #match(pattern: string, takesDirectories: boolean): Promise<void> {
     const view = this.#view;
     const root = this.#find('').real;
     const glob = globOf(pattern);
@@ -103,12 +108,17 @@ export class Selection {
       undefined,
       (place) => look(place, (full) => lstatSync(place === root ? root : view.placeOf(full))),
     );
+    const directories = new Map<string, string>();
     for await (const [where, kind] of search.find(glob)) {
-      if (kind.isDirectory() || OWN_FILE.test(where)) continue;
+      if ((kind.isDirectory() && !takesDirectories) || OWN_FILE.test(where)) continue;
       await view.pause();
       const entry = this.#find(where);
       if (entry.kind !== 'directory') this.#take(where, entry);
+      else if (takesDirectories && where !== '') directories.set(where, entry.real);
     }
+    const matched = this.files.size;
+    for (const [where, real] of directories) await this.#walk(where, [root, real]);
+    this.hasDirectoryFiles ||= this.files.size > matched;
     isForHidden = true;
     this.#findHidden = () =>
       search.hiddenNotice(glob, (where, kind) => !kind.isDirectory() && !this.files.has(where));

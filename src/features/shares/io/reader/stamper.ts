@@ -3,6 +3,10 @@ import { posix, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ShareFiles } from '../../../../core/cell/spec/run-types.ts';
 import { shareFilesText } from '../../../../core/cell/spec/shares/share-files.ts';
+import {
+  withDirectoriesMark,
+  withoutDirectoriesMark,
+} from '../../../../core/cell/spec/shares/share-selection.ts';
 import type { Cid } from '../../../../core/lib/ids.ts';
 import type { ShareQuery } from '../../../../pipeline/files/params/param-files.ts';
 import { isFileName } from '../../../../pipeline/params/given-files.ts';
@@ -73,14 +77,18 @@ export class Stamper {
   }
 
   async #tree({ name, path, checksum }: ShareQuery): Promise<Listed> {
-    const [base, pattern] = splitSelection(this.#view, path);
-    const share: ShareFiles = {
+    const plain = withoutDirectoriesMark(path);
+    const [base, pattern] = splitSelection(this.#view, plain);
+    const shareOf = (selected: string): ShareFiles => ({
       name,
       path: base,
-      ...(pattern !== '' && { patterns: [pattern] }),
+      ...(pattern !== '' && { patterns: [selected] }),
       ...(checksum && { checksum }),
-    };
-    const selection = await this.#select(share);
+    });
+    const asked = shareOf(plain === path ? pattern : withDirectoriesMark(pattern));
+    const selection = await this.#select(asked);
+    // The pattern identifies a request, so it stays as it was written if the mark adds nothing.
+    const share = selection.hasDirectoryFiles ? asked : shareOf(pattern);
     const { hidden, system } = await selection.leftOut();
     if (selection.files.size === 0)
       throw new PathProblem(
