@@ -284,6 +284,16 @@ for (const [title, command, prepare = 'true'] of [
     assert.deepEqual([calls().length, await attributes()], [1, before]);
   });
 
+test('restores an item on a full share although its node has crashed', options, async (t) => {
+  const { desk } = await smallNode(t, 48);
+  await desk.run('head -c 5M /dev/urandom > a.mkv; cp a.mkv /opt/nas');
+  const command = `${CARELESS}; mv {.}.new {}; touch /home/ada/replaced; sleep 600`;
+  await desk.run(`skein exec --shell '${command}' ::: share:nas/a.mkv > /dev/null 2>&1 &`);
+  await desk.run('until test -e replaced; do sleep 0.05; done');
+  await desk.run("kill -KILL $(ps -o ppid= -p $(pgrep -u $(id -u) -f 'share-reade[r]'))");
+  await desk.run('until cmp -s a.mkv /opt/nas/a.mkv; do sleep 0.05; done');
+});
+
 test('fails a command that has copied a cut-off file into its item', options, async (t) => {
   const { desk } = await smallNode(t, 48);
   await desk.run('head -c 5M /dev/urandom > /opt/nas/a.mkv');

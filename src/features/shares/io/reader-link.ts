@@ -35,6 +35,8 @@ export class ReaderLink {
   readonly #pending = new Map<number, (reply: Omit<FromReader, 'id'>) => void>();
   /** The processes that were killed but have not exited, each with the mount that holds it. */
   readonly #stuck = new Map<ChildProcess, string>();
+  /** The items that the process keeps open. */
+  readonly #held = new Set<string>();
   #child: ChildProcess | undefined;
   /** Why the last process was given up, until a new one answers. Requests fail at once meanwhile. */
   #lost: string | undefined;
@@ -59,6 +61,8 @@ export class ReaderLink {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       if (this.#lost !== undefined) throw unavailable(this.#init.name, this.#lost);
+      if (request.type === 'hold') this.#held.add(request.hold.id);
+      if (request.type === 'release') this.#held.delete(request.id);
       const id = ++this.#lastId;
       const cancel = (): void => {
         this.#send({ id, request: 'cancel' });
@@ -77,6 +81,12 @@ export class ReaderLink {
 
   stop(): void {
     clearInterval(this.#timer);
+    // The process may have the only copy of an original. It ends once that is safe.
+    if (this.#held.size > 0 && this.#child?.connected === true) {
+      this.#child.disconnect();
+      this.#child.unref();
+      this.#child = undefined;
+    }
     this.#giveUp('the node is stopping');
   }
 

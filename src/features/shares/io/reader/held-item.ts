@@ -40,9 +40,12 @@ export class HeldItem {
   /** The names beside the item, if the share was full from the start. */
   readonly #neighbours: ReadonlySet<string> | undefined;
   readonly #heldAtMs = Date.now();
+  readonly #view: ShareView;
   #descriptor: number | undefined;
+  #restored: Promise<RestoredItem> | undefined;
 
   constructor(view: ShareView, { item, mayRemoveDirectory }: ItemHold) {
+    this.#view = view;
     this.#root = view.root;
     this.#place = view.placeOf(item.path);
     this.#link = tryOr(() => fs.readlinkSync(this.#place), undefined);
@@ -51,8 +54,12 @@ export class HeldItem {
     if (kind === 'file' && canStayOpen(real, mayRemoveDirectory))
       this.#descriptor = tryOr(() => fs.openSync(real, 'r'), undefined);
     this.#before = fs.statSync(real, { bigint: true });
-    const space = measureShare(view, undefined);
-    this.#neighbours = space && wasDiskFull(space) ? namesIn(this.#directory) : undefined;
+    this.#neighbours = this.#isShareFull() ? namesIn(this.#directory) : undefined;
+  }
+
+  #isShareFull(): boolean {
+    const space = measureShare(this.#view, undefined);
+    return space !== undefined && wasDiskFull(space);
   }
 
   get #directory(): string {
@@ -76,7 +83,17 @@ export class HeldItem {
   }
 
   /** Puts the original back, and closes it. */
-  async restore(): Promise<RestoredItem> {
+  restore(): Promise<RestoredItem> {
+    return (this.#restored ??= this.#restore());
+  }
+
+  /** Completes a restore, or makes the one that is due, when the node can no longer judge the item. */
+  async rescue(): Promise<void> {
+    const isLost = (): boolean => ['edited', 'removed'].includes(this.change().type);
+    if (this.#restored !== undefined || (this.#isShareFull() && isLost())) await this.restore();
+  }
+
+  async #restore(): Promise<RestoredItem> {
     if (this.#descriptor === undefined)
       return { problem: 'this share cannot keep a replaced file', kept: [] };
     const kept: string[] = [];

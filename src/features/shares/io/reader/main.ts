@@ -112,7 +112,10 @@ process.on('message', ({ id, request }: ToReader) => {
   running.set(id, cancel);
   void answer(id, request, cancel.signal).then((reply) => {
     running.delete(id);
-    if (!cancel.signal.aborted) process.send!(reply);
+    if (!cancel.signal.aborted && process.connected) process.send!(reply);
   });
 });
-process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+process.on('disconnect', () => {
+  const rescues = Array.from(held.values(), (item) => item.rescue());
+  void Promise.allSettled(rescues).then(() => process.kill(process.pid, 'SIGKILL'));
+});
