@@ -145,12 +145,17 @@ class Reader {
 }
 
 function variablesOf(script: string): string[] {
-  const expanded = script.replaceAll(/\\.|'[^']*'|(?<!\S)#[^\n]*|("(?:\\.|[^"\\])*")/gs, '$1');
+  const expanded = script.replaceAll(
+    /\\.|'[^']*'|(?<!\S)#[^\n]*|("(?:\\.|[^"\\])*")/gs,
+    // Between double quotes, single ones count only inside a command substitution.
+    (_all, quoted: string = '') => quoted.replaceAll(/\\.|(?<=\$\([^)]*)'[^']*'/gs, ''),
+  );
   const namesAt = (pattern: RegExp): string[] =>
     Array.from(expanded.matchAll(pattern), ([, names]) => names!.split(/\s+/)).flat();
   const own = new Set([
     // `N=${N:-4}` and `awk -v N="$N"` read the variable before they set anything.
     ...namesAt(/\b(\w+)=(?![^\s;&|]*\$\{?\1\b)/g),
+    ...namesAt(/\(\( *(\w+) +=(?!=)/g),
     ...namesAt(/\b(?:for|select|printf -v) (\w+)/g),
     ...namesAt(/\bread ([^;&|<\n]+)/g),
   ]);
