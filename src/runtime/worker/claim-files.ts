@@ -36,7 +36,7 @@ export interface ClaimFiles {
   readonly listed: readonly string[];
   /** The checkpoint of an earlier execution; null if there is none. */
   readonly checkpoint: FilesRef | null;
-  /** Set for a publisher, which needs the patterns of other modules' outputs. */
+  /** For a publisher, and for the check of files on shares. */
   readonly run?: RunSpec;
   /** When a publisher's run was accepted. */
   readonly submittedAt?: number | undefined;

@@ -207,8 +207,8 @@ export function filesOfClaim(claim: AssignItem, run: RunSpec): ClaimFiles {
     checkpoint,
     gathered: new Set(gathered),
     listed: listedOutputs(modules, template),
+    run,
     ...(modules[template]!.publishes && {
-      run,
       submittedAt: claim.submittedAt,
       inputItems: claim.inputItems,
       round: claim.round,

@@ -40,7 +40,7 @@ export interface ShareCheck {
   readonly stamps: readonly (readonly StampedFile[])[];
   /** The one of `uses` that the command may change. */
   readonly item: ShareUse | undefined;
-  /** A file that differs from the run's list, or ''. */
+  /** A file that differs from the run's list, and that only this execution gets, or ''. */
   readonly differing: string;
   /** See `Execution.shares`. */
   readonly version: string;
@@ -83,10 +83,14 @@ export class ShareGuard {
     return roots;
   }
 
-  /** @param begun Receives a function that abandons the check. */
+  /**
+   * @param isCommon Whether another module or item of the run gets a file too.
+   * @param begun Receives a function that abandons the check.
+   */
   *before(
     execution: Execution,
     uses: readonly ShareUse[],
+    isCommon: (file: string) => boolean,
     begun: (abandon: () => void) => void,
   ): Flow<ShareCheck | ModuleError> {
     const { spec, inputs } = execution;
@@ -112,8 +116,12 @@ export class ShareGuard {
     const hasher = new Hasher().word(this.#disturbed);
     let differing = '';
     for (const [at, use] of uses.entries()) {
-      if (use === item || !containsItem(use, item))
-        differing ||= firstChange(use, use.files, stamps[at]!, ({ cid }) => cid);
+      const isJudged = use === item || !containsItem(use, item);
+      const changed = isJudged ? changedFiles(use, use.files, stamps[at]!, ({ cid }) => cid) : [];
+      // The items of `skein exec` may edit themselves, which `changedItemError` has judged.
+      const common = use === item ? undefined : changed.find(isCommon);
+      if (common !== undefined) return commonFileChanged(common, use);
+      differing ||= changed[0] ?? '';
       if (!use.isItem) for (const { path, cid } of stamps[at]!) hasher.text(path).text(cid);
     }
     return { uses, stamps, item, differing, version: hasher.hex() };
@@ -214,19 +222,30 @@ export function filesOrError(result: Stamped): ShareCheck['stamps'] | ModuleErro
   return files;
 }
 
-/** Names a file that was added, changed or removed, or returns ''. */
-function firstChange<File extends { readonly path: string }>(
+function commonFileChanged(file: string, { share, isWhole }: ShareUse): ModuleError {
+  const what = isWhole ? 'was added, changed or removed' : 'changed';
+  const times = share.checksum
+    ? ''
+    : '. If nobody has touched it, the nodes see different times for it, so set `checksum: true`';
+  return {
+    code: 'MODULE_INPUT',
+    message: `${file} ${what} after the run was submitted, and other modules or items may have read the earlier version; --resume repeats them with the new one${times}`,
+  };
+}
+
+/** Names the files that were added, changed or removed. */
+function changedFiles<File extends { readonly path: string }>(
   { share }: ShareUse,
   before: readonly File[],
   now: readonly File[],
   stampOf: (file: File) => string,
-): string {
+): string[] {
   const left = new Map(before.map((file) => [file.path, stampOf(file)]));
-  const changed = now.find((file) => left.get(file.path) !== stampOf(file));
+  const changed = now.filter((file) => left.get(file.path) !== stampOf(file));
   for (const { path } of now) left.delete(path);
-  const below = changed?.path ?? left.keys().next().value;
-  if (below === undefined) return '';
-  return sharePathText({ name: share.name, path: [share.path, below].filter(Boolean).join('/') });
+  return [...changed.map(({ path }) => path), ...left.keys()].map((below) =>
+    sharePathText({ name: share.name, path: [share.path, below].filter(Boolean).join('/') }),
+  );
 }
 
 function changeSince({ uses, stamps, item }: ShareCheck, result: Stamped): ModuleError | undefined {
@@ -235,8 +254,8 @@ function changeSince({ uses, stamps, item }: ShareCheck, result: Stamped): Modul
   const now = filesOrError(result instanceof Error ? result : result.map(withoutEdits));
   if ('code' in now) return { ...now, message: `after the module ran, ${now.message}` };
   for (const [at, use] of uses.entries()) {
-    const file = firstChange(use, stamps[at]!, now[at]!, ({ cid, version }) => cid + version);
-    if (file === '') continue;
+    const [file] = changedFiles(use, stamps[at]!, now[at]!, ({ cid, version }) => cid + version);
+    if (file === undefined) continue;
     const what = use.isWhole ? 'was added, changed or removed' : 'changed';
     return {
       code: 'MODULE_INPUT',

@@ -30,7 +30,12 @@ function started({ isWhole = false, effectful = false } = {}) {
   let ended: (outcome: Outcome) => void;
   process.run(() =>
     run(
-      guard.before(execution, [use], () => undefined),
+      guard.before(
+        execution,
+        [use],
+        () => false,
+        () => undefined,
+      ),
       {
         done(check) {
           assert.ok('uses' in check);

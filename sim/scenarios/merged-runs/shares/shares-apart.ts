@@ -31,7 +31,13 @@ export function mount(node: SimNode, share: SimShare | undefined): void {
 }
 
 /** Lists the share, and submits a run with a cached item for each file. The request is sent twice. */
-function submit(scene: Scene, node: SimNode, share: SimShare, more: Partial<RunSpec> = {}): string {
+function submit(
+  scene: Scene,
+  node: SimNode,
+  share: SimShare,
+  more: Partial<RunSpec> = {},
+  stages = 1,
+): string {
   const { cid, bytes } = listOf([...share.values()]);
   const { process, runtime } = node.incarnation!;
   node.blobs.put(cid, bytes, undefined, process.wall());
@@ -46,6 +52,11 @@ function submit(scene: Scene, node: SimNode, share: SimShare, more: Partial<RunS
       foreach: { source: { type: 'param', param: 'files' }, failFast: false, parallelMax: 0 },
       requires: { cpu: 1, memory: 0, labels: [], tools: { [TOOL]: '*' }, os: [], arch: [] },
     },
+  ).flatMap((first) =>
+    Array.from({ length: stages }, (_, at) => ({
+      ...first,
+      ...(at > 0 && { name: `m${at}`, needs: [at - 1] }),
+    })),
   );
   const spec = { name: 'drill', params: { files }, env: {}, bundles: {}, modules, ...more };
   return scene.submitRun(spec, { node, key: scene.submitRun(spec, { node }) });
@@ -110,5 +121,13 @@ export const sharesApart: Scenario = {
     const modules = [{ module: 0, earlier: 0, forced: false, items: [1, 2, 3] }];
     const resumes = { run: scene.runIdOf(keys[0]!)!, modules };
     demandExecuted(scene, submit(scene, first, share, { resumes }), 'm0[1]');
+
+    // A file changes between two modules that get it, so the second must not read it.
+    const mixed = submit(scene, first, share.set(C, version(13)), {}, 2);
+    begun(mixed);
+    const hasRead = (): boolean => scene.runOf(mixed)!.modules[0]!.phase === 'succeeded';
+    scene.until('the first module', hasRead, 20_000, 1);
+    share.set(C, version(14));
+    scene.until('the failure', () => scene.runOf(mixed)!.phase === 'failed', 60_000, 10);
   },
 };

@@ -1,4 +1,5 @@
 /** Checks the files on shares before the module starts, and watches them until it has ended. */
+import { hasSeveralReaders } from '../../../core/cell/spec/shares/share-readers.ts';
 import type { Flow } from '../../flow.ts';
 import type { PreparationStep, StepResult } from './step.ts';
 
@@ -6,9 +7,10 @@ export const shareCheckStep: PreparationStep = {
   applies: ({ execution, refs }) =>
     execution.spec.publishes !== undefined || refs.some(({ share }) => share !== undefined),
 
-  *prepare(execution, { tools: { shares }, found, onCancel }): Flow<StepResult> {
+  *prepare(execution, { claim, tools: { shares }, found, onCancel }): Flow<StepResult> {
     const { roots, uses } = found.shares!;
-    const check = yield* shares.before(execution, uses, onCancel);
+    const isCommon = (file: string): boolean => hasSeveralReaders(claim.given.run!, file);
+    const check = yield* shares.before(execution, uses, isCommon, onCancel);
     if ('code' in check) return { error: check };
     // A checkpoint belongs to the files that the run lists, so none is used or saved if they differ.
     const differs = check.differing !== '';

@@ -18,6 +18,7 @@ import { module, spec, type ModuleSketch } from '../support/cells.ts';
 import { cids, list, over } from '../support/foreach-cells.ts';
 import { ROW_FILES, storedFile } from '../../../../src/core/cell/spec/lists/rows.ts';
 import { shareInputsProblem } from '../../../../src/core/cell/spec/shares/share-inputs.ts';
+import { hasSeveralReaders } from '../../../../src/core/cell/spec/shares/share-readers.ts';
 
 const share = { name: 'lab', path: 'in/a' };
 const file = { kind: 'file', cid: cids[0]!, name: 'a', size: 2 ** 40, count: 1, share } as const;
@@ -121,4 +122,40 @@ test('recognises commands that would skip the symlinks of an input', () => {
     '# find $IN -type f',
   ];
   assert.deepEqual([...wrong, ...right].filter(skips), wrong);
+});
+
+test('knows whether several modules or items get a file on a share', () => {
+  const tree = (path: string, ...patterns: string[]) => ({
+    ...file,
+    kind: 'tree',
+    name: '',
+    share: { name: 'lab', path, ...(patterns.length > 0 && { patterns }) },
+  });
+  const params = { one: file, all: tree('in'), some: tree('in', '*'), others: tree('in', '*.x') };
+  const takes = (param: string): ModuleSketch => ({
+    files: { inputs: [{ variable: 'IN', param }], outputs: [] },
+  });
+  const each = (param: string) => over({ type: 'param', param });
+  const rows = (count: number): ModuleSketch => ({
+    ...over(
+      list(...Array.from({ length: count }, () => ({ [ROW_FILES]: { a: storedFile(file) } }))),
+    ),
+    rows: { param: '' },
+  });
+  const cases: [ModuleSketch[], boolean][] = [
+    [[takes('one')], false],
+    [[takes('one'), takes('one')], true],
+    [[takes('one'), takes('all')], true],
+    [[takes('one'), takes('others')], false],
+    [[each('some')], false],
+    [[each('some'), each('some')], true],
+    [[{ ...each('others'), ...takes('one') }], true],
+    [[rows(1)], false],
+    [[rows(2)], true],
+  ];
+  for (const [at, [sketches, expected]] of cases.entries()) {
+    const modules = sketches.map((sketch, number) => module(`m${number}`, [], sketch));
+    const run = { ...spec(modules), params } as RunSpec;
+    assert.equal(hasSeveralReaders(run, 'share:lab/in/a'), expected, `case ${at}`);
+  }
 });
