@@ -1,4 +1,4 @@
-/** Reads what the Python runner sends beside output values: their types, and what JSON has lost. */
+/** Reads what the Python runner sends beside output values: their types. */
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import { jsonProblem } from '../../core/lib/json-text.ts';
 import { typesName, withoutTypes } from '../../core/lib/value-types.ts';
@@ -10,21 +10,17 @@ import {
 } from '../shared/limits.ts';
 import { clipText } from '../shared/tail.ts';
 import { checkValues, type ValuesResult } from '../shared/values.ts';
-import { heldValue, plainValue, stringify } from '../../core/lib/values/output-values.ts';
+import { heldValue, stringify } from '../../core/lib/values/output-values.ts';
 import type { OutputValue } from '../../core/lib/values/opaque-json.ts';
 
-/** See `LOSSES_NAME` in skein_runner/values.py. */
-const LOSSES_NAME = '#losses';
-
 /** Validates output values. Their types count towards the same limits, and are dropped beyond them. */
-export function checkTypedValues({
-  [LOSSES_NAME]: reported,
-  ...body
-}: Readonly<Record<string, unknown>>): ValuesResult & { readonly remark?: string } {
+export function checkTypedValues(
+  body: Readonly<Record<string, unknown>>,
+): ValuesResult & { readonly remark?: string } {
   const checked = checkValues(withoutTypes(body));
   if (!checked.ok) return checked;
   const { values } = checked;
-  const losses = [plainValue(reported)].filter((loss) => typeof loss === 'string');
+  const losses: string[] = [];
   let room: number | undefined;
   for (const name of Object.keys(values)) {
     const entry = typesName(name);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { readPythonClient } from '../../../src/http/client/client-route.ts';
@@ -49,6 +49,8 @@ interface Script {
 /** Runs a Python script, asserts that it succeeds, and returns the lines that it printed. */
 async function runScript(cluster: Cluster, args: string[], script: Script = {}): Promise<string[]> {
   const child = spawn(script.python ?? python, ['-B', ...args], {
+    // The files that calls save arrive here.
+    cwd: mkdtempSync(join(cluster.root, 'caller-')),
     env: {
       ...cluster.environmentOf('python'),
       PYTHONPATH: join(repository, 'clients/python/src'),
@@ -111,7 +113,7 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
     await runScript(cluster, [integrations, 'Joblib', 'Dask', 'Notebook']);
   });
 
-  await step('it reports warnings and lost files to the caller', async () => {
+  await step('it returns warnings and files to the caller', async () => {
     await runScript(cluster, [join(import.meta.dirname, 'python-executor/reports.py')]);
   });
 

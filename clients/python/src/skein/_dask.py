@@ -99,14 +99,14 @@ class _DaskBatch:
             # A directory that the node lacks may be the reason. After shutdown, that stays unknown.
             with contextlib.suppress(RuntimeError):
                 checked = self._submit(self._marker_entries)
-        checked.add_done_callback(functools.partial(self._finish, sent, error))
+        checked.add_done_callback(functools.partial(self._finish, error))
 
-    def _finish(self, sent: Any, error: BaseException | None, checked: Any) -> None:
+    def _finish(self, error: BaseException | None, checked: Any) -> None:
         try:
             self._markers.close()
             outcomes = {key: (result, failed) for key, result, failed in checked.result()}
             for task in self._tasks:
-                task.check_writes(sent._discarded_files, outcomes, error)
+                task.check_writes(outcomes, error)
             if error is not None:
                 raise error
             for task in self._tasks:
@@ -153,16 +153,13 @@ class _DaskTask:
                 entries.append((write.marker, self._dumps((task, {})), *self.entry[2:]))
         return entries
 
-    def check_writes(
-        self, discarded: Sequence[str], outcomes: dict[Any, Any], error: BaseException | None
-    ) -> None:
+    def check_writes(self, outcomes: dict[Any, Any], error: BaseException | None) -> None:
         for write in self.writes:
-            write.check_discarded(discarded)
             if write.marker:
                 result, _ = outcomes[write.marker]
                 is_shared, _ = self._loads(result)
                 if not is_shared:
-                    write.report_unshared(error)
+                    write.check_unshared(error)
 
     def entry_for_node(self) -> Any:
         """Replaces each store with one in memory, which has only the rows that the task reads."""

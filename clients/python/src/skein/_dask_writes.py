@@ -1,6 +1,5 @@
-"""Makes Dask's writers raise if their output is lost, and warn if it stays on the nodes.
+"""Makes Dask's writers raise if their output would not reach the client.
 
-Other files that a task leaves behind may be scratch files, and get only the executor's warning.
 Most writers make their path absolute in the client, so they may also write to a node's own disk.
 A marker file in the target directory shows whether the node sees the same directory as the client.
 """
@@ -11,22 +10,23 @@ import contextlib
 import os
 import sys
 import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 from ._advice import advise
 from ._dask_steps import DaskStep, qualified_name
-from ._errors import ConfigurationError, list_files
+from ._errors import ConfigurationError
 
 _ARRAY_WRITERS = ("dask.array.core.load_store_chunk", "dask.array.core.store_chunk")
+_HDF_WRITER = "dask.dataframe.io.hdf._pd_to_hdf"
 #: The position of the argument that says where each function writes.
 _TARGET_POSITIONS = {
     **dict.fromkeys(_ARRAY_WRITERS, 1),
     "dask.bag.avro._write_avro_part": 1,
     "dask.bag.core._to_textfiles_chunk": 1,
     "dask.dataframe.io.csv._write_csv": 1,
-    "dask.dataframe.io.hdf._pd_to_hdf": 2,
+    _HDF_WRITER: 2,
     "dask.dataframe.io.json.write_json_partition": 1,
 }
 _PARQUET_WRITER = "dask.dataframe.io.parquet.core.ToParquetFunctionWrapper"
@@ -64,35 +64,16 @@ class DaskWrite:
         self.marker = str(marker)
         cleanup.callback(marker.absolute().unlink, missing_ok=True)
 
-    def check_discarded(self, files: Sequence[str]) -> None:
-        """Reports those of the executor's discarded files that belong to the target."""
-        paths = [self._directory] if self._directory else _paths_in(self._target)
-        lost = [file for file in files if any(Path(file).is_relative_to(each) for each in paths)]
-        if not lost:
-            return
-        text = (
-            "Dask wrote files into a working directory on a node, where they are discarded:"
-            f" {list_files(lost, len(lost))}. {_WRITER_HINT}"
-        )
-        is_known_writer = self._directory is not None or isinstance(self._target, list)
-        if is_known_writer:
-            raise ConfigurationError(text)
-        # A target of the user's own may only stage files there, and store them elsewhere.
-        advise(text)
-
-    def report_unshared(self, error: BaseException | None) -> None:
-        """Reports that the node did not find the marker. `error` is what the task has raised."""
+    def check_unshared(self, error: BaseException | None) -> None:
+        """Judges a write whose node did not find the marker. `error` is what the task has raised."""
         directory = Path(self.marker).parent
-        text = (
-            f"Dask's output does not reach {str(directory)!r} on this machine, because a node does"
-            f" not share that directory. {_WRITER_HINT}"
-        )
-        # A Zarr array's metadata is written here, so it would open and read as its fill value.
-        is_split = _zarr_store(self._target) is not None
-        if is_split or _is_missing_target(error, directory):
-            raise ConfigurationError(text)
-        # The path may be that of a share which only the nodes have mounted.
-        advise(text)
+        # Files under a relative path come back, but a Zarr array may also need its earlier chunks.
+        comes_back = not directory.is_absolute() and _zarr_store(self._target) is None
+        if not comes_back or _is_missing_target(error, directory):
+            raise ConfigurationError(
+                f"Dask's output does not reach {str(directory)!r} on this machine, because a node"
+                f" does not share that directory. {_WRITER_HINT}"
+            )
 
 
 def dask_writes(key: Any, steps: Iterable[DaskStep]) -> list[DaskWrite]:
@@ -101,6 +82,8 @@ def dask_writes(key: Any, steps: Iterable[DaskStep]) -> list[DaskWrite]:
     for step in steps:
         if step.name in _ARRAY_WRITERS:
             _check_array_target(step)
+        if step.name == _HDF_WRITER:
+            _check_hdf_target(step.args[_TARGET_POSITIONS[step.name]][0])
         if step.name in _TARGET_POSITIONS:
             writes.append(DaskWrite(step.args[_TARGET_POSITIONS[step.name]]))
         elif step.name == _PARQUET_WRITER:
@@ -108,6 +91,14 @@ def dask_writes(key: Any, steps: Iterable[DaskStep]) -> list[DaskWrite]:
         elif step.name == "numpy.save" and _NPY_STACK_KEY in str(key):
             writes.append(DaskWrite(step.args[0]))
     return writes
+
+
+def _check_hdf_target(path: Any) -> None:
+    if isinstance(path, (str, os.PathLike)) and not os.path.isabs(path):
+        raise ConfigurationError(
+            f"to_hdf cannot add to {str(path)!r}, because each task would start a file of its own."
+            f" {_WRITER_HINT}"
+        )
 
 
 def _check_array_target(step: DaskStep) -> None:
@@ -159,9 +150,3 @@ def _target_directory(target: Any) -> str | None:
 
 def _has_local_fs(owner: Any) -> bool:
     return type(getattr(owner, "fs", None)).__name__ == "LocalFileSystem"
-
-
-def _paths_in(target: Any) -> list[Any]:
-    """Returns whatever may be a path in a list of arguments, or in an object's attributes."""
-    members = target if isinstance(target, list) else getattr(target, "__dict__", {}).values()
-    return [each for each in members if isinstance(each, (str, os.PathLike)) and each]

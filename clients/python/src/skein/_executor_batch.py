@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeVar
 
 from ._errors import ConfigurationError
+from ._executor_directory import CallerDirectory
 from ._executor_packages import executor_packages
 from ._executor_payloads import Payload
 from ._executor_pickling import WORKER_FILE, Envelope
@@ -58,8 +59,6 @@ class TaskFuture(concurrent.futures.Future[CallResult]):
         #: Whether a thread waits for it without a timeout, and when one last asked about it.
         self._is_awaited = False
         self._asked_at = 0.0
-        #: The first of the files that its task left in the working directory.
-        self._discarded_files: Sequence[str] = ()
 
 
 @dataclass(eq=False)
@@ -75,6 +74,8 @@ class Task:
     arguments: Envelope
     #: Identifies the call of `map`, whose chunks share their runs with no other tasks.
     group: object | None
+    #: Receives the files that its calls save.
+    directory: CallerDirectory = field(default_factory=CallerDirectory)
     #: The batch that it was sent in, or None while it is queued.
     batch: Batch | None = None
     #: Its key in that batch: the name of its module, with its position if it is in a group.

@@ -32,7 +32,7 @@ from ._executor_batch import (
 from ._executor_groups import GroupPolicy, earlier_outcomes
 from ._executor_nested import NestedCalls
 from ._executor_nodes import ExecutorNodes
-from ._executor_observer import Observations
+from ._executor_observer import Observations, ShownWarning
 from ._executor_outcomes import CRASH_CODES, CallCounts, error_of_module
 from ._executor_pickling import CallError, CrashError, InitializerError, load_outcome
 from ._executor_runs import BatchRuns, inline_outcome
@@ -505,9 +505,11 @@ class Dispatcher:
             self._complete(task, batch, [], error_of_module(module, where))
 
     def _load(self, task: Task, batch: Batch, module: Any, outcome: bytes) -> None:
-        def report(seen: Observations) -> None:
-            task.future._discarded_files = seen.files
-            self._call_warnings.issue(task.function_name, seen)
+        def report(seen: Observations, saved: dict[str, Any]) -> None:
+            for fields in seen.shown:
+                self._call_warnings.forward(ShownWarning(*fields))
+            task.directory.check_searches(seen.patterns)
+            task.directory.receive(saved)
 
         where = f"module {module['name']} of run {batch.run_id}"
         try:

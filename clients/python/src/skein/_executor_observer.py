@@ -1,7 +1,8 @@
 """Observes on a node what the caller would otherwise not learn about its calls.
 
 A local pool shares the caller's terminal, working directory and environment variables, and a node
-does not. The observations travel with a task's outcome, and `CallWarnings` presents them.
+does not. Warnings and fruitless searches travel with a task's outcome. Reading one of the caller's
+environment variables raises at once.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import functools
 import glob
 import os
 import pathlib
+import re
 import sys
 import warnings
 from collections.abc import Callable, Iterator
@@ -17,12 +19,14 @@ from typing import Any, NamedTuple
 
 from ._executor_process import this_process
 
-#: A task reports at most this many warnings, and as many files, patterns and variables.
+#: A task reports at most this many warnings, and as many patterns.
 _OBSERVATIONS_MAX = 100
 _WARNING_CHARACTERS_MAX = 10_000
 #: These only pass a lookup on to `os.environ`.
 _LOOKUP_MODULES = ("os", "collections.abc", "_collections_abc")
 _LOOKUP_FUNCTIONS = ("get", "getenv", "__contains__")
+#: A node that assigns GPUs sets these, and `env` cannot.
+_GPU_VARIABLES = re.compile(r"(?:CUDA|ROCR|HIP)_VISIBLE_DEVICES|CUDA_DEVICE_ORDER")
 #: Besides the project's modules, these contain the user's code or call the user's function.
 _CALLING_MODULES = ("__main__", "joblib.parallel", __name__)
 
@@ -39,22 +43,19 @@ class ShownWarning(NamedTuple):
 class Observations(NamedTuple):
     #: The fields of each `ShownWarning`.
     shown: list[tuple[Any, ...]]
-    #: The first of the files that were left in the working directory, and the number of all.
-    files: list[str]
-    file_count: int
     #: The relative glob patterns that matched nothing.
     patterns: list[str]
-    #: The environment variables that the user's code has read, and whether the node sets each.
-    variables: dict[str, bool]
 
 
 class CallObserver:
     def __init__(self) -> None:
         #: The working directory while calls run, and otherwise "".
         self.directory = ""
-        self._seen = Observations([], [], 0, [], {})
+        #: See `caller_variables`.
+        self.caller_variables = ("", "")
+        self._seen = Observations([], [])
         self._node_environment: dict[str, str] = {}
-        self._reported_variables: set[str] = set()
+        self._missed_variable: RuntimeError | None = None
 
     def install(self) -> None:
         """Wraps the functions to observe. An audit hook would slow down unrelated code."""
@@ -71,20 +72,16 @@ class CallObserver:
         self.directory = ""
         if not any(self._seen):
             return ()
-        seen, self._seen = self._seen, Observations([], [], 0, [], {})
+        seen, self._seen = self._seen, Observations([], [])
         return tuple(seen)
 
-    def note_files(self, directory: str, given: set[str]) -> None:
-        """Records the files in the working directory, except the entries that it started with."""
-        files = sorted(_files_left_in(directory, given))
-        if not files:
-            return
-        seen = self._seen
-        seen.files.extend(files[: _OBSERVATIONS_MAX - len(seen.files)])
-        self._seen = seen._replace(file_count=seen.file_count + len(files))
-        if sys.__stderr__ is not None and not sys.__stderr__.closed:
-            lines = [f"Discarded with the working directory: {file!r}\n" for file in files]
-            sys.__stderr__.write("".join(lines))
+    def call(self, function: Any, args: Any, kwargs: Any) -> Any:
+        """Calls a function, which fails for a missed variable even if it catches that error."""
+        self._missed_variable = None
+        result = function(*args, **kwargs)
+        if self._missed_variable is not None:
+            raise self._missed_variable
+        return result
 
     def _observe_warnings(self) -> None:
         show_in_log = warnings.showwarning
@@ -121,17 +118,25 @@ class CallObserver:
                 return value
             finally:
                 if self.directory and type(name) is str:
-                    self._note_variable(name, value, sys._getframe().f_back)
+                    self._check_variable(name, value, sys._getframe().f_back)
 
         kind.__getitem__ = observed
 
-    def _note_variable(self, name: str, value: str | None, frame: Any) -> None:
-        if name in self._reported_variables or len(self._seen.variables) >= _OBSERVATIONS_MAX:
-            return
+    def _check_variable(self, name: str, value: str | None, frame: Any) -> None:
         is_chosen = name in this_process.env_names or value != self._node_environment.get(name)
-        if not is_chosen and not name.startswith("SKEIN_") and _is_lookup_by_user(frame):
-            self._reported_variables.add(name)
-            self._seen.variables[name] = value is not None
+        if is_chosen or not name or not _is_lookup_by_user(frame):
+            return
+        changed, inherited = (names.split("=") for names in self.caller_variables)
+        if value is None:
+            is_missed = name in changed or name in inherited
+        else:
+            is_missed = name in changed and not _GPU_VARIABLES.fullmatch(name)
+        if is_missed:
+            self._missed_variable = RuntimeError(
+                f"The call read the environment variable {name!r}, but your value is not sent to"
+                f" the nodes. Pass env={{{name!r}: ...}} to SkeinExecutor or joblib.parallel_config"
+            )
+            raise self._missed_variable from None
 
     def _observe_search(self, owner: Any, name: str, pattern_of: Callable[..., str]) -> None:
         search = getattr(owner, name)
@@ -170,28 +175,6 @@ def _pattern_of_path_glob(root: Any, pattern: Any, **_options: Any) -> str:
 
 def _pattern_of_tree(top: Any, *_args: Any, **_options: Any) -> str:
     return _pattern_of_path_glob(top, "**")
-
-
-def _files_left_in(directory: str, ignored: set[str]) -> Iterator[str]:
-    """Yields relative paths. It does not follow links."""
-    pending = [""]
-    while pending:
-        prefix = pending.pop()
-        try:
-            entries = list(os.scandir(os.path.join(directory, prefix)))
-        except OSError:
-            # A directory that cannot be read stands for its files.
-            if prefix:
-                yield prefix
-            continue
-        for entry in entries:
-            path = prefix + entry.name
-            if path in ignored:
-                continue
-            if entry.is_dir(follow_symlinks=False):
-                pending.append(f"{path}/")
-            else:
-                yield path
 
 
 def _running_module(file: str) -> str:

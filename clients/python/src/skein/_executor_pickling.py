@@ -20,6 +20,7 @@ from concurrent.futures.process import BrokenProcessPool
 from typing import Any, NamedTuple
 
 from ._errors import SkeinError
+from ._executor_environment import caller_variables
 from ._executor_objects import (
     ATOM_TYPES,
     _skein_class,
@@ -30,6 +31,7 @@ from ._executor_objects import (
 from ._executor_observer import CallObserver, Observations
 from ._executor_payloads import Payload, PieceWriter, Reference
 from ._executor_process import WorkerProcess
+from ._executor_saved import SavedFile
 from ._executor_variables import PickleUses, Project, Reducer, SendingPickler, sent_classes
 from ._executor_warnings import explain_missing_file
 from ._executor_worker import PROJECT_FILE, CallSetup, run_calls
@@ -39,7 +41,7 @@ _WORKER_HEADER = (
     "from __future__ import annotations\n"
     "import base64, contextlib, functools, hashlib, importlib.machinery, importlib.util, io\n"
     "import itertools, json, marshal, operator, os, pickle, shutil, sys, time, traceback\n"
-    "import glob, pathlib, re, types, warnings, weakref, zlib\n"
+    "import glob, pathlib, re, stat, types, warnings, weakref, zlib\n"
     "from typing import NamedTuple, TypeVar\n"
 )
 #: A module can have 64 input files, and a task has two envelopes, which may be files themselves.
@@ -244,6 +246,7 @@ class CallPickler:
             resets_main=initializer is None and bool(uses.globals) and _needs_loky(function),
             live_references=live,
             next_reference=count,
+            variable_names=caller_variables(),
         )
         places = writer.finish()
         payloads = [manifest.payload, *manifest.files, *writer.payloads.values()]
@@ -298,6 +301,7 @@ def worker_source() -> str:
         "objects": definition_key,
         "process": WorkerProcess,
         "observer": CallObserver,
+        "saved": SavedFile,
         "worker": run_calls,
     }
     texts = [_WORKER_HEADER]
@@ -335,20 +339,23 @@ def _fill_new_class(target: type, state: Any) -> None:
 
 
 def load_outcome(
-    outcome: bytes, where: str, report: Callable[[Observations], None]
+    outcome: bytes, where: str, report: Callable[[Observations, dict[str, Any]], None]
 ) -> tuple[list[Any], BaseException | None]:
-    """Returns the results of a task's calls, and the exception that ended them, if any."""
+    """Returns the results of a task's calls, and the exception that ended them, if any.
+
+    `report` receives the observations and the saved files, and raises to fail the task.
+    """
     content = pickle.loads(outcome)
     if isinstance(content, bytes):
         content = pickle.loads(zlib.decompress(content))
-    units, failure, notices, observations = content
+    units, failure, notices, observations, saved = content
     results: list[Any] = []
     error: Any
     try:
-        if observations:
-            report(Observations(*observations))
-    except RuntimeWarning as refusal:
-        # A call's own exception matters more than the files that it left.
+        if observations or saved:
+            report(Observations(*(observations or ([], []))), saved)
+    except SkeinError as refusal:
+        # A call's own exception matters more.
         if failure is None:
             return [], refusal
     try:

@@ -32,6 +32,7 @@ from ._executor_objects import (
 )
 from ._executor_observer import call_observer
 from ._executor_process import NodeUnpickler, this_process
+from ._executor_saved import read_saved_files
 
 #: The key of the pickle format. Code objects can be loaded only by the same minor version.
 PYTHON_VERSION = f"{sys.version_info[0]}.{sys.version_info[1]}"
@@ -70,6 +71,8 @@ class CallSetup(NamedTuple):
     #: The numbers of the references that the caller still has, and the first unused number.
     live_references: list[int]
     next_reference: int
+    #: See `caller_variables`. Their values are never sent.
+    variable_names: tuple[str, str]
 
 
 def payload_variable(digest: bytes) -> str:
@@ -79,9 +82,10 @@ def payload_variable(digest: bytes) -> str:
 def run_calls(ctx: Any) -> dict[str, Any]:
     """Runs the calls of a task, or the tasks of a group for as long as the node allows.
 
-    The outcome is a pickle of the results before the first failure, that failure, warnings and
-    observations. A small, successful outcome is returned as output values, and any other is written
-    to a file. For a group, this is the outcome of the last task, and the node adds the others.
+    The outcome is a pickle of the results before the first failure, that failure, warnings,
+    observations and saved files. A small, successful outcome is returned as output values, and any
+    other is written to a file. For a group, this is the outcome of the last task, and the node adds
+    the others.
     """
     wanted, found = ctx.params["python"], sys.implementation.cache_tag
     if wanted != found:
@@ -157,6 +161,8 @@ class _TaskRun:
         self.results: list[bytes] = []
         self.error: BaseException | None = None
         self.failure: tuple[bytes, str, str, bool] | None = None
+        #: The fields of each `SavedFile`, by its path.
+        self._saved: dict[str, Any] = {}
         self._ctx = ctx
         self._call = call
         self._places: dict[bytes, tuple[bytes, int]] = {}
@@ -175,7 +181,7 @@ class _TaskRun:
             self.fail(raised)
         self.seconds = time.monotonic() - start
         notices, observations = this_process.take_warnings(), call_observer.take()
-        outcome = pickle.dumps((self.results, self.failure, notices, observations))
+        outcome = pickle.dumps((self.results, self.failure, notices, observations, self._saved))
         if _PLAIN_OUTCOME_BYTES_MAX < len(outcome) <= _COMPRESSED_OUTCOME_BYTES_MAX:
             return pickle.dumps(zlib.compress(outcome, 1))
         return outcome
@@ -192,6 +198,7 @@ class _TaskRun:
         this_process.synchronize(setup.manifest)
         # What the imports have searched for or looked up is replaced by the caller's variables.
         call_observer.directory = directory
+        call_observer.caller_variables = setup.variable_names
         _initialize_process(setup.initializer)
         created: set[str] = set()
         for position, unit in enumerate(self._units):
@@ -207,8 +214,13 @@ class _TaskRun:
                 # The later calls still run, as they would in tasks of their own.
                 self.fail(error)
             created = _entries_of(directory) - given
-            if created:
-                call_observer.note_files(directory, given)
+            try:
+                self._saved.update(read_saved_files(directory, created))
+            except OSError as error:
+                # The last result must not be delivered without its files.
+                if self.error is None:
+                    self.results.pop()
+                self.fail(error)
 
     def fail(self, error: BaseException) -> None:
         if self.error is None:
@@ -226,7 +238,7 @@ class _TaskRun:
                 for left in reversed(range(self._ctx.params["retries"] + 1)):
                     args, kwargs = calls[position]
                     try:
-                        results.append(function(*args, **kwargs))
+                        results.append(call_observer.call(function, args, kwargs))
                         break
                     except Exception:
                         if left == 0:
@@ -332,7 +344,7 @@ def _initialize_process(initializer: bytes) -> None:
             with this_process.open(initializer) as file:
                 function, arguments = NodeUnpickler(file).load()
             with this_process.pinning():
-                function(*arguments)
+                call_observer.call(function, arguments, {})
         except _CALL_ERRORS as error:
             this_process.initializer_error = error
         this_process.is_initialized = True

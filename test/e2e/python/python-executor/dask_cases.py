@@ -5,7 +5,6 @@ import gc
 import os
 import tempfile
 import unittest
-import warnings
 from pathlib import Path
 
 import dask.array
@@ -72,21 +71,20 @@ class Dask(unittest.TestCase):
         stack.callback(gc.collect)
         # Each call has its own working directory, so "." stands for a node's own disk.
         stack.enter_context(dask.config.set(temporary_directory=".", scheduler=self.executor))
-        warnings.filterwarnings("ignore", "A call of .* wrote files")
 
-    def test_writers_raise_if_their_files_are_discarded(self):
+    def test_writers_raise_if_the_node_lacks_their_target(self):
         with self.assertRaisesRegex(skein.ConfigurationError, "out.zarr"):
             ones().to_zarr("out.zarr" if zarr.__version__ >= "3" else f"{UNSHARED}/out.zarr")
         with self.assertRaisesRegex(skein.ConfigurationError, "'stack'"):
             dask.array.to_npy_stack("stack", ones())
 
-    def test_an_unknown_target_warns_of_its_discarded_files(self):
-        for options in ({}, {"scheduler": "processes", "pool": self.executor}):
-            with self.assertWarnsRegex(RuntimeWarning, r"Dask wrote .* discarded: 'parts/\d.npy'"):
-                ones().store(ChunkFiles("parts"), lock=False, **options)
+    def test_the_files_of_an_unknown_target_come_back(self):
+        for name, options in (("a", {}), ("b", {"scheduler": "processes", "pool": self.executor})):
+            ones().store(ChunkFiles(name), lock=False, **options)
+            self.assertEqual(sorted(os.listdir(name)), ["0.npy", "2.npy"])
 
     @unittest.skipUnless(os.path.exists(UNSHARED), "needs /proc")
-    def test_writers_warn_if_only_the_node_has_their_directory(self):
+    def test_writers_raise_if_only_the_node_has_their_directory(self):
         for name, write in WRITERS.items():
             os.symlink(UNSHARED, name)
             path = os.path.abspath(name)
@@ -95,9 +93,10 @@ class Dask(unittest.TestCase):
                 with self.assertRaisesRegex(skein.ConfigurationError, "zarr/array.*not share"):
                     write(f"{path}/array")
                 continue
-            with self.subTest(name), self.assertWarnsRegex(RuntimeWarning, f"/{name}.*not share"):
+            refusal = self.assertRaisesRegex(skein.ConfigurationError, f"/{name}.*not share")
+            with self.subTest(name), refusal:
                 write(path)
-        with self.assertWarnsRegex(RuntimeWarning, "does not share"):
+        with self.assertRaisesRegex(skein.ConfigurationError, "does not share"):
             WRITERS["csv"](UNSHARED)
 
     def test_writers_fill_a_shared_directory_as_local_threads_do(self):

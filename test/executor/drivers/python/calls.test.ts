@@ -6,6 +6,8 @@ import test, { type TestContext } from 'node:test';
 import { bench, temporaryFolder, until, type Bench } from '../../harness.ts';
 import { blobStore, inputOf } from '../../workdir/fixtures.ts';
 import { lacksPython, outputsOf, python, usePath } from './support.ts';
+import { withoutTypes } from '../../../../src/core/lib/value-types.ts';
+import { stringify } from '../../../../src/core/lib/values/output-values.ts';
 import { warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 
 const skip = lacksPython;
@@ -146,26 +148,44 @@ test(
 );
 
 test(
-  'warns when converting a return value loses information [full]',
+  'a return value that would lose data fails without a retry [full]',
   { skip: withNumpy === undefined && 'needs TEST_PYTHON_ML' },
   async (t) => {
     const { run } = benchWith(t, withNumpy);
     const source = 'import numpy as np, pandas as pd\ndef f(ctx): return eval(ctx.item)';
-    for (const [value, warning] of [
-      ['[pd.Series([1]), np.eye(2), pd.Timestamp(0), np.datetime64("2020-01-02"), (1,)]', /^$/],
-      ['{"s": pd.Series([1], index=["a"])}', /"s" is a Series, which loses its index/],
+    const outcomeOf = (value: string): ReturnType<typeof run> =>
+      run({
+        ...python(source, 'f', { item: { index: 0, value, file: null } }),
+        types: { params: 0, item: 0, needs: {} },
+      });
+    const row = 'next(pd.DataFrame({"lo": [1], "hi": [2]}).itertuples(index=False))';
+    for (const [value, message] of [
+      ['{"s": pd.Series([1], index=["a"])}', /"s" is a Series, which would lose its index/],
       ['[0, pd.NaT]', /"value\[1\]" is NaT/],
-      ['np.timedelta64(5, "ns")', /timedelta64\[ns\], which becomes an integer/],
-      ['np.array([5], "datetime64[ns]")', /datetime64\[ns\], which becomes an integer/],
-      ['{"by": {2: 0}}', /"by" has keys that become strings/],
-      ['next(pd.DataFrame({"a": [1]}).itertuples())', /loses its field names/],
-      ['{f"n{at}": 1.0 for at in range(256)}', /"n0" loses its number types/],
+      ['np.timedelta64(5, "ns")', /timedelta64\[ns\], which would lose its unit/],
+      ['np.zeros(1, [("a", int)])', /structured array/],
+      [`{"range": ${row}}`, /"range" is a named tuple/],
+      ['{"tags": [{1}]}', /"tags\[0\]" has the type set/],
     ] as const) {
-      const call = python(source, 'f', { item: { index: 0, value, file: null } });
-      const outcome = await run({ ...call, types: { params: 0, item: 0, needs: {} } });
-      assert.equal(outcome.error, null);
-      assert.match(warningIn(outcome.remark ?? '') ?? '', warning);
+      const { error, isFinal } = await outcomeOf(value);
+      assert.match(error?.message ?? '', message);
+      assert.equal(isFinal, true, value);
     }
+    for (const [value, expected] of [
+      [row, { lo: 1, hi: 2 }],
+      ['{"by": {2: 0}, "pair": (1, 2)}', { by: { 2: 0 }, pair: [1, 2] }],
+      ['[pd.Series([1]), np.datetime64("2020-01-02")]', { value: [[1], '2020-01-02'] }],
+      [
+        'np.array([5, "NaT"], "datetime64[ns]")',
+        { value: ['1970-01-01T00:00:00.000000005', null] },
+      ],
+    ] as const) {
+      const { values, remark } = await outcomeOf(value);
+      assert.deepEqual(JSON.parse(stringify(withoutTypes(values))), expected);
+      assert.equal(warningIn(remark ?? ''), undefined);
+    }
+    const { remark = '' } = await outcomeOf('{f"n{at}": 1.0 for at in range(256)}');
+    assert.match(warningIn(remark) ?? '', /"n0" loses its number types/);
   },
 );
 

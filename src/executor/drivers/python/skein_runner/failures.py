@@ -15,11 +15,15 @@ FRAMES_MAX = 3
 class Failure(Exception):
     """Ends a call with one of Skein's error codes."""
 
-    def __init__(self, code: str, message: str, exit_code: int | None = None) -> None:
+    def __init__(
+        self, code: str, message: str, exit_code: int | None = None, *, is_final: bool = False
+    ) -> None:
         super().__init__(message)
         self.code = code
         self.message = message
         self.exit_code = exit_code
+        # Whether the module must not be retried.
+        self.is_final = is_final
 
 
 def report(error: BaseException, roots: list[str]) -> str:

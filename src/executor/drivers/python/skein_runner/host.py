@@ -256,6 +256,8 @@ def _end_head(failure: Failure | None, started: float, facts: dict[str, Any]) ->
     head: dict[str, Any] = {"code": "", "message": "", "exitCode": None}
     if failure is not None:
         head = {"code": failure.code, "message": failure.message, "exitCode": failure.exit_code}
+        if failure.is_final:
+            head["isFinal"] = True
     return json.dumps({**head, **facts, "durationMs": duration_ms})
 
 

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Any
 
 from .failures import Failure
-from .losses import loss_of
+from .losses import has_fine_dates, is_named_tuple, loss_of
 from .value_types import LargeInteger, with_types
 
 # JavaScript would round larger integers.
@@ -21,14 +21,14 @@ INTEGER_DIGITS_MAX = 4300
 # These only bound the work and the message. The node's own limits are lower.
 DEPTH_MAX = 64
 TEXT_LENGTH_MAX = 6 * 1024 * 1024
-# The entry that carries the warning to ../../../node/returned-types.ts.
-LOSSES_NAME = "#losses"
 
 
-def encode_outputs(returned: object, keeps_types: bool) -> str:
-    """A dict gives one output per key, None gives none, and anything else gives `value`."""
+def encode_outputs(returned: Any, keeps_types: bool) -> str:
+    """A record gives one output per field, None gives none, and anything else gives `value`."""
     if returned is None:
         return "{}"
+    if is_named_tuple(returned):
+        returned = returned._asdict()
     is_record = isinstance(returned, Mapping) or _is_dataclass(returned)
     conversion = _Conversion(keeps_types)
     outputs = conversion.plain(returned if is_record else {"value": returned}, "", 0)
@@ -37,10 +37,6 @@ def encode_outputs(returned: object, keeps_types: bool) -> str:
             raise _invalid(f'"{name:.40}" is not a valid value name: start with a letter or "_"')
     if keeps_types:
         outputs = with_types(outputs)
-    if conversion.losses:
-        losses = "; ".join(f'"{path}" {loss}' for loss, path in conversion.losses.items())
-        outputs[LOSSES_NAME] = losses
-        os.write(2, f"warning: in the return value, {losses}\n".encode(errors="replace"))
     text = json.dumps(outputs, separators=(",", ":"))
     if len(text) > TEXT_LENGTH_MAX:
         raise _invalid(
@@ -53,8 +49,6 @@ def encode_outputs(returned: object, keeps_types: bool) -> str:
 class _Conversion:
     def __init__(self, keeps_types: bool) -> None:
         self._keeps_types = keeps_types
-        # The first path at which each kind of loss occurred.
-        self.losses: dict[str, str] = {}
 
     def plain(self, value: Any, path: str, depth: int) -> Any:
         """Returns the value in the types of JSON. `path` names it in errors."""
@@ -71,7 +65,7 @@ class _Conversion:
         if isinstance(value, Mapping):
             return self._mapping(value, path, depth)
         if not isinstance(value, list) and (loss := loss_of(value)):
-            self.losses.setdefault(loss, path)
+            raise _invalid(f'"{path}" {loss}')
         if isinstance(value, (list, tuple)):
             return [self.plain(item, f"{path}[{at}]", depth + 1) for at, item in enumerate(value)]
         return self.plain(_converted(value, path), path, depth + 1)
@@ -96,7 +90,6 @@ class _Conversion:
         plain = self.plain(key, f"a key of {path}", depth)
         if isinstance(plain, (list, dict)):
             raise _invalid(f"the key {key!r:.40} is neither a string nor a number")
-        self.losses.setdefault("has keys that become strings: convert them with str()", path)
         return plain if isinstance(plain, str) else json.dumps(plain)
 
 
@@ -110,6 +103,9 @@ def _converted(value: Any, path: str) -> object:
     if _is_dataclass(value):
         fields = sys.modules["dataclasses"].fields(value)
         return {field.name: getattr(value, field.name) for field in fields}
+    if has_fine_dates(value):
+        # Taken one by one, NaT becomes None, as it does in the coarser units.
+        return list(value) if value.ndim else str(value)
     # Arrays and scalars of NumPy and PyTorch have `tolist`, and dates have `isoformat`.
     for method in ("tolist", "isoformat"):
         if hasattr(kind, method):
@@ -122,4 +118,4 @@ def _is_dataclass(value: object) -> bool:
 
 
 def _invalid(problem: str) -> Failure:
-    return Failure("MODULE_OUTPUT", f"invalid return value: {problem}")
+    return Failure("MODULE_OUTPUT", f"invalid return value: {problem}", is_final=True)
