@@ -1,6 +1,7 @@
 /** Translates the `run` and `shell` of a step, including the workflow commands that it prints. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { withCheckedVariables } from '../checked-variables.ts';
 import type { Notes } from '../notes.ts';
 import { markRead, textOf } from '../yaml-access.ts';
 import { isPosixShell, type Script } from './expressions/script.ts';
@@ -46,6 +47,7 @@ export function readScript(node: InputNode, shell: string, scope: JobScope): Scr
   if (isPosixShell(shell)) text = withInertShebang(withOutputFile(text));
   reportCommands(node, text, scope.notes);
   scope.provideVariables(node, text);
+  if (isPosixShell(shell)) text = withCheckedVariables(text, (name) => scope.maySet(name));
   const script = scope.script(node, text, shell);
   return script.run.trim() === '' ? { shell: 'sh', run: 'true' } : script;
 }

@@ -118,6 +118,15 @@ export class JobScope extends Scope {
       ?.get(name);
   }
 
+  /** Whether the runner, the workflow or an earlier step sets a variable, if only at times. */
+  maySet(name: string): boolean {
+    return (
+      /^(?:CI$|GITHUB_(?!TOKEN$)|RUNNER_)/.test(name) ||
+      this.variable(name) !== undefined ||
+      this.history.exported.has(name)
+    );
+  }
+
   /** Provides the default variables that a script names. */
   provideVariables(node: InputNode, script: string): void {
     const { defaults } = this.#position.workflow;

@@ -15,7 +15,14 @@ import { containerOfJob, servicesOf } from './images.ts';
 import type { Job } from './jobs.ts';
 import { isPredefined, isSecret } from './predefined.ts';
 import { CANCEL_HINT, whenRule, type Rule } from './rules.ts';
-import { assignedIn, commandOf, scriptsOf, secretsOf, type AllowedCodes } from './scripts.ts';
+import {
+  assignedIn,
+  checkedScripts,
+  commandOf,
+  scriptsOf,
+  secretsOf,
+  type AllowedCodes,
+} from './scripts.ts';
 import { booleanText, type Variables } from './variables.ts';
 import { fetchesHistory } from '../git-commands.ts';
 
@@ -121,6 +128,9 @@ export function bodyOf(
     .set('source', /^(?:none|empty)$/.test(env['GIT_STRATEGY'] ?? '') ? false : undefined);
   const declared = declaredSecretsOf(job);
   const secrets = secretsOf(job, texts.join('\n'), new Set([...reported, ...declared]));
+  const commented = scriptsOf(node, read, comments);
+  const given = new Set([...reported, ...declared, ...secrets]);
+  const checked = scripts.isPowerShell ? commented : checkedScripts(job, commented, given);
   const caches = cachesOf(job, project, hiddenFailure(job));
   const givers = new Set(received.modules);
   const passing = sources.flatMap(([source]) => (givers.has(source.module) ? source : []));
@@ -133,7 +143,7 @@ export function bodyOf(
     .set('inputs', received.inputs)
     .set('failed-files', needsFailedFiles(job, passing) ? 'include' : undefined)
     .append(
-      commandOf(scriptsOf(node, read, comments), {
+      commandOf(checked, {
         before: received.steps,
         last: [...artifacts.removals, ...caches.flatMap(({ discard }) => discard ?? [])],
         env: stepEnv,

@@ -3,6 +3,7 @@ import { asTemplate } from '../../pipeline/expressions/renaming.ts';
 import { scanShell } from '../../pipeline/shell/scanner.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { withCheckedVariables } from '../checked-variables.ts';
 import type { Comments } from '../comments.ts';
 import { Draft } from '../draft.ts';
 import { at, has, type YamlMap } from '../yaml-access.ts';
@@ -73,7 +74,6 @@ export function secretsOf(job: Job, text: string, received: Set<string>): string
   const kept = new Set(Array.from(text.matchAll(/\b(\w+)="?\$\{?\1\b/g), ([, name]) => name));
   const place = at(node, 'script') ?? node;
   const secrets = new Set<string>();
-  const unset = new Set<string>();
   for (const match of variablesIn(text)) {
     const [, name = '', preset] = match;
     if (variables.parameters.globals.has(name) && !variables.has(name)) continue;
@@ -91,16 +91,26 @@ export function secretsOf(job: Job, text: string, received: Set<string>): string
     } else if (isSecret(name) && (!hasDefault || isTested(match))) secrets.add(name);
     else if (!isSecret(name) && (isPredefined(name) || isTested(match)))
       variables.parameters.variable(name, place, false);
-    else unset.add(name);
   }
-  for (const name of unset) if (variables.parameters.declared.has(name)) unset.delete(name);
-  if (unset.size > 0)
-    variables.read.notes.info(
-      place,
-      `the script reads ${Array.from(unset, (name) => quote(name)).join(', ')}, which the file does not set`,
-      'if the project or the runner did, add them to `env` or `secrets`',
-    );
   return [...secrets];
+}
+
+/**
+ * Makes the scripts fail where they use a variable that nothing sets.
+ * @param given The job's secrets, and the variables that dotenv reports may set.
+ */
+export function checkedScripts({ variables }: Job, scripts: Scripts, given: Set<string>): Scripts {
+  const { declared, globals } = variables.parameters;
+  const isKnown = (name: string): boolean =>
+    [variables, given, declared, globals].some((names) => names.has(name)) || isPredefined(name);
+  const { main, after } = scripts;
+  const assigned = assignedIn(main);
+  return {
+    ...scripts,
+    main: withCheckedVariables(main, isKnown),
+    // GitLab passes on none of the variables of `script`, so they are empty there too.
+    after: withCheckedVariables(after, (name) => isKnown(name) || assigned.has(name)),
+  };
 }
 
 /**

@@ -25,12 +25,12 @@ export class Scripts {
   /** @param numbered Whether the workflow has a job with `parallel: N`, whose copies differ only in their index. */
   constructor(random: Prng, numbered: boolean) {
     this.#random = random;
-    this.#lane = `\${CI_JOB_NAME%%[: ]*}[$OS$ARCH${numbered ? '$CI_NODE_INDEX' : ''}]`;
+    this.#lane = `\${CI_JOB_NAME%%[: ]*}[\${OS-}\${ARCH-}${numbered ? '$CI_NODE_INDEX' : ''}]`;
   }
 
   /** Returns a command that traces `label`, the variables of the workflow, and the artifacts that are present. */
   mark(label: string, ...more: readonly string[]): string {
-    const values = ['MODE', 'LEVEL', 'NOTE', 'SHELL_VALUE', ...more].map((name) => `<$${name}>`);
+    const values = ['MODE', 'LEVEL', 'NOTE', 'SHELL_VALUE', ...more].map((name) => `<\${${name}-}>`);
     return `echo "${this.#lane} ${label} ${values.join(' ')}" out/* >> "$TRACE"`;
   }
 
@@ -72,7 +72,7 @@ export function drawArtifacts(
   job: string,
   dotenv: boolean,
 ): { artifacts: Keys; writes: string[] } {
-  const writes = ['mkdir -p out', `: > "out/${job}$OS$ARCH.txt"`, `: > out/${job}.log`];
+  const writes = ['mkdir -p out', `: > "out/${job}\${OS-}\${ARCH-}.txt"`, `: > out/${job}.log`];
   const files = {
     paths: random.pick([['out/'], ['out'], ['out/*.txt'], [`out/${job}*`], ['out/', 'absent.txt']]),
     ...(random.chance(0.15) && { exclude: ['out/*.log'] }),

@@ -37,6 +37,8 @@ export class StepHistory {
   readonly #steps = new Map<string, EarlierStep>();
   /** The values that earlier scripts write to `GITHUB_ENV`, by name. */
   readonly variables = new Map<string, Known>();
+  /** The names that are assigned anywhere in those scripts. */
+  readonly exported = new Set<string>();
   /** The pipeline IDs of the steps that a translated expression reads, and `*` if it reads all. */
   readonly referenced = new Set<string>();
   /** The IDs of the steps whose outcome is not known, because they became several steps. */
@@ -49,6 +51,7 @@ export class StepHistory {
   add(id: string | undefined, step: EarlierStep): void {
     if (id !== undefined) this.#steps.set(id.toLowerCase(), step);
     if (!step.script?.includes('GITHUB_ENV')) return;
+    for (const [name] of step.script.matchAll(/\b\w+(?==|<<)/g)) this.exported.add(name);
     for (const [name, known] of assignmentsIn(step.script, 'GITHUB_ENV'))
       this.variables.set(name, either(this.variables.get(name) ?? known, known));
   }
