@@ -35,7 +35,7 @@ import { hideSecrets } from './hide-secrets.ts';
 import { LINKED_BYTES_MIN, mayLinkInputs } from '../shared/linked-inputs.ts';
 import { withRemark, withReportedWarning } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
-import { unexpandedRemark } from './unexpanded.ts';
+import { refuseUnexpanded } from './unexpanded.ts';
 import {
   environmentOf,
   evaluateText,
@@ -186,6 +186,7 @@ class NodeExecutor implements ProcessExecutor {
           `"${kind.describe(action)}" cannot be killed, so it may not be effectful or hold a mutex or limit; use run: or uses: instead`,
         );
       refuseLostFiles(execution);
+      refuseUnexpanded(execution.spec);
       if (this.#supervised.park(active, isSupervised(active))) return;
       const { nodeName } = this.#init;
       const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active) };
@@ -203,7 +204,6 @@ class NodeExecutor implements ProcessExecutor {
         ...lostFilesRemarks(execution),
         ...(execution.caches ?? []).flatMap(({ remarks = [] }) => remarks),
         overriddenRemark(written, env),
-        unexpandedRemark(execution.spec),
         this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution), execution) ?? '',
       ]
         .filter((text) => text !== '')

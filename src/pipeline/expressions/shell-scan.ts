@@ -3,16 +3,8 @@
  * passed as a variable, so in such a place the command would see the variable's name instead of
  * the value.
  */
-import { scanShell, type ShellOutline, type Unexpanded } from '../shell/scanner.ts';
+import { scanShell, type Unexpanded } from '../shell/scanner.ts';
 import { parseTemplate } from './syntax.ts';
-
-/** Programs and keywords that never run their arguments, their input or a file as shell code. */
-const PLAIN_PROGRAMS: ReadonlySet<string> = new Set(
-  (
-    '[ } basename cat cd chmod cp curl cut date dirname done echo exit fi for grep head jq ls mkdir mv ' +
-    'printf pwd rm set sleep sort tail tee test touch tr true wc'
-  ).split(' '),
-);
 
 /**
  * Returns the expressions that would not be expanded, in order. Quoted text that another shell of
@@ -21,19 +13,6 @@ const PLAIN_PROGRAMS: ReadonlySet<string> = new Set(
  * @throws ExpressionProblem if an expression is not closed.
  */
 export function unexpandedExpressions(command: string): Unexpanded[] {
-  return outlineOf(command).unexpanded;
-}
-
-/**
- * Whether the command starts a program that could pass text on to another shell, such as `bash
- * script.sh` or `make`.
- * @throws ExpressionProblem if an expression is not closed.
- */
-export function mayStartShell(command: string): boolean {
-  return [...outlineOf(command).programs].some((program) => !PLAIN_PROGRAMS.has(program));
-}
-
-function outlineOf(command: string): ShellOutline {
   const ends = new Map<number, number>();
   // Expressions are blanked out, because their own quotes are not shell syntax.
   const text = parseTemplate(command)
@@ -43,5 +22,5 @@ function outlineOf(command: string): ShellOutline {
       return '_'.repeat(part.text.length + 5);
     })
     .join('');
-  return scanShell(text, ends);
+  return scanShell(text, ends).unexpanded;
 }

@@ -6,7 +6,7 @@ import test from 'node:test';
 import { HOLE, placesIn } from '../../../src/pipeline/shell/scanner.ts';
 import { unexpandedExpressions } from '../../../src/pipeline/expressions/shell-scan.ts';
 import { withExpandableExpressions } from '../../../src/import/shell-text.ts';
-import { unexpandedRemark } from '../../../src/executor/node/unexpanded.ts';
+import { refuseUnexpanded } from '../../../src/executor/node/unexpanded.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { temporaryFolder } from '../../executor/harness.ts';
 import { lacks } from '../../support/portable.ts';
@@ -162,7 +162,7 @@ test('rejects expressions that cannot be expanded in commands, services and sheb
 const pipelineOf = (module: object): string =>
   JSON.stringify({ modules: { a: module } }).replaceAll('@', '${{ run.id }}');
 
-test('warns about an expression that is left for another shell to expand', { skip }, async (t) => {
+test('rejects an expression that is left for an unknown shell to expand', async () => {
   for (const run of [
     "cat > s <<'END'\necho @\nEND\nsh s",
     "tee test > /dev/null <<'END'\necho @\nEND\nchmod +x test; ./test",
@@ -171,26 +171,16 @@ test('warns about an expression that is left for another shell to expand', { ski
     'code=$(echo \'echo @\'); eval "$code"',
     "$BASH <<'END'\necho @\nEND",
     'echo "$(awk \'BEGIN { system("echo @") }\')"',
-    ": <<'COMMENT'\n@\nCOMMENT\necho @",
+    "cat > config <<'END'\n@\nEND\nmake",
   ]) {
-    const warnings: string[] = [];
-    const onDoubt = (warning: string): void => void warnings.push(warning);
-    const { modules } = await compileRun(await load(pipelineOf({ run })), {}, { onDoubt });
-    assert.match(warnings.join(), /unless another shell of this module expands it/, run);
-    assert.match(unexpandedRemark(modules[0]!), /^\$\{\{ run.id \}\} is quoted/, run);
-    const { action } = modules[0]!;
-    assert.ok(action.type === 'run');
-    const env = { PATH: process.env['PATH'], SKEIN_EXPR_1: 'value' };
-    const options = { env, cwd: temporaryFolder(t), encoding: 'utf8' } as const;
-    assert.equal(
-      execFileSync('/bin/bash', ['--norc', '-ec', action.command], options),
-      'value\n',
-      run,
-    );
+    assert.match((await problemsOf(pipelineOf({ run })))[0]!.message, /would not be expanded/, run);
+    const [stored] = (await compileRun(await load(pipelineOf({ run: 'echo @' })))).modules;
+    const action = { type: 'run', command: run.replace('@', '${SKEIN_EXPR_1}') } as const;
+    assert.throws(() => refuseUnexpanded({ ...stored!, action }), /run.id \}\} is quoted/, run);
   }
 });
 
-test('does not warn about a module if all its expressions can be expanded', async () => {
+test('a node accepts a module if all its expressions can be expanded', async () => {
   for (const [run] of commands.filter(([, cause]) => cause === ''))
     for (const more of [
       {},
@@ -198,19 +188,15 @@ test('does not warn about a module if all its expressions can be expanded', asyn
       { 'working-directory': "it's @", services: { a: { run } } },
     ]) {
       const { modules } = await compileRun(await load(pipelineOf({ run, ...more })));
-      assert.equal(unexpandedRemark(modules[0]!), '', run);
+      assert.doesNotThrow(() => refuseUnexpanded(modules[0]!), run);
     }
-});
-
-test('an expression causes a warning, not an error, if a service writes it to a script', async () => {
-  const module = { services: { a: { run: "echo 'echo @' > s" } }, run: 'sh s' };
-  assert.equal((await load(pipelineOf(module))).origin.doubts.length, 1);
 });
 
 test('rejects an expression that no shell can expand', async () => {
   for (const module of [
     { run: "mkdir out; cat > out/a.json <<'END'\n@\nEND\ncat out/a.json" },
     { run: 'make PRICE=$@' },
+    { services: { a: { run: "echo 'echo @' > s" } }, run: 'sh s' },
     { run: `make ${'\\@ '.repeat(30)} $@` },
     { run: "awk '{ print @ }'" },
     { steps: [{ run: "cat > s <<'END'\necho @\nEND" }, { run: 'sh s' }] },

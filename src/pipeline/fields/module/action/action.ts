@@ -15,7 +15,7 @@ import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate, valuesOf } from '../../references.ts';
 import * as types from '../../value-types.ts';
 import { defineField, type CompileContext } from '../field.ts';
-import { checkCommand, checkExpansion, laterExpansion } from './check-command.ts';
+import { checkCommand, checkExpansion } from './check-command.ts';
 import { checkSteps } from './check-steps.ts';
 import { compileCommand } from './command.ts';
 import { readCommand } from './read-command.ts';
@@ -99,23 +99,14 @@ export const actionField = defineField({
       );
     if (command.type === 'run') {
       check(command.command, '`run`');
-      const later = laterExpansion(command, 'command');
-      checkCommand(command, actionSpan, text, `${scope.label}: \`run\``, problems, later);
+      checkCommand(command, actionSpan, text, `${scope.label}: \`run\``, problems);
     }
     if (stepsDraft !== undefined) checkSteps(stepsDraft, actionSpan, context);
-    const later = command.type === 'run' ? laterExpansion(command, 'service') : undefined;
     for (const { name, run, ready } of command.services ?? [])
       for (const each of [run, ready]) {
         const key = `\`services\`: ${quote(name)}`;
         check(each, key);
-        checkExpansion(
-          { command: each },
-          actionSpan,
-          text,
-          `${scope.label}: ${key}`,
-          problems,
-          later,
-        );
+        checkExpansion({ command: each }, actionSpan, text, `${scope.label}: ${key}`, problems);
       }
     for (const { name, container } of command.services ?? []) {
       if (container === undefined) continue;

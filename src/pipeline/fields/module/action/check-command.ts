@@ -1,6 +1,6 @@
 /** Checks how the expressions in a command will reach the shell. */
 import { unreachable } from '../../../../core/lib/assert.ts';
-import { mayStartShell, unexpandedExpressions } from '../../../expressions/shell-scan.ts';
+import { unexpandedExpressions } from '../../../expressions/shell-scan.ts';
 import type { Unexpanded } from '../../../shell/scanner.ts';
 import { hasExpression, parseTemplate, unlessInvalid } from '../../../expressions/syntax.ts';
 import { COMMAND_BYTES_MAX, EXPRESSIONS_MAX } from '../../../limits.ts';
@@ -16,28 +16,6 @@ import { shellLineOf } from './shell-line.ts';
 /** The most unexpanded expressions that are reported for one command. */
 const REPORTED_MAX = 20;
 
-/** Whether another shell of the module may still expand an expression that its own shell does not. */
-type MayExpandLater = (found: Unexpanded) => boolean;
-
-/**
- * Returns the test for the scripts of a module with `run`. They share their variables and their
- * directory, so one may write a script that another runs.
- * @param script Whether the module's command or a command of a service is checked.
- */
-export function laterExpansion(action: RunAction, script: 'command' | 'service'): MayExpandLater {
-  const { command, services = [] } = action;
-  const scripts = [command, ...services.flatMap(({ run, ready }) => [run, ready])];
-  let hasShell: boolean | undefined;
-  return ({ cause }) => {
-    // The shell consumes the variable's dollar sign as part of `$$`.
-    if (cause === 'dollar') return false;
-    // In a command without nested quoting, single quotes have been an error in every release.
-    if (cause === 'single-quotes' && script === 'command' && !/<<|\$[(']|`/.test(command))
-      return false;
-    return (hasShell ??= scripts.filter(isTemplate).some(mayStartShell));
-  };
-}
-
 /** Reports a command with too many expressions, or with one that the shell would not expand. */
 export function checkCommand(
   action: RunAction,
@@ -45,12 +23,11 @@ export function checkCommand(
   text: string,
   label: string,
   problems: Problems,
-  mayExpandLater?: MayExpandLater,
 ): void {
   const { command } = action;
   warnOfOverruledLine(action, span, label, problems);
   if ((!hasExpression(command) && programOf(action) === undefined) || !isTemplate(command)) return;
-  checkExpansion(action, span, text, label, problems, mayExpandLater);
+  checkExpansion(action, span, text, label, problems);
   const compiled = compileCommand(action);
   const count = Object.keys(compiled.env).length;
   if (count > EXPRESSIONS_MAX)
@@ -68,7 +45,7 @@ export function checkCommand(
 /**
  * Reports the expressions whose values would not reach a script, such as the command of a module,
  * a step or a service. Values are passed as variables, which only a shell expands, and not
- * everywhere. An expression that a later shell may expand gets a warning instead.
+ * everywhere.
  * @param span The position of the script in the file `text`.
  */
 export function checkExpansion(
@@ -77,7 +54,6 @@ export function checkExpansion(
   text: string,
   label: string,
   problems: Problems,
-  mayExpandLater?: MayExpandLater,
 ): void {
   const { command } = script;
   if (!hasExpression(command) || !isTemplate(command)) return;
@@ -88,15 +64,7 @@ export function checkExpansion(
       `${label}: expressions are passed as shell variables, but this command is run by ${quote(interpreter)}`,
       { hint: 'move the expression to `env` and read the environment variable in the script' },
     );
-  const { doubtful = [], wrong = [] } = Object.groupBy(unexpandedExpressions(command), (found) =>
-    mayExpandLater?.(found) === true ? 'doubtful' : 'wrong',
-  );
-  for (const found of doubtful.slice(0, REPORTED_MAX))
-    problems.warn(
-      spanInTemplate(command, found.start, span, text),
-      `${label}: an expression ${adviceFor(found)[0]} stays the text \`\${SKEIN_EXPR_…}\` unless another shell of this module expands it; move the expression to \`env\` and read that variable`,
-    );
-  for (const found of wrong.slice(0, REPORTED_MAX)) {
+  for (const found of unexpandedExpressions(command).slice(0, REPORTED_MAX)) {
     const [place, fix] = adviceFor(found);
     problems.add(
       spanInTemplate(command, found.start, span, text),
