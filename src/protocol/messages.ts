@@ -18,6 +18,7 @@ import { gpuHolder, GPUS_MAX } from '../records/gpus.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import { imagePins } from '../records/image-pin.ts';
 import {
+  added,
   choice,
   flag,
   jsonList,
@@ -325,6 +326,8 @@ export const workMessage = union({
     ),
     /** The claims in `items`, by fence, that were granted ahead and may wait for a slot. */
     ahead: trailing(fences),
+    /** The claims in `items`, by fence, that take the largest free GPUs. */
+    largestGpus: added(11, fences),
   }),
   /**
    * Returns claims to the leader. If `needSpec` is set, the worker is willing to run them but lacks

@@ -27,11 +27,14 @@ export const gpuRequest = struct({
   memory: whole(0, MEMORY_BYTES_MAX),
 });
 
+/** Stands for the holder of a device that the node has lost, which is therefore never free. */
+export const WITHDRAWN_FENCE = Number.MAX_SAFE_INTEGER;
+
 /** A device in use, as the node reports it to the leader. */
 export const gpuHolder = struct({
   /** The position in the node's list of devices. */
   device: whole(0, GPUS_MAX - 1),
-  /** The fence of the execution, or 0 if it was started in the node's previous cell. */
+  /** The fence of the execution, 0 if it was started in the node's previous cell, or `WITHDRAWN_FENCE`. */
   fence: whole(0, Number.MAX_SAFE_INTEGER),
 });
 

@@ -34,6 +34,7 @@ import type { Observer } from '../ports/observer.ts';
 import type { Packages } from '../ports/packages.ts';
 import type { Random } from '../ports/random.ts';
 import type { Sealer } from '../ports/sealer.ts';
+import type { FindGpus } from '../ports/gpus.ts';
 import type { ToolFinder } from '../ports/tools.ts';
 import type { Transport } from '../ports/transport.ts';
 import type { Repositories } from '../ports/repositories.ts';
@@ -85,6 +86,8 @@ export interface NodePorts {
    * its capabilities.
    */
   readonly toolFinder?: ToolFinder;
+  /** If it is undefined, the node never withdraws a GPU. */
+  readonly findGpus?: FindGpus;
   /** Sends notifications. If it is undefined, every delivery by this node fails. */
   readonly notifier?: Notifier;
   /** The image store of the container engine. If it is undefined, the node has no images. */

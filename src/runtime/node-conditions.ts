@@ -38,6 +38,8 @@ export type ConditionCode =
   | 'watch-failed'
   /** The directory of a share is missing, empty, not mounted or hanging. */
   | 'share-unavailable'
+  /** The driver no longer lists one of the node's GPUs. */
+  | 'gpu-lost'
   /** A merge found secrets that were set on both sides. The leader reports it. */
   | 'secret-conflict'
   /** Secrets are encrypted with a cluster key that the leader lacks. */

@@ -1,4 +1,5 @@
 /** Creates the runtime of a real node, with the ports of the kernel and of the features. */
+import { findGpusAgain } from '../executor/capabilities/gpus/find-again.ts';
 import { PathToolFinder } from '../executor/capabilities/tool-finder.ts';
 import { cacheKeysWith } from '../executor/node/cache-keys.ts';
 import { imageNamesWith } from '../executor/node/image-names.ts';
@@ -89,6 +90,7 @@ export function createRuntime(
       compressor: zstdCompressor(),
       ...(!isRehearsal && { notifier: notifications.port }),
       ...(elastic && { sendWakePacket: elastic.sendWakePacket }),
+      findGpus: findGpusAgain,
       toolFinder: new PathToolFinder({
         path: () => process.env['PATH'] ?? '',
         named: options.tools,

@@ -12,6 +12,7 @@ import { mutant } from '../lib/mutants.ts';
 import { pinnedReason } from './explain/pinned.ts';
 import { unplaceable } from './explain/unplaceable.ts';
 import { unfitWorkersReason } from './explain/workers.ts';
+import { hasWholeGpus } from './gpus/whole-gpus.ts';
 
 /** Remembers its answers, so it is valid only until the state changes. */
 export class PlacementCheck {
@@ -59,7 +60,9 @@ export class PlacementCheck {
     for (const session of state.sessions.values()) {
       const isDrained =
         state.drained.has(session.nodeId) && !mutant(state.hooks, 'drained-node-fits');
-      if (!isDrained && sessionFits(session, requirement)) return true;
+      const fits =
+        sessionFits(session, requirement) && hasWholeGpus(requirement, session.capabilities);
+      if (!isDrained && fits) return true;
     }
     return this.#wakeable.some(([node, capabilities]) => nodeFits(requirement, node, capabilities));
   }

@@ -182,6 +182,18 @@ export async function runProbe(
   onError?: OnProbeError,
   user?: ModuleUser,
 ): Promise<string | undefined> {
+  const { ok, output } = await probeOutput(file, args, timeoutMs, onError, user);
+  return ok ? output : undefined;
+}
+
+/** Runs a program and returns its stdout and stderr, even if it fails. */
+export async function probeOutput(
+  file: string,
+  args: readonly string[],
+  timeoutMs: number,
+  onError?: OnProbeError,
+  user?: ModuleUser,
+): Promise<{ readonly ok: boolean; readonly output: string }> {
   const start = invocationOf(file, args);
   const result = await runProgram({
     argv: asUser(user, [start.file, ...start.args]),
@@ -192,10 +204,11 @@ export async function runProbe(
     timeoutMs,
   });
   const { ok, end, stdout, stderr } = result;
-  if (ok) return `${stdout}\n${stderr}`.trim();
+  const output = `${stdout}\n${stderr}`.trim();
+  if (ok) return { ok, output };
   const report = (reason: string): void => onError?.(probeError(file, reason));
   if (end === 'timeout') report(`no answer within ${timeoutMs / 1000} s`);
   else if (end !== 'missing') report(stderr.trim() || stdout.trim() || failureText(result));
   else if (isAbsolute(file)) report('its interpreter or loader does not exist (ENOENT)');
-  return undefined;
+  return { ok, output };
 }

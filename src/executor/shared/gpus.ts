@@ -36,13 +36,19 @@ export function withGpus(
   if (gpus.length === 0) {
     // On Windows, an empty variable counts as unset.
     const none = process.platform === 'win32' ? '-1' : '';
-    return { ...others, CUDA_VISIBLE_DEVICES: none, ROCR_VISIBLE_DEVICES: none };
+    return {
+      ...others,
+      CUDA_VISIBLE_DEVICES: none,
+      ROCR_VISIBLE_DEVICES: none,
+      HIP_VISIBLE_DEVICES: none,
+    };
   }
   // A container that is given only its own devices numbers them from 0.
   const isRenumbered = place === 'container' && !needsAllRenderNodes(gpus);
   const ids = gpus.map(({ id }, at) => (isRenumbered && /^\d+$/.test(id) ? at : id)).join(',');
   return gpus[0]!.vendor === 'amd'
-    ? { ...others, ROCR_VISIBLE_DEVICES: ids }
+    ? // HIP numbers the devices that ROCr has left. Ray cannot be imported without its variable.
+      { ...others, ROCR_VISIBLE_DEVICES: ids, HIP_VISIBLE_DEVICES: [...gpus.keys()].join(',') }
     : // CUDA's default order is fastest first, which differs from the indices of `nvidia-smi`.
       { ...others, CUDA_VISIBLE_DEVICES: ids, CUDA_DEVICE_ORDER: 'PCI_BUS_ID' };
 }

@@ -28,9 +28,10 @@ import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
 import { FenceMemory } from './fence-memory.ts';
 import { GpuPool, NO_GPUS, type GpuGrant } from './gpu-pool.ts';
+import { GPU_LOST, GpuWatch } from './gpu-watch.ts';
 import { executorIdOf } from '../../core/lib/gpus/warm.ts';
 import { gpuListText } from '../../core/lib/gpus/text.ts';
-import type { GpuHolder } from '../../records/gpus.ts';
+import { WITHDRAWN_FENCE, type GpuHolder } from '../../records/gpus.ts';
 import type { InputGate } from './input-gate.ts';
 import type { WorkerLease } from '../fencing/worker-lease.ts';
 import { CarriedExecutions } from './carried-executions.ts';
@@ -101,6 +102,7 @@ const CPU_ROUNDING = 0.0001;
 /** A claim, and whether it was granted ahead of a free slot. */
 export type Assigned = AssignItem & {
   readonly isAhead?: true;
+  readonly takesLargestGpus?: boolean;
   /** See `Execution.isStillFirst`. */
   readonly isStillFirst?: () => boolean;
 };
@@ -142,6 +144,7 @@ export class Executions {
   readonly gpus: GpuPool;
   readonly queue: ClaimQueue;
   readonly #init: ExecutionsInit;
+  readonly #gpuWatch: GpuWatch;
   readonly #specs: SpecCache;
   readonly #log: ModuleLog;
   readonly #secrets: ClaimSecretOpener;
@@ -178,6 +181,7 @@ export class Executions {
   constructor(init: ExecutionsInit) {
     this.#init = init;
     this.gpus = new GpuPool(init.context.init);
+    this.#gpuWatch = new GpuWatch(init.context, this.gpus, init.changed);
     this.#log = new ModuleLog(init.context);
     this.#secrets = new ClaimSecretOpener(init.context);
     this.#specs = new SpecCache(init.context, (run) => this.#startWaiting(run));
@@ -207,14 +211,16 @@ export class Executions {
     return [...this.#running.values(), ...this.#foreign.values()].some((one) => one.exclusive);
   }
 
-  /** Returns the GPUs in use, including those of executions that are being stopped. */
+  /** Returns the GPUs in use, including those of executions that are being stopped, and lost ones. */
   gpuHolders(): GpuHolder[] {
-    return [...this.#running, ...this.#foreign].flatMap(([fence, running]) =>
+    const held = [...this.#running, ...this.#foreign].flatMap(([fence, running]) =>
       running.gpus.positions.map((device) => ({
         device,
         fence: this.#running.get(fence) === running ? fence : 0,
       })),
     );
+    const lost = this.gpus.withdrawn.filter((at) => !held.some(({ device }) => device === at));
+    return [...held, ...lost.map((device) => ({ device, fence: WITHDRAWN_FENCE }))];
   }
 
   /** Returns the number of slots that this node currently offers. */
@@ -440,10 +446,16 @@ export class Executions {
   }
 
   /** @param ahead The fences of the claims that may wait for a slot. */
-  assigned(items: readonly Assigned[], ahead: readonly Fence[] = []): void {
+  assigned(
+    items: readonly Assigned[],
+    ahead: readonly Fence[] = [],
+    largestGpus: readonly Fence[] = [],
+  ): void {
     const queued = new Set(ahead);
-    for (const item of items)
+    for (const sent of items) {
+      const item = largestGpus.includes(sent.fence) ? { ...sent, takesLargestGpus: true } : sent;
       this.#accept(queued.has(item.fence) ? { ...item, isAhead: true } : item);
+    }
     this.queue.advance();
   }
 
@@ -557,7 +569,11 @@ export class Executions {
       allowed && this.#secrets.open(allowed, item.secrets?.list, module.variableSecrets);
     if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
     const requires = requiresOfClaim(module, item);
-    const gpus = this.gpus.take({ action: module.action, requires }, executorIdOf(module));
+    const gpus = this.gpus.take(
+      { action: module.action, requires },
+      executorIdOf(module),
+      item.takesLargestGpus,
+    );
     if (gpus === undefined) return this.#decline([claimOf(item)], false);
     this.#reportGpus(gpus);
     const copies = copiesWanted(spec, templateOf(item));
@@ -610,8 +626,10 @@ export class Executions {
         ended?.();
         logEnd(outcome);
         if (item.item !== null) hooks.space?.ended(given, outcome, witness.usedBytes);
-        this.#finished(running, namingGpus(outcome, gpus));
-        this.queue.advance();
+        this.#gpuWatch.judge(outcome, gpus, module.effectful, (judged) => {
+          this.#finished(running, namingGpus(judged, gpus));
+          this.queue.advance();
+        });
       },
       exited: (waiting) => {
         witness.exited();
@@ -684,8 +702,10 @@ export class Executions {
       const message = sentence('noSpace', { why: outcome.error!.message });
       outcome = { ...outcome, error: { code: 'NODE_EXHAUSTED', message } };
     }
-    // These are results only so that the module's note gives the reason.
-    const isExplained = isShareLost || isSpaceTaken;
+    const isGpuLost = outcome.error?.code === GPU_LOST;
+    if (isGpuLost) outcome = { ...outcome, error: { ...outcome.error!, code: 'NODE_EXHAUSTED' } };
+    // These are results only so that the module's record gives the reason.
+    const isExplained = isShareLost || isSpaceTaken || isGpuLost;
     if (this.#foreign.get(fence) === running) return this.#finishedOnTheWay(running, outcome);
     if (this.#running.get(fence) !== running || this.#init.context.stopped) return;
     this.#running.delete(fence);

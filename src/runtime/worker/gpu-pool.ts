@@ -25,27 +25,44 @@ export class GpuPool {
   readonly #used = new Set<number>();
   /** The executor that may still have a process on each device, least recently used first. */
   readonly #warm = new Map<number, string>();
+  /** The devices as the host last listed them. A lost one is undefined. */
+  #listed: readonly (GpuDevice | undefined)[];
 
   constructor(init: NodeContext['init']) {
     this.#init = init;
+    this.#listed = init.capabilities.gpuDevices ?? [];
   }
 
-  /** The positions of the devices that are in use. */
+  /** The positions of the devices that are not free, because they are in use or withdrawn. */
   get used(): number[] {
-    return [...this.#used].sort((a, b) => a - b);
+    return [...new Set([...this.#used, ...this.withdrawn])].sort((a, b) => a - b);
+  }
+
+  /** The positions of the devices that the host no longer lists. */
+  get withdrawn(): number[] {
+    return [...this.#listed.keys()].filter((at) => this.#listed[at] === undefined);
+  }
+
+  update(listed: readonly (GpuDevice | undefined)[]): void {
+    this.#listed = listed;
   }
 
   /**
    * Takes the devices that a module needs, or returns undefined if too few are free.
    * @param executorId The module's `executorIdOf`.
+   * @param takesLargest By default, the large devices are left for the modules that need them.
    */
-  take(module: Pick<ModuleSpec, 'requires' | 'action'>, executorId?: string): GpuGrant | undefined {
+  take(
+    module: Pick<ModuleSpec, 'requires' | 'action'>,
+    executorId?: string,
+    takesLargest = false,
+  ): GpuGrant | undefined {
     const { capabilities } = this.#init;
     const { gpuDevices = [], hidesGpus } = capabilities;
     if (module.requires.gpu === undefined && hidesGpus !== true) return NO_GPUS;
     const request = gpusOn(requirementOf(module), capabilities);
     if (request === undefined) return HIDDEN;
-    const free = this.#freeFor(gpuDevices, executorId);
+    const free = this.#freeFor(gpuDevices, executorId, takesLargest);
     const wanted = mutant(this.#init, 'gpu-memory-ignored') ? { ...request, memory: 0 } : request;
     const positions = chooseGpus(gpuDevices, free, wanted)?.sort((a, b) => a - b);
     if (positions === undefined) return undefined;
@@ -54,20 +71,25 @@ export class GpuPool {
       this.#warm.delete(at);
       if (executorId !== undefined) this.#warm.set(at, executorId);
     }
-    return { positions, devices: positions.map((at) => gpuDevices[at]!) };
+    return { positions, devices: positions.map((at) => this.#listed[at]!) };
   }
 
   /**
-   * Returns the free devices, least memory first, as the planner expects. Among devices of one size,
-   * those of this executor come first, and those of other executors last.
+   * Returns the free devices, ordered by memory. Among devices of one size, those of this executor
+   * come first, and those of other executors last.
    */
-  #freeFor(devices: readonly GpuDevice[], executorId: string | undefined): number[] {
+  #freeFor(
+    devices: readonly GpuDevice[],
+    executorId: string | undefined,
+    takesLargest: boolean,
+  ): number[] {
+    const order = takesLargest ? -1 : 1;
     const byAge = [...this.#warm.keys()];
     const rank = (at: number): number =>
       executorId !== undefined && this.#warm.get(at) === executorId ? -2 : byAge.indexOf(at);
     return [...devices.keys()]
-      .filter((at) => !this.#used.has(at))
-      .sort((a, b) => devices[a]!.memory - devices[b]!.memory || rank(a) - rank(b));
+      .filter((at) => !this.#used.has(at) && this.#listed[at] !== undefined)
+      .sort((a, b) => order * (devices[a]!.memory - devices[b]!.memory) || rank(a) - rank(b));
   }
 
   /** Frees an execution's devices. A process that stays warm is ended before another module starts. */

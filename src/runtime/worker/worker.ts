@@ -369,6 +369,7 @@ export class Worker {
         this.#executions.assigned(
           this.#needs.complete(message.items).map((item) => this.#watched(item)),
           message.ahead,
+          message.largestGpus,
         );
         return;
       case 'recall':

@@ -4,8 +4,10 @@ import test from 'node:test';
 import { gpusOfSizes, LARGE_GPU, SMALL_GPU } from '../../../sim/workload/gpus.ts';
 import { Explainer } from '../../../src/core/plan/explain/explain.ts';
 import { AGING_STEP_MS } from '../../../src/core/plan/aging.ts';
+import { mayTakeLargestGpus } from '../../../src/core/plan/gpus/contention.ts';
+import { PlacementCheck } from '../../../src/core/plan/placement-check.ts';
 import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
-import type { GpuHolder } from '../../../src/records/gpus.ts';
+import { WITHDRAWN_FENCE, type GpuHolder } from '../../../src/records/gpus.ts';
 import { module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
 
@@ -153,6 +155,38 @@ test('reserves CPU for a starved GPU module while the GPU is idle', () => {
   assert.deepEqual(cell.next(), []);
   cell.finish(plain, 1);
   assert.deepEqual(cell.next(), ['train']);
+});
+
+test('a module that needs a lost GPU does not hold the others for ever', () => {
+  const cell = new GpuCell([SMALL_GPU, SMALL_GPU]);
+  const lost = [{ device: 0, fence: WITHDRAWN_FENCE }];
+  cell.submit([module('both', [], wants(2))]);
+  assert.deepEqual(cell.next(lost), []);
+  cell.now += AGING_STEP_MS;
+  cell.submit(many('g', 2, wants(1)));
+  assert.deepEqual(cell.next(lost), ['g0']);
+});
+
+test('a request for several GPUs gets no MIG slices, and is reported as unplaceable', () => {
+  const cell = new PlannedCell();
+  const whole = gpusOfSizes([SMALL_GPU, SMALL_GPU]);
+  const gpuDevices = whole.gpuDevices!.map((device) => ({ ...device, id: `MIG-${device.id}` }));
+  cell.open('a', { capabilities: { slots: 8, ...whole, gpuDevices } });
+  const run = cell.submit([module('both', [], wants(2)), module('one', [], wants(1))]);
+  assert.deepEqual(names(cell, cell.claimAll(offers(cell.state))), ['one']);
+  const check = new PlacementCheck(cell.state);
+  const waiting = check.unplaceableOf(cell.module(run, 0).run)!;
+  assert.match(check.reasonFor(waiting), /only one MIG slice/);
+});
+
+test('a claim may take the largest GPU unless another module needs a particular one', () => {
+  const cell = new GpuCell([SMALL_GPU, LARGE_GPU]);
+  const run = cell.submit(many('g', 2, wants(1)));
+  const mayTake = (): boolean =>
+    mayTakeLargestGpus(cell.state, [...cell.state.sessions.values()][0]!, cell.module(run, 0));
+  assert.equal(mayTake(), true);
+  cell.submit([module('large', [], wants(1, LARGE_GPU))]);
+  assert.equal(mayTake(), false);
 });
 
 test('a hedged execution needs a free GPU on another node', () => {

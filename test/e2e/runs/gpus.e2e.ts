@@ -1,7 +1,7 @@
 /** Real nodes assign the GPUs that a stand-in `nvidia-smi` lists. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { NodeJson } from '../../../src/http/views/cluster.ts';
 import { runCli } from '../support/cli.ts';
@@ -20,10 +20,14 @@ done
 `;
 
 /** Starts a node that owns devices 2 and 3. */
-async function launch(cluster: Cluster, args: readonly string[]): ReturnType<Cluster['launch']> {
+async function launch(
+  cluster: Cluster,
+  args: readonly string[],
+  program = NVIDIA_SMI,
+): ReturnType<Cluster['launch']> {
   const bin = join(cluster.root, 'bin');
   mkdirSync(bin);
-  writeFileSync(join(bin, 'nvidia-smi'), NVIDIA_SMI, { mode: 0o755 });
+  writeFileSync(join(bin, 'nvidia-smi'), program, { mode: 0o755 });
   const PATH = `${bin}${delimiter}${process.env['PATH']}`;
   const node = await cluster.launch('n0', { args, env: { PATH, CUDA_VISIBLE_DEVICES: '2,3' } });
   await cluster.ready();
@@ -188,3 +192,38 @@ scenario(
     );
   },
 );
+
+scenario('a node withdraws a lost GPU', { slots: 4 }, async (cluster, step) => {
+  const lost = join(cluster.root, 'lost');
+  const program = `#!/bin/sh
+for i in 2 3; do
+  if [ $i = 3 ] && [ -e '${lost}' ]; then echo 'GPU is lost'; exit 15; fi
+  if [ "$1" = -L ]; then echo "GPU $i: NVIDIA L4 (UUID: GPU-$i)"; else echo "$i, \${i}000, [N/A]"; fi
+done
+`;
+  const node = await launch(cluster, [], program);
+  const requires = { gpu: 1 };
+  const alone = pipeline(cluster, 'alone', { train: { requires, run: record('alone') } });
+  const isReported = async (): Promise<boolean> =>
+    (await node.status()).troubles?.some(({ code }) => code === 'gpu-lost') === true;
+
+  await step('a module that is alone gets the largest device', async () => {
+    await skein(cluster, 'run', alone);
+    assert.equal(recorded(cluster, 'alone'), '3');
+  });
+
+  await step('a sweep without retries finishes on the other device', async () => {
+    writeFileSync(lost, '');
+    const run = 'echo training; test "$CUDA_VISIBLE_DEVICES" = 2';
+    const train = { requires, foreach: [1, 2, 3, 4], run };
+    await skein(cluster, 'run', pipeline(cluster, 'sweep', { train }));
+    assert.ok(await isReported());
+  });
+
+  await step('the device is used again once it is listed', async () => {
+    rmSync(lost);
+    await until('the condition ends', async () => !(await isReported()));
+    await skein(cluster, 'run', alone);
+    assert.equal(recorded(cluster, 'alone'), '3');
+  });
+});

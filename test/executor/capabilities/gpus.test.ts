@@ -161,17 +161,23 @@ test('NVIDIA devices are indexed in PCI order and renumbered from 0 in a contain
   ]);
 });
 
-test('AMD devices are selected by ROCR_VISIBLE_DEVICES alone', () => {
+test('AMD devices are selected by ROCR_VISIBLE_DEVICES, and numbered from 0 for HIP', () => {
   const undetected = declared(['Radeon:id=3']);
   const gpus = undetected.map((device) => ({ ...device, path: '/dev/dri/renderD131' }));
   const env = { CUDA_VISIBLE_DEVICES: '1', HIP_VISIBLE_DEVICES: '1', GPU_DEVICE_ORDINAL: '1' };
-  assert.deepEqual(withGpus(env, gpus), { ROCR_VISIBLE_DEVICES: '3' });
-  assert.deepEqual(withGpus(env, gpus, 'container'), { ROCR_VISIBLE_DEVICES: '0' });
+  assert.deepEqual(withGpus(env, gpus), { ROCR_VISIBLE_DEVICES: '3', HIP_VISIBLE_DEVICES: '0' });
+  assert.deepEqual(withGpus(env, gpus, 'container'), {
+    ROCR_VISIBLE_DEVICES: '0',
+    HIP_VISIBLE_DEVICES: '0',
+  });
   assert.deepEqual(gpuOptions('docker', gpus), [
     '--device=/dev/kfd',
     '--device=/dev/dri/renderD131',
   ]);
-  assert.deepEqual(withGpus(env, undetected, 'container'), { ROCR_VISIBLE_DEVICES: '3' });
+  assert.deepEqual(withGpus(env, undetected, 'container'), {
+    ROCR_VISIBLE_DEVICES: '3',
+    HIP_VISIBLE_DEVICES: '0',
+  });
   assert.deepEqual(gpuOptions('docker', undetected), ['--device=/dev/kfd', '--device=/dev/dri']);
 });
 

@@ -9,26 +9,30 @@ export function smallestFirst(devices: readonly GpuDevice[]): number[] {
   return [...devices.keys()].sort((a, b) => devices[a]!.memory - devices[b]!.memory || a - b);
 }
 
-/** Returns the devices among `free` that have enough memory for the request, in the same order. */
-export function largeEnough(
+/**
+ * Returns the devices among `free` that have enough memory for the request, in the same order. A
+ * process can use only one MIG slice, so a request for several devices gets none.
+ */
+export function suitableGpus(
   devices: readonly GpuDevice[],
   free: readonly number[],
-  { memory }: GpuRequest,
+  { count, memory }: GpuRequest,
 ): number[] {
-  return free.filter((at) => devices[at]!.memory >= memory);
+  return free.filter(
+    (at) => devices[at]!.memory >= memory && (count === 1 || !devices[at]!.id.startsWith('MIG-')),
+  );
 }
 
 /**
- * Chooses the smallest devices that satisfy a request, which leaves the large ones for modules that
- * need them. Returns undefined if there are too few.
- * @param free The free devices, least memory first.
+ * Chooses the first devices that satisfy a request. Returns undefined if there are too few.
+ * @param free The free devices, in order of preference.
  */
 export function chooseGpus(
   devices: readonly GpuDevice[],
   free: readonly number[],
   request: GpuRequest,
 ): number[] | undefined {
-  const fitting = largeEnough(devices, free, request);
+  const fitting = suitableGpus(devices, free, request);
   return fitting.length < request.count ? undefined : fitting.slice(0, request.count);
 }
 

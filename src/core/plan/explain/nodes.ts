@@ -2,21 +2,15 @@
  * Determines whether each node could take a module now. If none can, summarises why in one
  * sentence.
  */
-import type { GpuHolder } from '../../../records/gpus.ts';
+import { WITHDRAWN_FENCE, type GpuHolder } from '../../../records/gpus.ts';
 import { gpuRequestText } from '../../lib/gpus/text.ts';
 import { formatCount, isOrAre, pluralize } from '../../text/count.ts';
 import { formatSpan } from '../../text/duration.ts';
 import { formatList } from '../../text/list.ts';
 import { sizeText } from '../../text/size.ts';
 import { FreeGpus } from '../gpus/free-gpus.ts';
-import {
-  fits,
-  gpusOn,
-  lacking,
-  MILLI,
-  totalMilliCpu,
-  type Requirement,
-} from '../../cell/spec/matching.ts';
+import { lackingForPlan } from '../gpus/whole-gpus.ts';
+import { fits, gpusOn, MILLI, totalMilliCpu, type Requirement } from '../../cell/spec/matching.ts';
 import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
 import type { Capabilities, RunningClaim } from '../../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
@@ -125,7 +119,7 @@ export function assessNodes(
 ): NodeAssessment[] {
   const probes = probesOf(requirement);
   const stands = Array.from(state.sessions.values(), (session): NodeAssessment => {
-    const lacks = lacking(requirement, session.capabilities);
+    const lacks = lackingForPlan(requirement, session.capabilities);
     const soft =
       outlook === undefined
         ? { slots: Infinity, silentMs: 0 }
@@ -233,10 +227,11 @@ function gpuShortage(
   if (free.countFor(request) >= request.count) return undefined;
   const total = capabilities.gpuDevices?.length ?? 0;
   const used = total - free.countFor({ count: 1, memory: 0 });
-  const exiting = holders.some(({ fence }) => !claims.has(fence))
+  const lost = holders.filter(({ fence }) => fence === WITHDRAWN_FENCE).length;
+  const exiting = holders.some(({ fence }) => fence !== WITHDRAWN_FENCE && !claims.has(fence))
     ? '; the processes of a stopped module have not exited yet'
     : '';
-  return `full (${used} of ${formatCount(total, 'GPU')} in use; needs ${gpuRequestText(request)})${exiting}`;
+  return `full (${used - lost} of ${formatCount(total - lost, 'GPU')} in use; needs ${gpuRequestText(request)})${exiting}`;
 }
 
 /**

@@ -1,7 +1,8 @@
 /** Finds the modules of a run that no node could take, before the run is submitted. */
 import { requiresOf } from '../../cell/spec/lists/foreach-spec.ts';
-import { fits, lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
+import { fits, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
+import { lackingForPlan } from '../gpus/whole-gpus.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { namedNodeReason } from './named-node.ts';
 import { placementReason, type NodeAssessment } from './nodes.ts';
@@ -59,7 +60,7 @@ function reasonFor(requirement: Requirement, nodes: readonly OfferedNode[]): str
   const stands = nodes
     .filter(({ state, asleep }) => state !== 'dead' || asleep)
     .map(({ nodeId, name, state, capabilities }): NodeAssessment => {
-      const lacks = lacking(requirement, capabilities);
+      const lacks = lackingForPlan(requirement, capabilities);
       const verdict =
         lacks.length > 0 || capabilities.slots === 0
           ? 'unfit'

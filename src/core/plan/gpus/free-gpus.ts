@@ -1,8 +1,8 @@
 /** Predicts which GPUs of a node are free. */
-import type { GpuHolder, GpuRequest } from '../../../records/gpus.ts';
+import { WITHDRAWN_FENCE, type GpuHolder, type GpuRequest } from '../../../records/gpus.ts';
 import { gpusOn, type Requirement } from '../../cell/spec/matching.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../../cell/state/state.ts';
-import { chooseGpus, largeEnough, smallestFirst } from '../../lib/gpus/assignment.ts';
+import { chooseGpus, suitableGpus, smallestFirst } from '../../lib/gpus/assignment.ts';
 
 /** What the leader knows about a node's devices beyond the replicated state. */
 export interface GpuOutlook {
@@ -33,13 +33,23 @@ export class FreeGpus {
 
   /** Returns the number of free devices that have enough memory for the request. */
   countFor(request: GpuRequest): number {
-    return largeEnough(this.#session.capabilities.gpuDevices ?? [], this.#free, request).length;
+    return suitableGpus(this.#session.capabilities.gpuDevices ?? [], this.#free, request).length;
+  }
+
+  /** Whether the node could serve the request once its modules have ended. */
+  canEverServe(request: GpuRequest): boolean {
+    const devices = this.#session.capabilities.gpuDevices ?? [];
+    const { holders = [] } = this.#outlook;
+    const working = [...devices.keys()].filter(
+      (at) => !holders.some(({ device, fence }) => device === at && fence === WITHDRAWN_FENCE),
+    );
+    return suitableGpus(devices, working, request).length >= request.count;
   }
 
   /** Takes the devices that the node would choose, or as many of them as are free. */
   take(request: GpuRequest): void {
     const devices = this.#session.capabilities.gpuDevices ?? [];
-    const taken = largeEnough(devices, this.#free, request).slice(0, request.count);
+    const taken = suitableGpus(devices, this.#free, request).slice(0, request.count);
     this.#positions = this.#free.filter((at) => !taken.includes(at));
   }
 
@@ -48,7 +58,7 @@ export class FreeGpus {
     const positions = (this.#outlook.holders ?? [])
       .filter(({ fence }) => this.#state.awaitingCopies.has(fence))
       .map(({ device }) => device);
-    return largeEnough(this.#session.capabilities.gpuDevices ?? [], positions, request).length;
+    return suitableGpus(this.#session.capabilities.gpuDevices ?? [], positions, request).length;
   }
 
   get #free(): readonly number[] {

@@ -59,6 +59,7 @@ export function holdGpus(
   for (const capacity of capacities) {
     const request = gpusOn(requirement, capacity.record.capabilities);
     if (request === undefined || requirement.milliCpu > capacity.totalMilliCpu) continue;
+    if (!capacity.gpus!.canEverServe(request)) continue;
     const lacking = Math.max(0, request.count - capacity.gpus!.countFor(request));
     if (lacking > fewest || (lacking === fewest && best!.record.id < capacity.record.id)) continue;
     best = capacity;

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GPUS_MAX } from '../../../records/gpus.ts';
 import { runProbe } from '../tools.ts';
+import { nvidiaSmi } from './nvidia.ts';
 
 const NAME_LENGTH_MAX = 100;
 const NVIDIA_FOLDER = '/proc/driver/nvidia/gpus';
@@ -20,7 +21,7 @@ export function probeGpuNames(): Promise<string[]> {
 
 async function askAll(): Promise<string[]> {
   const nvidia = namesOfNvidiaSmi(
-    (await runProbe('nvidia-smi', ['--query-gpu=name', '--format=csv,noheader'])) ?? '',
+    (await runProbe(nvidiaSmi(), ['--query-gpu=name', '--format=csv,noheader'])) ?? '',
   );
   const driver = nvidia.length > 0 ? nvidia : namesOfDriver(NVIDIA_FOLDER);
   if (process.platform === 'darwin')

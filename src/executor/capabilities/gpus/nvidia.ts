@@ -1,10 +1,13 @@
 /** Detects NVIDIA GPUs and their MIG slices with `nvidia-smi`. */
+import { delimiter } from 'node:path';
 import type { GpuDevice } from '../../../records/gpus.ts';
-import { runProbe } from '../tools.ts';
+import { findTool, probeOutput } from '../tools.ts';
 import type { OnProbeError } from '../probe-error.ts';
 
 /** Without persistence mode, `nvidia-smi` initialises each GPU first, which takes seconds. */
 const NVIDIA_SMI_MS = 30_000;
+/** WSL has its driver's programs here, and adds them to PATH only in an interactive session. */
+const WSL_DIRECTORY = '/usr/lib/wsl/lib';
 const MIB = 1024 * 1024;
 
 export interface DetectedGpu extends GpuDevice {
@@ -12,14 +15,21 @@ export interface DetectedGpu extends GpuDevice {
   readonly parent?: { readonly id: string; readonly uuid: string };
 }
 
-export async function detectNvidia(onError: OnProbeError): Promise<DetectedGpu[]> {
-  const list = await runProbe('nvidia-smi', ['-L'], NVIDIA_SMI_MS, onError);
-  if (list === undefined) return [];
+export function nvidiaSmi(): string {
+  const path = `${process.env['PATH'] ?? ''}${delimiter}${WSL_DIRECTORY}`;
+  return findTool('nvidia-smi', path) ?? 'nvidia-smi';
+}
+
+/** If one device is lost, `nvidia-smi` fails, but still lists the others. */
+export async function detectNvidia(onError?: OnProbeError): Promise<DetectedGpu[]> {
+  const program = nvidiaSmi();
+  const { ok, output: list } = await probeOutput(program, ['-L'], NVIDIA_SMI_MS, onError);
+  if (!ok && !/^GPU \d/m.test(list)) return [];
   const query = [
     '--query-gpu=index,memory.total,mig.mode.current',
     '--format=csv,noheader,nounits',
   ];
-  return parseNvidia(list, (await runProbe('nvidia-smi', query, NVIDIA_SMI_MS, onError)) ?? '');
+  return parseNvidia(list, (await probeOutput(program, query, NVIDIA_SMI_MS, onError)).output);
 }
 
 /**

@@ -40,7 +40,7 @@ export const envField = defineField({
     'env-file': {
       ...envFileKey,
       reference: [
-        'For example, `env-file: build.env`. The values are taken literally. Anyone who can see the run can read them, so use [secrets](docs/guides/secrets-and-approvals.md) for passwords.',
+        'For example, `env-file: build.env`. Variables in it are not expanded. Outside quotes, `#` starts a comment, even within a word. Anyone who can see the run can read them, so use [secrets](docs/guides/secrets-and-approvals.md) for passwords.',
       ],
     },
   },

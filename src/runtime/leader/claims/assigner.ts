@@ -31,6 +31,7 @@ import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts'
 import type { FilesRef, RunSpec } from '../../../core/cell/spec/types.ts';
 import { own } from '../../../core/lib/own.ts';
 import { absentSources } from '../../../core/plan/absent-inputs.ts';
+import { mayTakeLargestGpus } from '../../../core/plan/gpus/contention.ts';
 import { encodeSpec } from '../../../protocol/spec-codec.ts';
 import type { AssignItem, WorkMessage } from '../../../protocol/messages.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
@@ -261,13 +262,24 @@ export class Assigner {
   }
 
   #messageOf(state: CellState, { id }: SoftSession, items: readonly AssignItem[]): WorkMessage {
-    const claims = state.sessions.get(id)?.claims;
+    const session = state.sessions.get(id);
+    const claims = session?.claims;
     const ahead = items.flatMap(({ fence }) => {
       const module = claims?.get(fence);
       return module !== undefined && isQueued(module) ? fence : [];
     });
-    const assign = { type: 'assign', cell: this.#cell, session: id, items } as const;
-    return ahead.length === 0 ? assign : { ...assign, ahead };
+    const largestGpus = items.flatMap(({ fence }) => {
+      const module = claims?.get(fence);
+      return module !== undefined && mayTakeLargestGpus(state, session!, module) ? fence : [];
+    });
+    return {
+      type: 'assign',
+      cell: this.#cell,
+      session: id,
+      items,
+      ...(ahead.length > 0 && { ahead }),
+      ...(largestGpus.length > 0 && { largestGpus }),
+    };
   }
 }
 

@@ -1,0 +1,11 @@
+/** The port that finds out whether a node's GPUs are still there. */
+import type { GpuDevice } from '../records/gpus.ts';
+
+/**
+ * Lists the host's devices again. Never calls back synchronously.
+ * @param done Receives each device with its current index, or undefined for one that is lost.
+ */
+export type FindGpus = (
+  devices: readonly GpuDevice[],
+  done: (found: readonly (GpuDevice | undefined)[]) => void,
+) => void;
