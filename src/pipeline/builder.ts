@@ -79,7 +79,7 @@ export interface TableDefinition {
   readonly delimiter?: string;
   /** The decimal mark. By default it is detected. */
   readonly decimal?: '.' | ',';
-  /** The encoding of a file that is neither UTF-8 nor UTF-16, such as `windows-1252`. */
+  /** The encoding of a file without a byte order mark, such as `windows-1252`. */
   readonly encoding?: string;
   /** The sheet of an .xlsx workbook. It is required if several have data. */
   readonly sheet?: string;

@@ -5,11 +5,10 @@
 import type { Execution } from './executor.ts';
 
 /**
- * @param report Receives a remark for each `hashFiles()` that matches nothing.
- * @returns for each cache, its key followed by its restore-key prefixes.
+ * @returns for each cache, its key followed by its restore-key prefixes. A cache is skipped if its
+ * key calls `hashFiles()`, and no call matches a file.
  * @throws Error if a key cannot be evaluated.
  */
 export type EvaluateCacheKeys = (
   execution: Execution,
-  report?: (remark: string) => void,
-) => ReadonlyArray<readonly string[]>;
+) => ReadonlyArray<readonly string[] | { readonly whySkipped: string }>;

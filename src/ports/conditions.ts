@@ -5,6 +5,7 @@ import type { Slice } from '../core/lib/slice.ts';
 import type { ItemFile } from '../core/lib/paths/item-file.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { OutputValues } from '../core/lib/values/output-values.ts';
+import type { ColumnTypes } from '../core/cell/spec/lists/written-columns.ts';
 
 export interface ConditionContext {
   readonly params: Readonly<Record<string, Json>>;
@@ -23,6 +24,8 @@ export interface ConditionContext {
   readonly needsOfRow?: (item: number) => ConditionContext['needs'];
   /** Whether such a dependency makes a row skip, whatever the value of its condition. */
   readonly isRowBlocked?: (item: number) => boolean;
+  /** The declared columns, if the items are the rows of a table that a module wrote. */
+  readonly writtenColumns?: ColumnTypes | undefined;
   readonly run: { readonly id: string; readonly name: string };
   readonly trigger?: TriggerFacts | undefined;
 }

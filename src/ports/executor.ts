@@ -19,6 +19,7 @@ import type { PackageEnvironment } from './packages.ts';
 import type { SharePath } from '../core/cell/spec/shares/share-path.ts';
 import type { OutputValues } from '../core/lib/values/output-values.ts';
 import type { OutputTypes } from '../core/lib/value-types.ts';
+import type { ColumnTypes } from '../core/cell/spec/lists/written-columns.ts';
 
 /**
  * Everything that an executor needs to run a module once. All input files are already on this node.
@@ -105,6 +106,10 @@ export interface Execution {
   readonly wholeTimeoutMs?: number;
   /** The output values of each dependency, by module name. */
   readonly needs: Readonly<Record<string, OutputValues>>;
+  /** The dependencies with `foreach`. Without items, they have no outputs although they succeed. */
+  readonly listNeeds?: readonly string[];
+  /** The declared columns, if the item is a row of a table that a module wrote. */
+  readonly writtenColumns?: ColumnTypes;
   /**
    * The result of each dependency, by module name.
    * @default all succeeded
@@ -268,8 +273,6 @@ export interface InputFile extends BlobFile {
  * later runs.
  */
 export interface ExecutionCache {
-  /** Remarks about the execution's cache keys, for its result or its error. */
-  readonly remarks?: readonly string[];
   readonly paths: readonly string[];
   /**
    * The archive to unpack into the working directory before the module starts, or undefined on a

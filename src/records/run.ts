@@ -24,6 +24,7 @@ import { runReceiver } from './automation/notifications.ts';
 import { buildEvent, pullRequest } from './automation/repository.ts';
 import { runOccasion, runTrigger } from './automation/trigger.ts';
 import { retentionSettings } from './retention.ts';
+import { added, drop } from './spec-field.ts';
 
 export const runPolicy = struct({
   /**
@@ -237,6 +238,11 @@ export const runRest = struct({
   unique: trailing(name),
   /** The failure that a rerun or resume tries to repair (`core/cell/state/requests/repairs.ts`). */
   repairs: trailing(name),
+  /**
+   * Whether all lists of values omit failed items by default. The reducer sets it
+   * (`core/cell/state/failed-values/rule.ts`).
+   */
+  omitsFailedItems: added(11, flag, drop('only the reducer sets it')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -16,6 +16,7 @@ import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import { VERSION } from '../version.ts';
 import type { Basis } from './basis.ts';
 import type { StartChildJob } from '../ports/task-host.ts';
+import { checkWrittenRow } from '../pipeline/tables/text-cells/written-rows.ts';
 
 /**
  * The maximum number of pooled processes for TypeScript modules. A host with more cores gets one
@@ -102,6 +103,7 @@ export async function openPorts(
     fixedPath,
     evaluate: evaluateEnv,
     remarkOn: describeUnsetOutputs,
+    checkRow: checkWrittenRow,
     withRows: async (...given) =>
       (await import('../pipeline/tables/output-rows.ts')).withOutputRows(...given),
     traceRatio: traces?.ratio,

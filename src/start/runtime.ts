@@ -21,6 +21,7 @@ import { COMMIT, VERSION } from '../version.ts';
 import type { Basis } from './basis.ts';
 import type { Ports } from './ports.ts';
 import type { NodeExit } from './running-node.ts';
+import { withRowChecks } from '../pipeline/tables/text-cells/written-rows.ts';
 
 /** The ports of the parts that need the runtime, and so start after it has been created. */
 export interface LatePorts {
@@ -64,7 +65,7 @@ export function createRuntime(
   const notifications = startNotifications(options);
   const runtime: NodeRuntime = new NodeRuntime({
     ports: {
-      evaluateCondition,
+      evaluateCondition: withRowChecks(evaluateCondition),
       compileTrigger,
       repositories,
       evaluateCacheKeys: cacheKeysWith(evaluateEnv, name),

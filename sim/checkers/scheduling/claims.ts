@@ -624,8 +624,9 @@ export class ClaimChecker implements Checker {
   #getsFailed(cell: CellId, run: RunRecord, need: number, reader: ModuleSpec): boolean {
     const { failedValues, condition, foreach, files } = reader;
     if (failedValues !== undefined) return failedValues === 'include';
-    const { alignsValues } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
+    const { alignsValues, omitsFailedItems } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
     if (alignsValues !== true || (condition?.under ?? SUCCESS) > SUCCESS) return true;
+    if (omitsFailedItems === true && run.expansions.has(need)) return false;
     const list = foreach?.source;
     if (list?.type === 'value' && list.module === need) return !run.expansions.has(need);
     return ![list ?? {}, ...(files?.inputs ?? [])].some(

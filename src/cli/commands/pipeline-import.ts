@@ -218,7 +218,8 @@ function besideOf(workflow: string): (file: string) => string | undefined {
 }
 
 function readWhole(path: string): string | undefined {
-  return tryOr(() => (statSync(path).isFile() ? readFileSync(path, 'utf8') : undefined), undefined);
+  const bytes = tryOr(() => (statSync(path).isFile() ? readFileSync(path) : undefined), undefined);
+  return bytes && textOf(bytes, path);
 }
 
 async function readBytes(path: string, file: string): Promise<Uint8Array> {

@@ -105,8 +105,8 @@ export interface TaskResult {
   readonly values: OutputValues;
   /** The end of the execution's log. */
   readonly tail: string;
-  /** See `EndHead.warning`. */
-  readonly warning?: string;
+  /** See `Outcome.isFinal`. */
+  readonly isFinal?: true;
 }
 
 /** Controls and observes an execution that has started. The methods match those of `Executor`. */

@@ -10,21 +10,31 @@ import { SkeinError } from '../../errors.ts';
 import type { EvaluateCacheKeys } from '../../ports/cache-keys.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
-import { identityOf, needsOf, portableItem } from './execution-message.ts';
+import { completeNeedsOf, identityOf, needsOf, portableItem } from './execution-message.ts';
 import { withoutSecretVariables } from '../../pipeline/expressions/secret-references.ts';
 
+/** Receives the result of each call of `hashFiles()`. */
+type OnHash = (patterns: readonly string[], hash: string) => void;
+
 export function cacheKeysWith(evaluate: EvaluateEnv, nodeName: string): EvaluateCacheKeys {
-  return (execution, report) => {
+  return (execution) => {
     const { spec } = execution;
     if (spec.caches === undefined) return [];
-    const written = spec.caches.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
-    const named = written.flatMap((keys, cache) =>
-      keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
-    );
-    const texts = evaluateTemplates(evaluate, execution, named, nodeName, report);
-    return written.map((keys, cache) =>
-      keys.map((_text, at) => checkedKey(texts[nameOf(cache, at)]!)),
-    );
+    return spec.caches.map(({ key, restoreKeys }, cache) => {
+      const evaluated = (text: string, at: number, onHash?: OnHash): string => {
+        const name = nameOf(cache, at);
+        return evaluateTemplates(evaluate, execution, [[name, text]], nodeName, onHash)[name]!;
+      };
+      const unmatched: string[] = [];
+      let hasMatch = false;
+      const own = evaluated(key, 0, (patterns, hash) => {
+        if (hash === '') unmatched.push(emptyHashRemark(patterns, 'source files'));
+        else hasMatch = true;
+      });
+      // Such a key would stay the same whatever changes.
+      if (!hasMatch && unmatched.length > 0) return { whySkipped: unmatched[0]! };
+      return [own, ...restoreKeys.map((text, at) => evaluated(text, at + 1))].map(checkedKey);
+    });
   };
 }
 
@@ -38,7 +48,7 @@ export function evaluateTemplates(
   execution: Execution,
   named: ReadonlyArray<readonly [string, string]>,
   nodeName: string,
-  report?: (remark: string) => void,
+  onHash?: OnHash,
 ): ReturnType<EvaluateEnv> {
   const { env, spec, params, runId, runName, item } = execution;
   return evaluate(
@@ -46,13 +56,14 @@ export function evaluateTemplates(
     {
       params,
       needs: needsOf(execution),
+      completeNeeds: completeNeedsOf(execution),
       run: { id: runId, name: runName },
       ...(execution.trigger && { trigger: execution.trigger }),
       ...(item === undefined ? {} : { item: itemOf(item, spec) }),
       ...identityOf(execution, nodeName),
       hashFiles: (patterns) => {
         const hash = hashFiles(execution, patterns);
-        if (hash === '') report?.(emptyHashRemark(patterns, 'source files'));
+        onHash?.(patterns, hash);
         return hash;
       },
     },

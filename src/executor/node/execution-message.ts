@@ -67,6 +67,7 @@ export function expressionContextOf(
     ...(current.length > 0 && { secrets: Object.fromEntries(current) }),
     ...(execution.deniedSecrets && { deniedSecrets: execution.deniedSecrets }),
     needs: needsOf(execution),
+    completeNeeds: completeNeedsOf(execution),
     run: { id: runId, name: runName },
     ...(execution.trigger && { trigger: execution.trigger }),
     ...(item === undefined
@@ -159,6 +160,7 @@ export function outputsOf(
     evaluate(templates, {
       params,
       needs: needsOf(execution),
+      completeNeeds: completeNeedsOf(execution),
       run: { id: runId, name: runName },
       ...(execution.trigger && { trigger: execution.trigger }),
       ...(item === undefined ? {} : { item: portableItem(item, spec) }),
@@ -173,6 +175,14 @@ export function needsOf({ needs, needEnds }: Pick<Execution, 'needs' | 'needEnds
   for (const name of Object.keys(needs))
     shaped[name] = { outputs: needs[name] ?? {}, ...(needEnds?.[name] ?? succeededNeed) };
   return shaped;
+}
+
+/** Returns the dependencies whose outputs an expression may insert only if they are set. */
+export function completeNeedsOf({ needs, needEnds, listNeeds = [] }: Execution): string[] {
+  return Object.keys(needs).filter((name) => {
+    const mayBeEmptyList = listNeeds.includes(name) && Object.keys(needs[name]!).length === 0;
+    return (needEnds?.[name] ?? succeededNeed).outcome === 'success' && !mayBeEmptyList;
+  });
 }
 
 /**

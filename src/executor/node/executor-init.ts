@@ -8,6 +8,7 @@ import type { CgroupTree } from '../shared/messages.ts';
 import type { BlobFileStore } from './files.ts';
 import type { Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
 import type { StartChildJob } from '../../ports/task-host.ts';
+import type { Execution } from '../../ports/executor.ts';
 
 export interface ExecutorInit {
   /**
@@ -34,6 +35,8 @@ export interface ExecutorInit {
   readonly evaluate?: EvaluateEnv;
   /** Returns a note for the user about the values that a module reads, or ''. */
   readonly remarkOn?: RemarkOnEnv;
+  /** Throws if an execution would misread its row of a table that a module wrote. */
+  readonly checkRow?: (execution: Execution) => void;
   /** Adds the rows of the tables among its outputs to a success. It must not reject. */
   readonly withRows?: (
     outcome: Outcome,

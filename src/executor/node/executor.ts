@@ -33,7 +33,7 @@ import { overriddenRemark, withGpus } from '../shared/gpus.ts';
 import { maskOf } from '../shared/secret-mask.ts';
 import { hideSecrets } from './hide-secrets.ts';
 import { LINKED_BYTES_MIN, mayLinkInputs } from '../shared/linked-inputs.ts';
-import { withRemark, withReportedWarning } from './outcome.ts';
+import { withRemark } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
 import { refuseUnexpanded } from './unexpanded.ts';
 import {
@@ -187,6 +187,7 @@ class NodeExecutor implements ProcessExecutor {
         );
       refuseLostFiles(execution);
       refuseUnexpanded(execution.spec);
+      this.#init.checkRow?.(execution);
       if (this.#supervised.park(active, isSupervised(active))) return;
       const { nodeName } = this.#init;
       const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active) };
@@ -202,7 +203,6 @@ class NodeExecutor implements ProcessExecutor {
       active.remark = [
         untypedRemark(execution.untyped),
         ...lostFilesRemarks(execution),
-        ...(execution.caches ?? []).flatMap(({ remarks = [] }) => remarks),
         overriddenRemark(written, env),
         this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution), execution) ?? '',
       ]
@@ -227,16 +227,17 @@ class NodeExecutor implements ProcessExecutor {
     }
   }
 
-  #end(active: ActiveExecution, { code, message, values, tail, warning }: TaskResult): void {
+  #end(active: ActiveExecution, { code, message, values, tail, isFinal }: TaskResult): void {
     const outcome: Outcome = {
       ok: code === '',
       values,
       error: code === '' ? null : { code, message },
       exitCode: null,
       tail,
+      ...(isFinal && { isFinal }),
       ...timesOf(active, this.#clock),
     };
-    this.#finish(active, withReportedWarning(outcome, warning));
+    this.#finish(active, outcome);
   }
 
   cancel(fence: Fence, mode: CancelMode, code: CancelCode): void {

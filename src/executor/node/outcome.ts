@@ -67,7 +67,7 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
 }
 
 /** Adds a function's warning, if it has reported one, to its successful outcome. */
-export function withReportedWarning(outcome: Outcome, warning: unknown): Outcome {
+function withReportedWarning(outcome: Outcome, warning: unknown): Outcome {
   if (typeof warning !== 'string' || warning === '') return outcome;
   return withRemark(outcome, clipText(sentence('warning', { warning }), ERROR_MESSAGE_BYTES_MAX));
 }

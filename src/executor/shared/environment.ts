@@ -99,6 +99,8 @@ export type EvaluateEnv = (
   context: {
     readonly params: Readonly<Record<string, Json>>;
     readonly needs: Readonly<Record<string, { readonly outputs: OutputValues }>>;
+    /** The dependencies that have succeeded, so that inserting an output which they lack fails. */
+    readonly completeNeeds?: readonly string[];
     readonly run: { readonly id: string; readonly name: string };
     readonly trigger?: TriggerFacts;
     readonly item?: EvaluatedItem;

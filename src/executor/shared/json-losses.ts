@@ -1,4 +1,4 @@
-/** Finds what a function's return value loses as JSON. `losses.py` does the same for Python. */
+/** Finds the data that a function's return value would lose as JSON. `losses.py` does the same for Python. */
 import { excerpt } from '../../core/text/phrase.ts';
 import { tryOr } from '../../errors.ts';
 import { isError } from './error-value.ts';
@@ -7,7 +7,6 @@ import { VALUE_DEPTH_MAX } from './limits.ts';
 const LOSSES_MAX = 5;
 /** This leaves room for the remedy in a module's note. */
 const PATH_LENGTH_MAX = 80;
-const LONE_SURROGATE = 'has half of a surrogate pair, which is replaced: use toWellFormed()';
 
 type Key = string | number;
 
@@ -38,10 +37,9 @@ export function jsonLosses(returned: unknown): string {
       return;
     }
     for (const key of Object.keys(value)) {
-      if (!key.isWellFormed()) add(LONE_SURROGATE);
       const member = (value as Record<string, unknown>)[key];
-      // An omitted property still reads as undefined.
-      if (member !== undefined) visitMember(key, member);
+      // A method is not data.
+      if (typeof member !== 'function') visitMember(key, member);
     }
   };
   // A getter that throws only when it is read again must not fail the call.
@@ -65,12 +63,8 @@ function subjectOf(path: readonly Key[]): string {
 /** Returns the rest of a sentence about the value, or ''. Its members are not examined. */
 function lossOf(value: unknown): string {
   switch (typeof value) {
-    case 'string':
-      return value.isWellFormed() ? '' : LONE_SURROGATE;
     case 'number':
       return Number.isFinite(value) ? '' : `is ${value}, which becomes null: return null or text`;
-    case 'undefined':
-      return 'is undefined, which becomes null: return null';
     case 'function':
     case 'symbol':
       return `is a ${typeof value}, which is dropped: return only data`;
@@ -86,11 +80,7 @@ function lossOfObject(value: object): string {
     return Object.values(value).length > value.length
       ? 'is an array, which loses its named properties: return those separately, and use [...array]'
       : '';
-  if (inheritsMembers(value)) return lossOfInstance(value);
-  const hasSymbolKeys = Object.getOwnPropertySymbols(value).some((symbol) =>
-    Object.prototype.propertyIsEnumerable.call(value, symbol),
-  );
-  return hasSymbolKeys ? 'has symbols as keys, which are dropped: use strings' : '';
+  return inheritsMembers(value) ? lossOfInstance(value) : '';
 }
 
 /** A class without methods or getters, such as a database driver's row, is only data. */
@@ -108,15 +98,25 @@ function lossOfInstance(value: object): string {
   if (value instanceof Map) return 'is a Map, which becomes {}: use Object.fromEntries(map)';
   if (value instanceof Promise) return 'is a Promise, which becomes {}: await it';
   if (value instanceof RegExp) return 'is a RegExp, which becomes {}: return its source';
-  if (value instanceof URL) return 'is a URL, which becomes text: return its href';
+  if (value instanceof URL) return '';
   if (value instanceof Date)
     return Number.isNaN(value.getTime())
       ? 'is an invalid Date, which becomes null: return null'
-      : 'is a Date, which becomes text: use toISOString()';
+      : '';
   if (isError(value)) return 'is an Error, which loses its message: return the message';
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer)
     return 'is binary data, which becomes a plain object: return an array or base64 text';
   if (Symbol.iterator in value) return 'is an iterable, which loses its items: use Array.from()';
+  if (Object.keys(value).length > 0 && !exposesPrivateFields(value)) return '';
   const name = excerpt(value.constructor?.name || 'a class', 30);
-  return `is an instance of ${name}, which loses its methods and getters: return a plain object, or add toJSON()`;
+  return `is an instance of ${name}, whose data is not in its own properties: return a plain object, or add toJSON()`;
+}
+
+/** Whether a getter of the value's class reads a private field, which JSON leaves out. */
+function exposesPrivateFields(value: object): boolean {
+  const prototype = Reflect.getPrototypeOf(value);
+  if (prototype === null) return false;
+  const members = Object.values(Object.getOwnPropertyDescriptors(prototype));
+  const hasGetter = members.some((member) => member.get?.toString().includes('.#') === true);
+  return hasGetter || exposesPrivateFields(prototype);
 }

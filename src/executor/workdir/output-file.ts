@@ -14,6 +14,7 @@ import { OUTPUT_FILE_BYTES_MAX } from '../shared/limits.ts';
 import { checkValues, problemOfName } from '../shared/values.ts';
 import type { ValuesResult } from '../shared/values.ts';
 import { FOREIGN_TEXT, isForeign } from './isolation/module-user.ts';
+import { decodeBytes } from '../../pipeline/text/decode-text.ts';
 
 /**
  * Parses at most OUTPUT_FILE_BYTES_MAX bytes. Never throws; a syntax error is returned with its
@@ -26,13 +27,11 @@ export function parseOutput(
   values = new Map<string, string>(),
   check: (all: Record<string, string>) => ValuesResult = checkValues,
 ): ValuesResult {
-  let text: string;
-  try {
-    text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    return { ok: false, message: 'SKEIN_OUTPUT is not UTF-8 text' };
-  }
-  const lines = text.split('\n').map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line));
+  const decoded = decodeBytes(bytes);
+  if ('fault' in decoded) return { ok: false, message: `SKEIN_OUTPUT ${decoded.fault}` };
+  const lines = decoded.text
+    .split('\n')
+    .map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line));
   let at = 0;
   while (at < lines.length) {
     const line = lines[at] ?? '';

@@ -1,7 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { lenientText } from '../../pipeline/text/decode-text.ts';
+import { SkeinError } from '../../errors.ts';
+import { decodeText } from '../../pipeline/text/decode-text.ts';
 
-/** Reads a key or a token. PowerShell's `>` saves such a file as UTF-16. */
+/**
+ * Reads a key or a token. PowerShell's `>` saves such a file as UTF-16.
+ * @throws SkeinError OPTION_INVALID if it is not text.
+ */
 export function readSecretFile(path: string): string {
-  return lenientText(readFileSync(path)).trim();
+  const decoded = decodeText(readFileSync(path));
+  if ('fault' in decoded) throw new SkeinError('OPTION_INVALID', `${path} ${decoded.fault}`);
+  return decoded.text.trim();
 }

@@ -1,15 +1,12 @@
 /**
- * Finds references such as `needs.build.outputs.x` to an output that a dependency or a step never
- * set. Output names are unknown until it has run, so validation cannot catch a typo, and the value
- * would silently be empty. The same applies to the fields of the items of a computed list.
+ * Describes the values that are empty by design: the outputs that a step or a dependency that did not
+ * succeed has not set, and the fields that an item of a computed list lacks.
  */
-import { Grouping, FunctionCall, type Expr } from '@actions/expressions/ast';
+import { insertedPaths } from '../expressions/unset-outputs.ts';
 import {
   hasExpression,
-  isPlainReference,
   parseStepExpression,
   parseTemplate,
-  referencesOf,
   WHOLE_ITEM,
   type Reference,
 } from '../expressions/syntax.ts';
@@ -23,17 +20,13 @@ interface Reader {
 interface Need {
   readonly outputs: Readonly<Record<string, unknown>>;
   readonly result?: string;
+  readonly outcome?: string;
 }
 
 type Context = 'needs' | 'steps' | 'item';
 
 const REMARKS_MAX = 3;
 const NAMES_SHOWN_MAX = 5;
-/**
- * Expression functions whose result contains their arguments, so an unset argument shows up in the
- * result.
- */
-const passing: readonly string[] = ['tojson', 'fromjson', 'format', 'join'];
 
 /**
  * Returns a remark about the outputs that were read but not set, or '' if all are set or have a
@@ -88,6 +81,8 @@ function describeUnset(
     if (id === undefined || section !== 'outputs' || name === undefined) continue;
     const producer = Object.hasOwn(producers, id) ? producers[id]! : undefined;
     if (producer === undefined || producer.result === 'skipped') continue;
+    // Inserting such an output is an error (`expressions/unset-outputs.ts`).
+    if (context === 'needs' && producer.outcome === 'success') continue;
     if (!includesName(Object.keys(producer.outputs), name))
       remarks.add(`${context}.${id}.outputs.${name} was empty: ${id} ${reasonOf(producer)}`);
   }
@@ -112,23 +107,6 @@ function* pathsIn(context: Context, templates: readonly string[]): Generator<Ref
   for (const template of templates) {
     if (!template.includes(context) || !hasExpression(template)) continue;
     for (const part of parseTemplate(template))
-      if (part.kind === 'expression')
-        yield* valuesIn(context, parseStepExpression(part.text), part.text);
+      if (part.kind === 'expression') yield* insertedPaths(context, parseStepExpression(part.text));
   }
-}
-
-/**
- * Returns the path of each reference whose value the expression yields. Those in a comparison or
- * with `||` are skipped, because they may legitimately be unset.
- */
-function valuesIn(wanted: Context, expression: Expr, text: string): Reference['path'][] {
-  if (expression instanceof Grouping) return valuesIn(wanted, expression.group, text);
-  if (expression instanceof FunctionCall)
-    return passing.includes(expression.functionName.lexeme.toLowerCase())
-      ? expression.args.flatMap((each) => valuesIn(wanted, each, text))
-      : [];
-  if (!isPlainReference(expression)) return [];
-  return referencesOf(expression, text).flatMap(({ context, path }) =>
-    context === wanted ? [path] : [],
-  );
 }

@@ -61,14 +61,14 @@ import { withTodos } from './todo.ts';
 import { withEmptyTrigger } from './contexts/trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
-import { withheldWarnings } from './cache/strict-cache.ts';
+import { withheldWarnings, withMentionedPositions } from './cache/strict-cache.ts';
 import { withNumberTypes } from '../../core/cell/spec/python-number-types.ts';
 import { tablesOf, withRowShares } from '../tables/compile-tables.ts';
 import { checkDestinations, withPublishers } from './publishers.ts';
 import type { TablePreview } from '../tables/read/table.ts';
-import { sidecarWarnings, withShareParams } from './params/share-params.ts';
+import { withShareParams } from './params/share-params.ts';
 import { withConvertedCells } from '../tables/text-cells/convert-cells.ts';
-import { untrackedPathWarnings } from '../tables/text-cells/untracked-paths.ts';
+import { refuseUntrackedPaths } from '../tables/text-cells/untracked-paths.ts';
 import { withListColumns } from '../tables/groups/list-columns.ts';
 import { stageWarnings } from '../check/stage-warnings.ts';
 import { npmPackageWarnings, sentFileWarnings, withNpmPackages } from './npm-packages.ts';
@@ -252,7 +252,7 @@ async function compileWith(
   );
   // A run can succeed with the wrong local files, so even a program without `onDoubt` is warned.
   const warn = onDoubt ?? (checkout === undefined ? warnProcess : undefined);
-  const sidecars = new Map<string, string>();
+  const sidecars = new Set<string>();
   const wanted = await findParamFiles(pipeline, resolved, given, { ...options, warn, sidecars });
   // Report every error that can be found locally before uploading any files.
   const source =
@@ -292,7 +292,6 @@ async function compileWith(
     { params, standIns, numbers, isOnlySeen, warn, sidecars, place: files.place },
   );
   Object.assign(params, shared.refs);
-  for (const warning of sidecarWarnings(expanded, params, sidecars)) warn?.(warning);
   for (const warning of stageWarnings(expanded)) warn?.(warning);
   wanted.push(...shared.wanted);
   checkSecretUses(expanded);
@@ -337,14 +336,14 @@ async function compileWith(
       expanded.modules[position]!.files.outputs.some(({ name }) => name === output),
   };
   const warnOfCells = options.onTableWarning ?? warn;
-  for (const warning of await untrackedPathWarnings(expanded.modules, context, files.place?.shares))
-    warnOfCells?.(warning);
+  await refuseUntrackedPaths(expanded.modules, context, files.place?.shares);
   const hints = await cacheHintsOf(expanded, {
     params: { ...params, ...sources },
     wanted,
     source,
     bundles: bundled,
     earlier: (kept ?? sent)?.cacheHints,
+    sidecars,
     isResumed: options.isResumed === true,
     place: files.place,
   });
@@ -400,7 +399,8 @@ async function compileWith(
   refuseCachedNodeName(spec);
   for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);
   if (beside === undefined) for (const warning of npmPackageWarnings(spec)) warn?.(warning);
-  const staged = expanded.independentRows === true ? withIndependentRows(spec) : spec;
+  const positioned = withMentionedPositions(spec, bundled, beside?.positionReaders);
+  const staged = expanded.independentRows === true ? withIndependentRows(positioned) : positioned;
   const complete = withPublishers(staged, expanded.modules, context);
   // A triggered run or a rerun can do its work while a share is unavailable.
   if (beside === undefined) await checkDestinations(complete, files.place?.shares);

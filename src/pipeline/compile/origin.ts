@@ -19,10 +19,15 @@ import { putBundles, type AttachedBundle } from '../files/bundles/submit-bundles
 import { defaultFilesOf, type DefaultFiles } from '../params/given.ts';
 import { attachedBundlesOf } from './npm-packages.ts';
 
+/** A module with `cache: strict` has this variable if its code mentions its item's position. */
+export const READS_POSITION_VARIABLE = '_SKEIN_READS';
+
 /** The bundles and source files from the pipeline's directory that were submitted with a run. */
 export interface AttachedFiles {
   /** The Python bundles that need uv. Their text may not be at hand when the run is repeated. */
   readonly uvBundles?: readonly string[];
+  /** The modules with `READS_POSITION_VARIABLE`, for the same reason. */
+  readonly positionReaders?: readonly string[];
   /** The bundles, by their path as written in `uses`. */
   readonly bundles: Readonly<Record<string, AttachedBundle>>;
   /** The source files, by parameter name. See `core/cell/spec/files/source.ts`. */
@@ -146,8 +151,12 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
   const legacyNames = modules.flatMap(({ name, legacyName }) =>
     legacyName === undefined ? [] : [[name, legacyName] as const],
   );
+  const positionReaders = modules.flatMap(({ name, env }) =>
+    Object.hasOwn(env, READS_POSITION_VARIABLE) ? name : [],
+  );
   const defaultFiles = defaultFilesOf(spec);
   return {
+    ...(positionReaders.length > 0 && { positionReaders }),
     ...(defaultFiles && { defaultFiles }),
     ...(legacyNames.length > 0 && { legacyNames }),
     ...(uvBundles.length > 0 && { uvBundles: [...new Set(uvBundles)] }),

@@ -37,6 +37,7 @@ import { executionContexts } from '../../records/expression-names.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
 import { compareExactly, recordDigits } from './large-integers.ts';
 import { opaqueLength, type OutputValues } from '../../core/lib/values/output-values.ts';
+import { refuseUnsetOutputs, type KnownOutputs } from './unset-outputs.ts';
 
 /**
  * The evaluation steps charged for each operator, name or call. The size of its value is charged
@@ -57,6 +58,8 @@ export interface ExpressionContext {
   readonly needs: Readonly<
     Record<string, { readonly outputs: OutputValues; readonly result?: string }>
   >;
+  /** The dependencies that have succeeded, so that inserting an output which they lack fails. */
+  readonly completeNeeds?: readonly string[] | undefined;
   /** Fallback values for `env.X` if the variables being evaluated do not include X. */
   readonly env?: Readonly<Record<string, string>>;
   /** The values of the module's secrets, by name. Only the node that runs the module has them. */
@@ -159,11 +162,13 @@ export class Scope {
   readonly #meter: Meter;
   readonly #names = new NameTable();
   readonly #hasSecrets: boolean;
+  readonly #outputs: KnownOutputs;
   readonly #functions: ReturnType<typeof meteredFunctions>;
 
   constructor(meter: Meter, context: Partial<ExpressionContext>, functions: Functions = {}) {
     const { params, needs = {}, run = { id: '', name: '' }, item, secrets } = context;
     this.#hasSecrets = secrets !== undefined;
+    this.#outputs = { needs, completeNeeds: context.completeNeeds };
     if (context.deniedSecrets !== undefined) this.set('secrets', guardedSecrets(meter, context));
     else if (secrets !== undefined) this.set('secrets', dataOf(meter, secrets));
     this.#meter = meter;
@@ -179,6 +184,12 @@ export class Scope {
 
   set(name: string, value: Value): void {
     this.#names.byName.set(name, value);
+  }
+
+  /** Returns the text that an expression inserts into a template. */
+  inserted(expression: Expr): string {
+    refuseUnsetOutputs(expression, this.#outputs);
+    return textOf(this.#meter, this.evaluate(expression));
   }
 
   evaluate(expression: Expr): Value {
@@ -296,7 +307,7 @@ class EnvEvaluation {
     try {
       return this.#meter.join(
         parsedTemplate(template).map((part) =>
-          typeof part === 'string' ? part : textOf(this.#meter, this.#scope.evaluate(part)),
+          typeof part === 'string' ? part : this.#scope.inserted(part),
         ),
       );
     } catch (error) {

@@ -12,7 +12,7 @@ import {
   parseTemplate,
   statusFunctions,
 } from './syntax.ts';
-import { dataOf, LazyMap, textOf, type Value } from './values.ts';
+import { dataOf, LazyMap, type Value } from './values.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -106,7 +106,7 @@ export class StepEvaluation {
     if (!hasExpression(template)) return template;
     return this.#meter.join(
       parseTemplate(template).map(({ kind, text }) =>
-        kind === 'literal' ? text : textOf(this.#meter, scope.evaluate(parseStepExpression(text))),
+        kind === 'literal' ? text : scope.inserted(parseStepExpression(text)),
       ),
     );
   }

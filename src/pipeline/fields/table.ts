@@ -43,8 +43,8 @@ export const tableKeys: types.Keys = {
   },
   encoding: {
     type: types.nonEmptyText(),
-    description: 'The encoding of a table that is neither UTF-8 nor UTF-16, such as `shift_jis`.',
-    default: '`windows-1252`, with a warning',
+    description: 'The encoding of a table without a byte order mark, such as `windows-1252`.',
+    default: '`utf-8`',
   },
   sheet: {
     type: types.nonEmptyText(),

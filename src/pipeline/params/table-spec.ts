@@ -11,7 +11,7 @@ export interface TableColumn {
 export interface TableFormat {
   readonly delimiter?: string;
   readonly decimal?: '.' | ',';
-  /** A label that `TextDecoder` knows. It applies only to files that are not UTF-8 or UTF-16. */
+  /** A label that `TextDecoder` knows. It applies to every file without a byte order mark. */
   readonly encoding?: string;
   /** The sheet of an .xlsx workbook. It is required if several have data. */
   readonly sheet?: string;

@@ -14,10 +14,8 @@ import { sizeText } from '../../core/text/size.ts';
 import { errorMessage } from '../../errors.ts';
 import { quote } from '../text/problems.ts';
 import { readTableFile } from './read/read-table.ts';
-import { TableProblem, type TableRequest, type TableRow } from './read/table.ts';
+import { TableProblem, type TableRequest } from './read/table.ts';
 import { heldValues } from '../../core/lib/values/output-values.ts';
-import { isAbsoluteFileName } from './absolute-paths.ts';
-import { declaredColumn } from './read/columns.ts';
 
 const TOO_LARGE = `has more than ${sizeText(VALUE_BYTES_MAX)} of rows as JSON; write fewer columns, or pass it to another run as a parameter`;
 
@@ -80,17 +78,6 @@ async function rowsOf(
   if (columns.join().length * rows.length > VALUE_BYTES_MAX) throw new TableProblem(TOO_LARGE);
   const text = JSON.stringify(rows.map(({ cells }) => cells));
   if (Buffer.byteLength(JSON.stringify(text)) > VALUE_BYTES_MAX) throw new TableProblem(TOO_LARGE);
-  for (const warning of [...warnings, ...pathWarnings(rows, declaration)]) warn(warning);
+  for (const warning of warnings) warn(warning);
   return text;
-}
-
-/** The node knows which columns other modules read, but not whether those modules are cached. */
-function pathWarnings(rows: readonly TableRow[], request: TableRequest): string[] {
-  return request.used
-    .filter((column) => declaredColumn(request, column) === undefined)
-    .filter((column) => rows.some(({ cells }) => isAbsoluteFileName(String(cells[column]))))
-    .map(
-      (column) =>
-        `has absolute paths in column ${quote(column)}, so a cached row does not run again when its file changes; list their directory in the \`inputs\` of a cached module, and declare the column as \`string\``,
-    );
 }

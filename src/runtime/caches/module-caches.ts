@@ -41,22 +41,27 @@ export function* restoreCaches(
   const { spec } = execution;
   const unsaved = whyNotSaved(execution);
   const own = spec.caches ?? [];
-  const remarks = new Set<string>();
   const keys =
-    context.ports.evaluateCacheKeys?.(execution, (remark) => remarks.add(remark)) ??
+    context.ports.evaluateCacheKeys?.(execution) ??
     own.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
   // The module's own image comes first.
   const image = spec.container && context.ports.imageNames?.(execution)[0]?.name;
   const taken: ExecutionCache[] = [];
   const told: string[] = [];
   for (const [at, cache] of own.entries()) {
-    const key = keys[at]![0]!;
+    const wanted = keys[at]!;
+    if ('whySkipped' in wanted) {
+      told.push(`cache skipped, because ${wanted.whySkipped}`);
+      taken.push(skippedCache(cache));
+      continue;
+    }
+    const key = wanted[0]!;
     const { scope, about } = scopeOf(context.capabilities, execution, cache, image, lockId);
     const askedAt = context.now();
     const found =
       cache.policy === 'push'
         ? undefined
-        : yield* wait<ChosenCache | undefined>((done) => caches.find(scope, keys[at]!, done));
+        : yield* wait<ChosenCache | undefined>((done) => caches.find(scope, wanted, done));
     const isHere = found !== undefined && (yield* fetch(found.cache.cid, found.holders));
     if (isHere) caches.keep(entryOf(found));
     const refusal =
@@ -64,7 +69,6 @@ export function* restoreCaches(
     told.push(`cache ${foundText(key, cache, found, isHere)}${refusal}`);
     taken.push({
       paths: cache.paths,
-      ...(at === 0 && remarks.size > 0 && { remarks: [...remarks] }),
       archive: isHere ? found.cache.cid : undefined,
       hit: isHere && found.hit,
       keep: unsaved !== '' || cache.policy === 'pull' ? undefined : cache.when,
@@ -83,6 +87,11 @@ export function* restoreCaches(
     });
   }
   return { caches: taken, statusLines: () => [...told] };
+}
+
+function skippedCache({ paths }: KeyedCache): ExecutionCache {
+  const ignore = (): void => undefined;
+  return { paths, archive: undefined, hit: false, keep: undefined, kept: ignore, failed: ignore };
 }
 
 /** Returns '' if the execution may save its caches. */

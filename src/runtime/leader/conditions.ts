@@ -37,6 +37,7 @@ import { lackingNeed, rowEnd, rowValues } from '../../core/cell/state/lists/same
 import { rowNeeds } from '../../core/cell/spec/lists/rows.ts';
 import { withBooleanColumns } from '../../core/cell/spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../core/cell/state/lists/boolean-columns.ts';
+import { writtenColumns } from '../../core/cell/spec/lists/written-columns.ts';
 
 /** The maximum number of decisions per log entry. */
 const DECISIONS_PER_ENTRY = 16;
@@ -248,6 +249,7 @@ function* contextOf(module: ModuleRecord, slice: Slice): Generator<undefined, Co
     ...(ofRows.length > 0 && { needsOfRow, isRowBlocked }),
     params: declaredParams(seenParams(run.spec, index)),
     needs: Object.fromEntries(needs),
+    writtenColumns: writtenColumns(run.spec, specOf(module)),
     run: { id: run.runId, name: run.spec.name },
     ...(run.spec.trigger && { trigger: run.spec.trigger }),
   };

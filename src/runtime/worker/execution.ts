@@ -45,6 +45,7 @@ import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { gathersRows } from '../../core/cell/spec/lists/groups.ts';
 import { execRowOf, ITEM_TREE_VARIABLE } from '../../core/cell/spec/lists/exec-rows.ts';
 import { withBooleanColumns } from '../../core/cell/spec/lists/cell-conversions.ts';
+import { writtenColumns } from '../../core/cell/spec/lists/written-columns.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {
   const { item: own } = item;
@@ -56,6 +57,11 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
       withoutTypes(item.needs[position] ?? {}),
     ]),
   );
+  const listNeeds = module.needs.flatMap((need) => {
+    const { name, foreach } = spec.modules[need]!;
+    return foreach === undefined ? [] : name;
+  });
+  const columns = writtenColumns(spec, template);
   const rowFiles = rowFilesOf(template, item);
   const trigger = visibleTrigger(spec, templateOf(item));
   const trustedTrigger = trustScopeOf(spec);
@@ -96,6 +102,8 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(item.streams && { streams: true }),
     ...((spec.noCache === true || spec.repeats !== undefined) && { replacesResults: true }),
     needs,
+    ...(listNeeds.length > 0 && { listNeeds }),
+    ...(columns && { writtenColumns: columns }),
     ...(template.action.type === 'python' &&
       (spec.keepsTypes === true ? { types: typesOfClaim(item, spec) } : untypedOf(item, spec))),
     ...(item.needEnds === undefined

@@ -108,12 +108,13 @@ scenario(
       assert.match(notes, /`train` may read all parameters, .* withholds rates/);
       write('sweep/train.sh', `echo train $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
       write('sweep/data/new.txt', '');
-      await run('sweep/p.json', sweep('[1,2,3]'));
-      assert.match(notes, /`train` may read its item's position/);
+      assert.match(await run('sweep/p.json', sweep('[1,2,3]')), /train 1 0, train 2 1, train 3 2/);
       assert.match(
         await skein('module', 'explain', 'latest', 'train'),
-        /0 of 3 items reused a result.*\n {4}source files changed\n {6}added: data\/new.txt\n {6}changed: train.sh\n/,
+        /0 of 3 items reused a result.*\n.*\n {4}source files changed\n {6}added: data\/new.txt\n {6}changed: train.sh\n/,
       );
+      const moved = await run('sweep/p.json', sweep('[1,3,2]'));
+      assert.match(moved, /^lint p.json, train 2 2, train 3 1,/);
     });
 
     await step(

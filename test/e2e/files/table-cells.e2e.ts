@@ -16,17 +16,23 @@ scenario('the cells of a table are used as meant', {}, async (cluster, step) => 
   await cluster.ready();
   let output = '';
   /** Returns what the command's executions wrote to the ledger. */
-  const skein = async (...argv: string[]): Promise<string> => {
+  const skein = (...argv: string[]): Promise<string> => ending(true, argv);
+  const ending = async (succeeds: boolean, argv: string[]): Promise<string> => {
     write(root, { ledger: '' });
     const cli = await runCli(cluster, [...argv, '--data-dir', gateway.dataDir]);
     output = cli.stdout + cli.stderr;
-    assert.equal(cli.code, 0, output);
+    assert.equal(cli.code === 0, succeeds, output);
     return readFileSync(ledger, 'utf8').trim().split('\n').toSorted().join(', ');
   };
   const file = join(root, 'p.json');
   const run = (pipeline: object, ...flags: string[]): Promise<string> => {
     write(root, { 'p.json': JSON.stringify(pipeline) });
     return skein('run', file, ...flags);
+  };
+  const refused = async (pipeline: object, reason: RegExp): Promise<void> => {
+    write(root, { 'p.json': JSON.stringify(pipeline) });
+    assert.equal(await ending(false, ['run', file]), '');
+    assert.match(output, reason);
   };
   const overSheet = (columns: object, module: object): object => ({
     params: { t: { type: 'table', default: 'share:lab/t.csv', columns } },
@@ -49,7 +55,6 @@ scenario('the cells of a table are used as meant', {}, async (cluster, step) => 
         const module = { cache, steps };
         write(root, { 'nas/t.csv': 'id,paired\na,TRUE\nb,FALSE\n' });
         assert.equal(await run(overSheet({ paired: 'string' }, module)), 'paired a, paired b');
-        assert.match(output, /`FALSE` counts as true/);
         assert.equal(await run(overSheet({}, module), ...flags), 'single b FALSE');
         write(root, { 'nas/t.csv': 'id,paired\na,TRUE\nb,FALSE\nc,false\n' });
         assert.equal(await run(overSheet({}, module), ...flags), 'single c false');
@@ -58,7 +63,7 @@ scenario('the cells of a table are used as meant', {}, async (cluster, step) => 
   );
 
   await step('a table that a module writes has booleans too', async () => {
-    const table = { path: 't.csv', type: 'table', columns: { ok: 'boolean' } };
+    const table = { path: 't.csv', type: 'table', columns: { ok: 'boolean', id: 'string' } };
     const rows = ['a,TRUE,TRUE,1', '/in/b.fq,FALSE,TRUE,yes', 'c,TRUE,FALSE,1', 'd,TRUE,TRUE,0'];
     const command = `printf '%s\\n' id,paired,keep,ok ${rows.join(' ')} > t.csv`;
     const foreach = '${{ needs.list.outputs.table }}';
@@ -67,12 +72,10 @@ scenario('the cells of a table are used as meant', {}, async (cluster, step) => 
       m: { needs: 'list', foreach, if: 'item.keep && item.ok', cache: true, steps },
     };
     assert.equal(await run({ modules }), 'paired a, single /in/b.fq FALSE');
-    assert.match(output, /column `keep` has no type/);
-    assert.match(output, /absolute paths in column `id`/);
     assert.doesNotMatch(output, /Case\(/);
   });
 
-  await step('the whole column of a written table decides whether `false` is text', async () => {
+  await step('a written table is checked when it is read', async () => {
     const tests = steps.map((each) => ({ if: each.if, run: each.run }));
     const overWords = (words: string, module: object, columns = {}): object => ({
       modules: {
@@ -84,14 +87,37 @@ scenario('the cells of a table are used as meant', {}, async (cluster, step) => 
       },
     });
     const [mixed, booleans] = ['x,apple y,false', 'y,false z,'];
-    assert.equal(await run(overWords(mixed, { if: 'item.paired' })), 'paired x, paired y');
+    const asText = { paired: 'string' };
+    const misread = /column `paired` is text, so `(?:false|no)` counts as true/;
+    await refused(overWords(mixed, { if: 'item.paired' }), misread);
+    await refused(overWords('x,no', {}), misread);
+    const reader = { cache: true, steps: [{ run: 'cat "${{ item.id }}"' }] };
+    await refused(overWords('/in/b.fq,', reader), /column `id` has an absolute path/);
+    assert.equal(await run(overWords(mixed, { if: 'item.paired' }, asText)), 'paired x, paired y');
     assert.equal(await run(overWords(booleans, {})), 'single y false, single z');
-    assert.equal(await run(overWords(mixed, {}), '--resume', 'latest'), 'paired x, paired y');
+    assert.equal(
+      await run(overWords(mixed, {}, asText), '--resume', 'latest'),
+      'paired x, paired y',
+    );
 
     const cached = { cache: true };
     assert.equal(await run(overWords(mixed, cached, { paired: 'string' })), 'paired x, paired y');
-    assert.equal(await run(overWords(mixed, cached)), '');
+    assert.equal(await run(overWords(mixed, cached, asText)), '');
     assert.equal(await run(overWords(booleans, cached)), 'single y false, single z');
+  });
+
+  await step('a cached item runs again when the index beside its file changes', async () => {
+    write(root, { 'nas/maps/a.shp': 'a', 'nas/maps/a.dbf': '1', 'nas/maps/b.shp': 'b' });
+    const command = `basename "\${{ item.path }}" >> ${ledger}`;
+    const pipeline = {
+      modules: { m: { foreach: 'share:lab/maps/*.shp', cache: true, run: command } },
+    };
+    assert.equal(await run(pipeline), 'a.shp, b.shp');
+    assert.equal(await run(pipeline), '');
+    write(root, { 'nas/maps/a.dbf': '22' });
+    assert.equal(await run(pipeline), 'a.shp');
+    write(root, { 'nas/maps/c.shp': 'c', 'nas/maps/c.dbf': '3' });
+    assert.equal(await run(pipeline), 'c.shp');
   });
 
   await step('a row runs again when the file at its absolute path changes', async () => {

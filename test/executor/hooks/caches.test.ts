@@ -197,7 +197,8 @@ test('cache keys can depend on parameters, environment variables and file hashes
     file('a', 'z'),
   ];
   const inputs = [{ variable: SOURCE_VARIABLE, single: false, files }];
-  const key = "npm-${{ env.KIND }}-${{ params.v }}-${{ hashFiles('none') || 'default' }}";
+  const key =
+    "npm-${{ env.KIND }}-${{ params.v }}-${{ hashFiles('none') || 'default' }}-${{ hashFiles('a') && 'a' }}";
   const cache = { restoreKeys: ['npm-'], paths: ['a'], policy: 'pull', when: 'always' } as const;
   const execution = command('true', {
     inputs,
@@ -205,10 +206,13 @@ test('cache keys can depend on parameters, environment variables and file hashes
     env: { KIND: '${{ params.v }}x' },
     spec: { caches: [{ key, ...cache }] },
   });
-  assert.deepEqual(cacheKeysWith(evaluateEnv, 'a')(execution), [['npm-3x-3-default', 'npm-']]);
-  const remarks = new Set<string>();
-  cacheKeysWith(evaluateEnv, 'a')(execution, (remark) => remarks.add(remark));
-  assert.deepEqual([...remarks], ["hashFiles('none') matched no source files"]);
+  assert.deepEqual(cacheKeysWith(evaluateEnv, 'a')(execution), [['npm-3x-3-default-a', 'npm-']]);
+  for (const unmatched of ["npm-${{ hashFiles('none') }}", "${{ hashFiles('none') }}"]) {
+    const spec = { ...execution.spec, caches: [{ key: unmatched, ...cache }] };
+    assert.deepEqual(cacheKeysWith(evaluateEnv, 'a')({ ...execution, spec }), [
+      { whySkipped: "hashFiles('none') matched no source files" },
+    ]);
+  }
   const ofItem = {
     ...execution,
     item: { index: 0, value: '{"n":7}', file: null },
@@ -217,7 +221,7 @@ test('cache keys can depend on parameters, environment variables and file hashes
       caches: [{ ...execution.spec.caches![0]!, key: '${{ fromJSON(item).n }}' }],
     },
   };
-  assert.equal(cacheKeysWith(evaluateEnv, 'a')(ofItem)[0]?.[0], '7');
+  assert.deepEqual(cacheKeysWith(evaluateEnv, 'a')(ofItem), [['7', 'npm-']]);
   const hash = (...patterns: readonly string[]): string => hashFiles(execution, patterns);
   assert.match(hash('package-lock.json'), /^[0-9a-f]{64}$/);
   assert.equal(hash('./package-lock.json'), hash('package-lock.json'));

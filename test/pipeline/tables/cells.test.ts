@@ -218,47 +218,70 @@ test('a resume does not take an unchanged row with effects for a new one', async
   ]) {
     const { spec: before } = await compile(['TRUE', 'FALSE'], {}, { modules });
     const resumeWith = async (added: string, ...reuse: string[]): Promise<Verdict> => {
-      const { spec } = await compile(['TRUE', 'FALSE', added], {}, { modules });
+      const setup = { modules, ...(added !== 'FALSE' && { x: 'string' }) };
+      const { spec } = await compile(['TRUE', 'FALSE', added], {}, setup);
       const successes = new Map([['m', new Set([0, 1])]]);
       const then = { spec: before, files: new Map(), successes, finished: new Set(['m']) };
       const overrides = { rerun: new Set<string>(), reuse: new Set(reuse) };
       return planResume({ spec, files: new Map() }, then, overrides)[0]!;
     };
     assert.deepEqual((await resumeWith('FALSE')).entry?.items, [1, 2, 0]);
-    // Other text in the column makes FALSE count as true.
+    // A column of text makes FALSE count as true.
     assert.match((await resumeWith('maybe')).change, /TRUE or FALSE/);
     assert.deepEqual((await resumeWith('maybe', 'm')).entry?.items, [1, 2, 0]);
   }
 });
 
 test('leaves a condition as it is unless a column of TRUE and FALSE would be misread', async () => {
-  for (const cells of [['TRUE'], ['a.fq', ''], ['false', 'maybe']]) {
+  for (const cells of [['TRUE'], ['a.fq', ''], ['true', 'maybe']]) {
     const { spec } = await compile(cells, { if: 'item.x' });
     assert.equal(spec.modules[0]!.condition!.text, 'item.x');
   }
 });
 
-test('names the column type where other text is tested or ordered', async () => {
+test('refuses an expression that misreads a cell, and names the declaration', async () => {
   const cases: [cells: string[], module: object, expected: RegExp, setup?: Setup][] = [
     [['1', '0'], { if: 'item.x' }, /column `x` is text, so `0` counts as true.*`boolean`/],
     [['yes', 'No'], { steps: [{ if: '!item.x', run: 'x' }] }, /`No` counts as true/],
     [['FALSE', 'NA'], { if: 'item.x' }, /`FALSE` counts as true/],
-    [['FALSE'], { if: 'item.x' }, /`FALSE` counts as true/, { x: 'string' }],
+    [['no'], { requires: { labels: ["${{ item.x && 'a' || 'b' }}"] } }, /`no` counts as true/],
+    [['no'], { 'group-by': 'id', if: 'item.x[0]' }, /`no` counts as true/],
     [['yes'], { if: 'item.x == true' }, /`yes` is neither true nor false.*`boolean`/],
+    [['no'], { if: 'item.x == false' }, /`no` is neither true nor false/, { x: 'string' }],
     [['FALSE'], { env: { A: '${{ item.x || item.id }}' } }, /counts as true before/],
     [['9'], { if: 'item.x >= item.ten' }, /`9` is compared .* alphabetically.*`number`/],
     [['9'], { if: "item.x < '10'" }, /alphabetically/],
-    [['9', '30x'], { if: 'item.x < 10' }, /`30x` is neither less nor greater/],
-    [['9'], { if: 'item.x < 10' }, /^$/],
-    [['9'], { if: "item.x < '10'" }, /^$/, { x: 'string' }],
-    [['1', '0'], { if: 'item.x == true' }, /^$/],
-    [['2024-01-09'], { if: "item.x < '2024-02-01'" }, /^$/],
-    [['a.fq'], { if: 'item.x' }, /^$/],
-    [[], { if: 'item.x' }, /^$/, { t: null, isOnlySeen: true }],
-    [[], { if: 'item.x' }, /`x` has no type/, { t: null, isOnlySeen: true, trigger: 'deferred' }],
+    [['9', '30x'], { if: 'item.x < 10' }, /`30x` is not compared as a number.*`number`/],
+    [['"12,5"'], { if: 'item.x >= 10' }, /`12,5` is not compared as a number/],
+    [['"12,5"'], { if: '12.5 == item.x' }, /`12,5` is not compared as a number/],
   ];
   for (const [cells, module, expected, setup] of cases)
-    assert.match((await compile(cells, module, setup)).warnings, expected, JSON.stringify(module));
+    await assert.rejects(compile(cells, module, setup), expected, JSON.stringify(module));
+});
+
+test('runs a condition on text cells that gives the right rows', async () => {
+  const cases: [cells: string[], condition: string, expected: string, setup?: Setup][] = [
+    [['9', '100'], 'item.x < 10', '10'],
+    [['12', '30', '10'], 'item.x > item.ten', '110'],
+    [['2019', '2024'], "item.x >= '2020'", '01'],
+    [['9'], "item.x < '10'", '0', { x: 'string' }],
+    [['NO', ''], 'item.x', '10', { x: { type: 'string', required: false } }],
+    [['12', 'NA'], 'item.x >= 10', '10'],
+    [['12', 'failed'], "item.x != 'failed' && item.x >= 10", '10'],
+    [['5', 'five'], 'item.x == 5', '10'],
+    [['yes', 'no'], "item.x != 'no' && item.x", '10'],
+    [['yes', 'no'], "item.x == 'yes'", '10'],
+    [['1', '0', 'no'], 'item.x == true', '100'],
+    [['2024-01-09'], "item.x < '2024-02-01'", '1'],
+    [['a.fq'], 'item.x', '1'],
+  ];
+  for (const [cells, condition, expected, setup] of cases) {
+    const { spec, warnings } = await compile(cells, { if: condition }, setup);
+    assert.deepEqual([selection(spec), warnings], [expected, ''], condition);
+  }
+  await compile(['a', 'no'], { if: "item.x != 'no'", env: { A: '${{ !item.x }}' } });
+  const unseen = { t: null, isOnlySeen: true, trigger: 'deferred' } as const;
+  assert.equal((await compile([], { if: 'item.x' }, unseen)).warnings, '');
 });
 
 test('reads a boolean column, and refuses other words and comparisons with text', async () => {
@@ -316,16 +339,16 @@ test('names the way that works for a directory, a pattern or a URL in a file cel
   }
 });
 
-test('warns if a cached module reads paths from an undeclared column', async () => {
+test('refuses a cached module that reads paths from an undeclared column', async () => {
   const warningsOf = async (cell: string, module: object, setup?: Setup): Promise<string> =>
     (await compile([cell], { cache: true, ...module }, setup)).warnings;
   const reader = { run: 'cat "${{ item.x }}"' };
-  const stale = /column `x` is text, so a row stays cached .* as `file`/;
+  const stale = /column `x` is text, so a row would stay cached .* as `file`/;
   write('read.mjs', 'export default ({ item }) => ({ x: item.x });');
   for (const cell of ['/mnt/lab/reads', '/data/a.fq', 'share:lab/a'])
-    assert.match(await warningsOf(cell, reader), stale);
+    await assert.rejects(warningsOf(cell, reader), stale);
   for (const module of [{ uses: './read.mjs' }, { env: { ROW: '${{ toJSON(item) }}' } }])
-    assert.match(await warningsOf('/mnt/lab/a.fq', module, { t: ON_SHARE }), stale);
+    await assert.rejects(warningsOf('/mnt/lab/a.fq', module, { t: ON_SHARE }), stale);
   assert.equal(await warningsOf('/api/users', reader), '');
   assert.equal(await warningsOf('/mnt/lab/a.fq', { if: 'item.x' }), '');
   assert.equal(await warningsOf('/mnt/lab/a.fq', { ...reader, cache: false }), '');

@@ -60,20 +60,27 @@ test('reads the same rows from UTF-8, Windows-1252 and .xlsx', async () => {
     formula: '0.3',
     barcode: '123456789012345',
   });
-  const western = await readTableFile(fixture('windows-1252.csv'), REQUEST);
+  const western = await readTableFile(fixture('windows-1252.csv'), {
+    ...REQUEST,
+    encoding: 'windows-1252',
+  });
   assert.deepEqual(western.rows, rows);
-  assert.match(western.warnings.join(), /Windows-1252, which gives `5 µl`; set `encoding`/);
+  const marked = Buffer.from(`\ufeff${fixture('utf-8.csv').toString()}`, 'utf16le');
+  assert.deepEqual(
+    (await readTableFile(marked, { ...REQUEST, encoding: 'windows-1252' })).rows,
+    rows,
+  );
   const workbook = await readTableFile(fixture('xlsx'), REQUEST);
   assert.deepEqual(workbook.rows, rows);
   assert.match(workbook.warnings.join(), /shows 3.14159 as `3.14` in cell H5/);
 });
 
-test('refuses text that is evidently not Windows-1252', async () => {
+test('refuses a legacy encoding unless it is declared', async () => {
   const joined = Buffer.concat([fixture('utf-8.csv'), fixture('windows-1252.csv')]);
   const cyrillic = Buffer.from('sample\n\xef\xf0\xee\xe1\xe0', 'latin1');
   const macRoman = Buffer.from('sample\ngar\x8don', 'latin1');
-  for (const bytes of [joined, cyrillic, macRoman])
-    await assert.rejects(readTableFile(bytes, REQUEST), /not UTF-8 text \(line \d.*`encoding`/);
+  for (const bytes of [fixture('windows-1252.csv'), joined, cyrillic, macRoman])
+    await assert.rejects(readTableFile(bytes, REQUEST), /not UTF-8 text \(see line \d.*`encoding`/);
   const table = await readTableFile(cyrillic, {
     ...REQUEST,
     columns: {},

@@ -23,8 +23,6 @@ const savings: readonly (readonly [string, Uint8Array])[] = [
   ['classic Mac line endings', Buffer.from(sample.replaceAll('\n', '\r'))],
   ['UTF-16', utf16(`\ufeff${sample}`, 'le')],
   ['big-endian UTF-16', utf16(`\ufeff${sample}`, 'be')],
-  ['UTF-16 without a byte-order mark', utf16(sample, 'le')],
-  ['big-endian UTF-16 without a byte-order mark', utf16(sample, 'be')],
   ['surrounding blank lines', Buffer.from(`\n\n${sample}\n\n`)],
 ];
 
@@ -37,14 +35,22 @@ for (const [name, bytes] of savings)
     assert.deepEqual(module?.action, { type: 'run', command: 'echo café\necho 2\n' });
   });
 
-test('the error for a legacy code page shows the line, byte and likely character', () => {
-  assert.deepEqual(decodeText(Buffer.from('a: ü\nplace: caf\u00e9 au lait\n', 'latin1')), {
-    fault: 'is not UTF-8 text (line 1 has the byte 0xFC, perhaps in "a: ü"); save it as UTF-8',
+test('refuses invalid text with its line, and guesses no encoding', () => {
+  assert.deepEqual(decodeText(Buffer.from('a: 1\nplace: caf\u00e9 au lait\n', 'latin1')), {
+    fault: 'is not UTF-8 text (see line 2); save it as UTF-8',
   });
-  const mixed = Buffer.concat([Buffer.from('a: ü '), Buffer.from([0x80])]);
-  assert.match(JSON.stringify(decodeText(mixed)), /byte 0x80/);
-  assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 0, 0, 97]))), /UTF-32/);
-  assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 97]))), /not valid UTF-16/);
+  for (const order of ['le', 'be'] as const)
+    assert.match(JSON.stringify(decodeText(utf16('a: 1\n', order))), /without a byte order mark/);
+  assert.ok('fault' in decodeText(Buffer.from([0xff, 0xfe, 0, 0, 97, 0, 0, 0])));
+  assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 97]))), /not UTF-16LE text/);
+});
+
+test('the declared encoding applies to every file without a byte order mark', () => {
+  assert.deepEqual(decodeText(Buffer.from('Wroc\xb3aw', 'latin1'), 'windows-1250'), {
+    text: 'Wrocław',
+  });
+  assert.deepEqual(decodeText(Buffer.from('é'), 'windows-1252'), { text: 'Ã©' });
+  assert.deepEqual(decodeText(Buffer.from('\ufeffé'), 'windows-1252'), { text: 'é' });
 });
 
 test('rejects source code in a legacy encoding, but accepts a UTF-16 pipeline file', async (t) => {
@@ -56,7 +62,7 @@ test('rejects source code in a legacy encoding, but accepts a UTF-16 pipeline fi
   const compile = async (): Promise<unknown> =>
     compileRun(await loadPipeline(path.join(folder, 'p.yaml')));
   for (const [bytes, says] of [
-    [Buffer.from(code, 'latin1'), /f\.ts .*is not UTF-8 text \(line 1 has the byte 0xE9/],
+    [Buffer.from(code, 'latin1'), /f\.ts .*is not UTF-8 text \(see line 1/],
     [utf16(`\ufeff${code}`, 'le'), /f\.ts .*is UTF-16 text; save it as UTF-8/],
   ] as const) {
     await writeFile(path.join(folder, 'f.ts'), bytes);

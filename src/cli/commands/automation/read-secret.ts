@@ -6,6 +6,7 @@ import {
 } from '../../../core/cell/secrets/checks.ts';
 import { SkeinError } from '../../../errors.ts';
 import { line, type CliIo } from '../../io.ts';
+import { decodeBytes } from '../../../pipeline/text/decode-text.ts';
 
 interface Terminal {
   readonly isTTY?: boolean;
@@ -55,11 +56,9 @@ async function readPiped(stdin: CliIo['stdin']): Promise<string> {
     bytes += chunks.at(-1)!.length;
     if (bytes > SECRET_BYTES_MAX + '\r\n'.length) throw secretTooLarge();
   }
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks));
-  } catch {
-    throw secretNotText();
-  }
+  const decoded = decodeBytes(Buffer.concat(chunks));
+  if ('fault' in decoded) throw secretNotText();
+  return decoded.text;
 }
 
 /**

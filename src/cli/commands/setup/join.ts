@@ -5,7 +5,7 @@ import { programName } from '../../../io/program-name.ts';
 import { resolveOptions } from '../../../options.ts';
 import { configPath, parseConfig, readConfigText } from '../../../options/config-file.ts';
 import { splitAddresses } from '../../../options/values.ts';
-import { lenientText } from '../../../pipeline/text/decode-text.ts';
+import { decodeBytes } from '../../../pipeline/text/decode-text.ts';
 import { joinRunningNode, runningNodeIds } from '../../join/running-nodes.ts';
 import { saveInvitation } from '../../join/save-invitation.ts';
 import { startAdvice } from '../../join/start-advice.ts';
@@ -13,6 +13,9 @@ import { line, type CliIo } from '../../io.ts';
 import { decodeInvitation, INVITATION_LENGTH_MAX } from './invitation.ts';
 import { defineCommand } from '../../command.ts';
 import { repeatable } from '../../options.ts';
+import { textOf } from '../../read-text.ts';
+
+const CODE_FENCE = /^\s*```\w*\r?\n/;
 
 const overridingVariables = ['SKEIN_KEY', 'SKEIN_BOOTSTRAP', 'SKEIN_CLUSTER_NAME', 'SKEIN_PROFILE'];
 
@@ -79,12 +82,13 @@ export const joinCommand = defineCommand({
 /** Reads up to the end of the first line that is not empty, so that a pasted line needs no Ctrl-D. */
 async function readLine(io: CliIo): Promise<string> {
   if (io.stderr.isTTY) line(io.stderr, 'Paste the line that `skein invite` printed:');
-  const chunks: Buffer[] = [];
-  let text = '';
+  let bytes = Buffer.alloc(0);
   for await (const chunk of io.stdin) {
-    chunks.push(Buffer.from(chunk));
-    text = lenientText(Buffer.concat(chunks)).replace(/^\s*```\w*\r?\n/, '');
-    if (/\S\s*\n/.test(text) || text.length > INVITATION_LENGTH_MAX) break;
+    bytes = Buffer.concat([bytes, Buffer.from(chunk)]);
+    // A chunk may end within a character.
+    const decoded = decodeBytes(bytes);
+    const isWhole = 'text' in decoded && /\S\s*\n/.test(decoded.text.replace(CODE_FENCE, ''));
+    if (isWhole || bytes.length > 2 * INVITATION_LENGTH_MAX) break;
   }
-  return text;
+  return textOf(bytes, 'standard input', 'OPTION_INVALID').replace(CODE_FENCE, '');
 }

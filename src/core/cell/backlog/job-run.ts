@@ -18,6 +18,7 @@ import {
 import { isDelay, waitsOf } from '../waits/status.ts';
 import { requestKeyOf, type Backlog } from '../state/backlog/backlog.ts';
 import type { StoredJob, Template } from '../state/backlog/lane.ts';
+import { LEVEL_MIN } from '../spec/level.ts';
 
 const decoded = new WeakMap<Template, RunSpec>();
 
@@ -50,7 +51,8 @@ export function specOfJob(job: StoredJob): RunSpec {
   const work = workOfChanges(given, base);
   const firing = { name, trigger, kind: 'manual', occasion, time, work, queued: false } as const;
   const spec = firedRun(given, { ...firing, version });
-  return withAlignedValues(isTrusted ? markedTrusted(spec, version.id) : spec);
+  // A job must keep its spec when the level rises. Its modules set `failedValues` themselves.
+  return withAlignedValues(LEVEL_MIN, isTrusted ? markedTrusted(spec, version.id) : spec);
 }
 
 /** Returns a new record that is not part of the state. Its delay has been open since its acceptance. */

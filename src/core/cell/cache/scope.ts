@@ -87,6 +87,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'repeats',
   // The key has the values that a module gets instead.
   'alignsValues',
+  'omitsFailedItems',
   'keepsTypes',
   'typedParams',
   // The compiler writes the facts that a module uses into its expressions.

@@ -13,6 +13,7 @@ export function encodeStoredRun(run: RunSpec): string {
     trigger: _trigger,
     occasion: _occasion,
     alignsValues: _alignsValues,
+    omitsFailedItems: _omitsFailedItems,
     repairs: _repairs,
     ...spec
   } = run;

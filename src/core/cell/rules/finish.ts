@@ -141,7 +141,7 @@ function closeModule(
 ): void {
   assert(isFinal(phase) && !isFinal(module.phase), 'a module must end exactly once');
   assert(module.session === 0, 'a final module must not have a live claim');
-  const warned = withFailedValuesWarning(module, phase, coded(note));
+  const warned = withFailedValuesWarning(state.level, module, phase, coded(note));
   const whole = withFailedFilesWarning(module, phase, warned);
   const noted = phase === 'succeeded' ? withMissingRows(module, whole) : whole;
   setPhase(state, module, phase, withLeftOutWarning(module, noted));

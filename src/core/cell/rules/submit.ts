@@ -133,6 +133,7 @@ function* prepareSpec(
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
       spec: withAlignedValues(
+        state.level,
         withOccasion(state, withRepairs(state, withDueTime(spec, agreedWall), before), before),
       ),
       requestKey,

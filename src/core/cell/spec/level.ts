@@ -17,6 +17,8 @@ export const LEVEL_MIN = 10;
 export const featureLevels = {
   /** A node accepts a run with `invocation.shareResults.continued`. */
   continuedResults: 11,
+  /** New runs have `omitsFailedItems`. */
+  omittedFailedItems: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

@@ -2,6 +2,7 @@
 import { SUMMARY_BYTES_MAX } from '../../shared/limits.ts';
 import type { SecretMask } from '../../shared/secret-mask.ts';
 import { readModuleFile } from '../../workdir/output-file.ts';
+import { decodeBytes } from '../../../pipeline/text/decode-text.ts';
 
 export interface SummaryFile {
   readonly path: string;
@@ -22,10 +23,10 @@ export function readSummary(
   const problems: string[] = [];
   let bytes = 0;
   for (const { path, step } of files) {
-    const read = readModuleFile(path, 'its file', SUMMARY_BYTES_MAX);
+    const read = readPart(path);
     if (read.ok && bytes + read.bytes.length <= SUMMARY_BYTES_MAX) {
       bytes += read.bytes.length;
-      const text = read.bytes.toString().replace(/^\uFEFF/, '');
+      const { text } = read;
       if (/\S/.test(text)) parts.push(text.endsWith('\n') ? text : `${text}\n`);
       continue;
     }
@@ -41,4 +42,16 @@ export function readSummary(
   const stream = mask.stream();
   const masked = Buffer.concat([stream.write(Buffer.from(text)), stream.end()]);
   return { text: masked.toString(), problems };
+}
+
+type Part =
+  | { readonly ok: true; readonly bytes: Uint8Array; readonly text: string }
+  | { readonly ok: false; readonly message: string };
+
+function readPart(path: string): Part {
+  const read = readModuleFile(path, 'its file', SUMMARY_BYTES_MAX);
+  if (!read.ok) return read;
+  const decoded = decodeBytes(read.bytes);
+  if ('fault' in decoded) return { ok: false, message: `its file ${decoded.fault}` };
+  return { ok: true, bytes: read.bytes, text: decoded.text };
 }

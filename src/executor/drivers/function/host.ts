@@ -407,9 +407,10 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     // The SIGCHLD of a synchronous child process may take another turn to be delivered.
     if (performance.now() - startedAt >= CHILD_PROCESS_MS_MIN) await turn();
     if (current?.id !== id) return;
-    if (losses !== '') call.warnings.push(sentence('valueLoses', { losses }));
-    if (result.ok) end('', '', result.values);
-    else end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
+    if (result.ok && losses === '') return end('', '', result.values);
+    // Another attempt would repeat the work, and return the same kind of value.
+    call.isFinal = true;
+    end('MODULE_OUTPUT', `invalid return value: ${result.ok ? losses : result.message}`);
   } catch (error) {
     origin.phase = 'returned';
     await turn();

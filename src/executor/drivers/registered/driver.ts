@@ -14,7 +14,6 @@ import { copierOf } from '../function/copied-needs.ts';
 import { sharesNeeds } from '../function/shared-needs.ts';
 import { stopMessage } from '../job.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
-import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { jsonLosses } from '../../shared/json-losses.ts';
 import { TAIL_BYTES_MAX } from '../../shared/limits.ts';
 import { clipText, Tail } from '../../shared/tail.ts';
@@ -169,10 +168,9 @@ class RegisteredCall implements ModuleContext {
 
   #returned(value: unknown): void {
     const result = value === undefined ? noValues : keptValues(value);
-    if (!result.ok) return this.#end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
-    const losses = jsonLosses(value);
-    const warning = losses === '' ? '' : sentence('valueLoses', { losses });
-    this.#end('', '', result.values, warning);
+    const problem = result.ok ? jsonLosses(value) : result.message;
+    if (result.ok && problem === '') return this.#end('', '', result.values);
+    this.#end('MODULE_OUTPUT', `invalid return value: ${problem}`);
   }
 
   #threw(error: unknown): void {
@@ -180,10 +178,12 @@ class RegisteredCall implements ModuleContext {
     this.#end('MODULE_THREW', thrownMessage(error));
   }
 
-  #end(code: ErrorCode | '', message: string, values: OutputValues = nothing, warning = ''): void {
+  #end(code: ErrorCode | '', message: string, values: OutputValues = nothing): void {
     const done = this.#done;
     this.#done = undefined;
-    done?.({ code, message, values, tail: this.#tail?.text() ?? '', warning });
+    // Another attempt would repeat the work, and return the same kind of value.
+    const isFinal = code === 'MODULE_OUTPUT';
+    done?.({ code, message, values, tail: this.#tail?.text() ?? '', ...(isFinal && { isFinal }) });
   }
 }
 

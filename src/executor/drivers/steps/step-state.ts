@@ -22,6 +22,7 @@ import type { StepExports, Texts } from './step-files.ts';
 
 const MINUTE_MS = 60_000;
 const EMPTY_HASHES_NAMED_MAX = 3;
+const CONDITION_KEYS: readonly string[] = ['if', 'continue-on-error'];
 
 /** The evaluated settings of a step that is about to run. */
 export interface StepSettings {
@@ -183,7 +184,7 @@ export class StepState {
           return hash ?? '';
         };
         try {
-          const result = read(this.#evaluation(step.env, hashFiles));
+          const result = read(this.#evaluation(step.env, hashFiles, CONDITION_KEYS.includes(key)));
           if (missing.length === 0) return result;
         } catch (error) {
           if (missing.length === 0) throw error;
@@ -198,12 +199,24 @@ export class StepState {
     }
   }
 
-  #evaluation(own: Texts, hashFiles: (patterns: readonly string[]) => string): StepEvaluation {
+  /** @param isCondition Whether an output that is not set counts as empty. */
+  #evaluation(
+    own: Texts,
+    hashFiles: (patterns: readonly string[]) => string,
+    isCondition = false,
+  ): StepEvaluation {
     const { context, status } = this.#init;
     const visible = Object.entries(this.#env).filter(([name]) => !name.startsWith('SKEIN_'));
     const env = Object.fromEntries(visible);
     return new StepEvaluation(
-      { ...context, env, steps: this.#steps, status: status(), hashFiles },
+      {
+        ...context,
+        env,
+        steps: this.#steps,
+        status: status(),
+        hashFiles,
+        ...(isCondition && { completeNeeds: [] }),
+      },
       own,
     );
   }

@@ -8,10 +8,15 @@ import { describeUnsetOutputs } from '../../../pipeline/check/unset-values.ts';
 import { evaluateEnv, type ExpressionContext } from '../../../pipeline/expressions/expressions.ts';
 import { evaluateJson, templatesIn } from '../../../pipeline/expressions/json-templates.ts';
 import type { Execution } from '../../../ports/executor.ts';
-import { needsOf, portableItem } from '../../../executor/node/execution-message.ts';
+import {
+  completeNeedsOf,
+  needsOf,
+  portableItem,
+} from '../../../executor/node/execution-message.ts';
 import { inputsWithItem } from '../../../executor/node/files.ts';
 import { resolveOutputs, type ResolvedOutput } from '../../../executor/shared/computed-outputs.ts';
 import { ITEM_PATH_VARIABLE } from '../../../executor/shared/messages.ts';
+import { checkWrittenRow } from '../../../pipeline/tables/text-cells/written-rows.ts';
 
 export interface ClaimDescription {
   readonly with: Json;
@@ -28,6 +33,7 @@ export interface ClaimDescription {
 export function describeClaim(execution: Execution): ClaimDescription {
   const { spec, env, params, runId, runName, item, trigger } = execution;
   assert(spec.action.type === 'worker', 'an HTTP worker gets only modules with `worker`');
+  checkWrittenRow(execution);
   const written = JSON.parse(spec.action.with) as Json;
   const needs = needsOf(withHeldValues(execution));
   const portable = item && portableItem(item, spec);
@@ -35,6 +41,7 @@ export function describeClaim(execution: Execution): ClaimDescription {
   const context: ExpressionContext = {
     params,
     needs,
+    completeNeeds: completeNeedsOf(execution),
     run: { id: runId, name: runName },
     module: { name: spec.name },
     trigger,

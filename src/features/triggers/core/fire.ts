@@ -208,7 +208,19 @@ export function isCompiledEachRun(row: Row): boolean {
 
 /** Whether a scheduled time has to bring its own run. One that is skipped anyway does not. */
 export function needsCompiling(state: CellState, row: Row, command: Fire): boolean {
-  if (!isCompiledEachRun(row)) return false;
+  return isCompiledEachRun(row) && mayStartRun(state, row, command);
+}
+
+/** Whether the leader compiles the run of a scheduled time, which the reducer may not require. */
+export function wantsCompiling(state: CellState, row: Row, command: Fire): boolean {
+  return isCompiledByLeader(row) && mayStartRun(state, row, command);
+}
+
+export function isCompiledByLeader(row: Row): boolean {
+  return isCompiledEachRun(row) || outlineOf(row).isCheckedEachRun;
+}
+
+function mayStartRun(state: CellState, row: Row, command: Fire): boolean {
   if ((scheduleSkip(state, row, command) ?? earlierRun(state, command)) !== undefined) return false;
   return (
     overlapOf(triggerValueOf(row.versions[0]).on, 'schedule') !== 'skip' ||
@@ -369,7 +381,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const home = origin ?? { cell: state.cellId as CellId, number };
   // A record is ordered by the wall clock, even if the nodes have not agreed on one yet.
   const wall = command.agreedWall ?? (admission === 'record' ? command.wall : undefined);
-  const aligned = withAlignedValues(withDueTime(spec, wall));
+  const aligned = withAlignedValues(state.level, withDueTime(spec, wall));
   const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);

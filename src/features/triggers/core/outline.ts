@@ -9,6 +9,7 @@ import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Row, Version } from '../../../core/cell/tables/table.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
+import { isTaskModule } from '../../../core/cell/spec/task-modules.ts';
 
 export interface Outline {
   readonly spec: Pick<RunSpec, 'name' | 'notify'>;
@@ -16,6 +17,8 @@ export interface Outline {
   readonly secrets: ReadonlyMap<string, boolean>;
   /** Whether the stored run must never start, because it has stand-ins for a share or a remote `source`. */
   readonly isCompiledEachRun: boolean;
+  /** See `isCheckedEachRun`. The reducer does not read it. */
+  readonly isCheckedEachRun: boolean;
 }
 
 const outlines = new WeakMap<Version, Outline>();
@@ -39,8 +42,22 @@ export function outlineOf({ versions: [version] }: Row): Outline {
       secrets,
       isCompiledEachRun:
         spec !== undefined && (placeholders.some(isSourceParam) || usesShares(spec)),
+      isCheckedEachRun: spec !== undefined && isCheckedEachRun(spec),
     };
   });
+}
+
+/**
+ * Whether a stored run is compiled again although nothing in it changes. An earlier release may have
+ * accepted a table that it misread, or withheld the position of a strict item.
+ */
+export function isCheckedEachRun(spec: RunSpec): boolean {
+  const hasText = spec.origin !== undefined && Object.hasOwn(spec.bundles, spec.origin.bundle);
+  if (!hasText || spec.modules.some(isTaskModule)) return false;
+  return spec.modules.some(
+    ({ rows, foreach, strictCache }) =>
+      (rows !== undefined && rows.param !== '') || (strictCache === true && foreach !== undefined),
+  );
 }
 
 export function secretsOfSettings({ webhook, repository }: TriggerValue['on']): string[] {

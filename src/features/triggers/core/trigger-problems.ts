@@ -95,7 +95,7 @@ type Check = (subject: Subject) => Problem | undefined;
 
 const checks: readonly Check[] = [
   missed,
-  blocked,
+  (subject) => blocked(subject) ?? refused(subject),
   replaced,
   waitingRuns,
   watchFailed,
@@ -202,6 +202,17 @@ function blocked({ state, row, on, history, runs }: Subject): Problem | undefine
     'blocked',
     `it starts no runs, because it has reached its limit of ${runsMax} unfinished ones`,
     hasQueue ? QUEUED_COMMITS_GRACE_MS : NO_GRACE_MS,
+  );
+}
+
+/** A table that is refused stays so until somebody corrects it or its pipeline. */
+function refused({ row, history, quoted, dismissedAt: after }: Subject): Problem | undefined {
+  const last = history.find(({ outcome }) => outcome === 'fired' || outcome === 'failed');
+  if (last?.outcome !== 'failed' || last.time <= after || !outlineOf(row).isCheckedEachRun)
+    return undefined;
+  return problem(
+    'blocked',
+    `it could not start its last run: ${last.detail}; correct that and run \`skein trigger run ${quoted}\`, or \`skein trigger dismiss ${quoted}\``,
   );
 }
 

@@ -11,6 +11,7 @@ import type { TriggerToStart } from '../../../runtime/api/triggers.ts';
 import { jobSettingsOf, withJobOptions } from '../../../pipeline/jobs/with-job-options.ts';
 import type { JobFields } from '../../../pipeline/jobs/job-fields.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import { isCheckedEachRun } from '../core/outline.ts';
 
 /** How often an occasion is compiled again because the trigger was updated meanwhile. */
 const RETRIES_MAX = 2;
@@ -46,7 +47,7 @@ export function withStoredPipeline<T extends TriggerToStart>(trigger: T): T {
 
 /**
  * Starts the run of one occasion. The pipeline is compiled again only if the occasion changes
- * something or the registered run has placeholders or files on a share.
+ * something or the registered run has placeholders, files on a share or a table.
  * @throws SkeinError TRIGGER_CHANGED if the trigger does not have `expectedVersion`, and as
  * `recompile` does
  */
@@ -66,7 +67,10 @@ export async function fireTrigger(
         version: expectedVersion!,
       });
     const isChanged =
-      placeholders.length > 0 || usesShares(spec) || Object.keys(changes.params ?? {}).length > 0;
+      placeholders.length > 0 ||
+      usesShares(spec) ||
+      isCheckedEachRun(spec) ||
+      Object.keys(changes.params ?? {}).length > 0;
     const { job } = changes;
     const fetch: Changes['fetch'] = async ({ secret }) => ({
       credentials:

@@ -2,7 +2,7 @@
 import { triggerRow } from '../../../core/cell/occasions/rows.ts';
 import { backfillOf } from '../core/backfill/rows.ts';
 import { hasUncounted, isStepDue, mayStart } from '../core/backfill/step.ts';
-import { isCompiledEachRun } from '../core/fire.ts';
+import { isCompiledByLeader } from '../core/fire.ts';
 import type { Duty, Holds } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 import type { Compilations } from './compilations.ts';
@@ -41,7 +41,7 @@ export class BackfillDriver implements Duty {
     if (before === undefined || this.#waitsUntil.has(id)) return;
     if (!isStepDue(state, id, before)) return;
     const row = triggerRow(state, before.name, before.row);
-    const needsRun = row !== undefined && isCompiledEachRun(row) && mayStart(state, id, before);
+    const needsRun = row !== undefined && isCompiledByLeader(row) && mayStart(state, id, before);
     const compiled = needsRun
       ? this.#init.compilations.poll(before.name, row, id, state.level)
       : undefined;

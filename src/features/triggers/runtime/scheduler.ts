@@ -8,7 +8,7 @@ import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { progressOf } from '../core/occasions/progress.ts';
 import { leavesSchedules, triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
-import { isPassedOver, needsCompiling } from '../core/fire.ts';
+import { isPassedOver, wantsCompiling } from '../core/fire.ts';
 import type { nextTime } from '../../../core/schedule/cron.ts';
 import { dueAt, isScheduled, openAfter } from '../core/due.ts';
 import type { ClientRequest } from '../../../protocol/messages.ts';
@@ -258,7 +258,7 @@ export class Scheduler implements Duty {
     const { compilations, context } = this.#init;
     const state = this.#init.state();
     const mayRetry = wall < (plan.following ?? Infinity);
-    const compiled = needsCompiling(state, row, { ...command, now: state.now })
+    const compiled = wantsCompiling(state, row, { ...command, now: state.now })
       ? compilations.poll(
           command.name,
           row,

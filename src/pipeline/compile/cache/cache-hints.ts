@@ -23,6 +23,7 @@ import { selectionOf, selectionsOf, type SourceSelection } from '../../fields/mo
 import { filesIn } from '../../files/source/selected-files.ts';
 import { createReadStream } from '../../disk.ts';
 import { CPUS_VARIABLE } from '../../../core/cell/cache/cpu-count.ts';
+import { filesWithSidecars } from './item-sidecars.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
@@ -56,6 +57,8 @@ export interface HintSources {
   /** The hints of an earlier run whose bundles and source files are reused, by module name. */
   readonly earlier: Readonly<Record<string, CacheHints>> | undefined;
   readonly place: BlobPlace | undefined;
+  /** The CIDs of the trees on shares that have an index or header beside a file. */
+  readonly sidecars: ReadonlySet<string>;
   /** See `CompileOptions.isResumed`. */
   readonly isResumed: boolean;
 }
@@ -228,10 +231,12 @@ async function variablesMentioned(files: readonly string[]): Promise<Mention[]> 
 /** Returns the digests of a parameter's files in list order, or '' if they cannot be known. */
 async function itemDigestsOf(
   param: string,
-  { params, wanted, place }: HintSources,
+  { params, wanted, place, sidecars }: HintSources,
 ): Promise<string> {
   const tree: FilesRef = filesOfParam(params, param)!;
   if (tree.kind !== 'tree' || tree.count > FOREACH_ITEMS_MAX) return '';
+  if (sidecars.has(tree.cid))
+    return Buffer.from(digestsOfFiles(await filesWithSidecars(tree, place!))).toString('hex');
   const given = wanted.find((files) => files.param === param)?.given;
   // The file list has no modes. Only local files say which of them has a special one.
   if (given?.from !== 'found' && (tree.details?.digest ?? '') !== '') return '';

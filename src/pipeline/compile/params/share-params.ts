@@ -1,6 +1,5 @@
 /** Turns the share paths in `inputs` and `foreach` into file parameters that modules do not see. */
 import { hash } from 'node:crypto';
-import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import { sourceParam } from '../../../core/cell/spec/files/source.ts';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -15,7 +14,6 @@ import { quote } from '../../text/problems.ts';
 import { listShare, listWithDirectories, type Lister } from '../../files/params/share-files.ts';
 import type { ShareLiteral } from '../../fields/share-literal.ts';
 import { parseTemplate } from '../../expressions/syntax.ts';
-import { listParamsOf } from './list-params.ts';
 
 type Context = GivenParams & Lister & { readonly numbers: ReadonlyMap<string, string> };
 
@@ -79,25 +77,6 @@ export async function withShareParams(
     modules.push(module);
   }
   return { pipeline: { ...pipeline, params, modules }, refs, wanted };
-}
-
-/** Warns of cached items whose tools may read a file that is not in their cache key. */
-export function sidecarWarnings(
-  pipeline: Pipeline,
-  params: GivenParams['params'],
-  sidecars: ReadonlyMap<string, string>,
-): string[] {
-  if (sidecars.size === 0) return [];
-  return pipeline.modules
-    .filter(({ cache }) => cache)
-    .flatMap((module) =>
-      listParamsOf({ ...pipeline, modules: [module] })
-        .flatMap((param) => sidecars.get(filesOfParam(params, param)?.cid ?? '') ?? [])
-        .map(
-          (sidecar) =>
-            `module ${quote(module.name)} has files with an index or header, such as ${quote(sidecar)}; a change to those repeats a cached item only if they are in \`inputs\`, or if the files come from a table`,
-        ),
-    );
 }
 
 /** Returns undefined if the path needs a parameter that a preview does not have. */

@@ -4,7 +4,7 @@ import type { BuildFailure, BuildOptions, Message, Metafile, Plugin } from 'esbu
 import { firstLines } from '../../../core/text/list.ts';
 import { errorMessage, SkeinError } from '../../../errors.ts';
 import { currentBoundary, readFile, unconfined } from '../../disk.ts';
-import { decodeText } from '../../text/decode-text.ts';
+import { decodeBytes } from '../../text/decode-text.ts';
 import { boundaryPlugins, confinedFailure } from './confined-bundler.ts';
 import { SkeinStub } from './skein-stub.ts';
 
@@ -109,7 +109,7 @@ async function refuseOldText(files: readonly string[], folder: string): Promise<
     const bytes = await readFile(path.resolve(folder, file)).catch(() => new Uint8Array());
     const decoded = bytes.subarray(0, 2).includes(0xff)
       ? { fault: 'is UTF-16 text; save it as UTF-8' }
-      : decodeText(bytes);
+      : decodeBytes(bytes);
     if ('fault' in decoded)
       throw new SkeinError('BUNDLE_FAILED', `${file} cannot be bundled: it ${decoded.fault}`);
   }

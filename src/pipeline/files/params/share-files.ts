@@ -27,8 +27,8 @@ export interface Lister {
   /** Whether a placeholder will do if there is no node to ask. */
   readonly isOnlySeen?: boolean | undefined;
   readonly warn?: ((warning: string) => void) | undefined;
-  /** Receives the `sidecar` of each listed tree that has one, by the tree's CID. */
-  readonly sidecars?: Map<string, string> | undefined;
+  /** Receives the CID of each listed tree that has a `sidecar`. */
+  readonly sidecars?: Set<string> | undefined;
 }
 
 /** Whether a path is on a share. A local file or directory that has such a name comes first. */
@@ -97,7 +97,7 @@ export async function listShare(
   )[0]!;
   if (!('problem' in found)) {
     const { leftOut, sidecar, ...ref } = found;
-    if (sidecar !== undefined) sidecars?.set(ref.cid, sidecar);
+    if (sidecar !== undefined) sidecars?.add(ref.cid);
     for (const notice of leftOut ? noticesOf(leftOut, refuse) : []) warn?.(`${shown} ${notice}`);
     return ref;
   }

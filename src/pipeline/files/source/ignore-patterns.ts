@@ -1,6 +1,7 @@
 /** Reads and rewrites patterns in the syntax of `.gitignore`. The web UI uses this file too. */
 import { REPLACED_DIRECTORY } from '../../../core/lib/paths/system-files.ts';
-import { lenientText } from '../../text/decode-text.ts';
+import { SkeinError } from '../../../errors.ts';
+import { decodeText } from '../../text/decode-text.ts';
 
 /**
  * Files that are ignored by default because they may contain secrets or replaced results. They are
@@ -12,21 +13,22 @@ const LINE_FEED = 0x0a;
 /**
  * Decodes an ignore file. Windows PowerShell writes UTF-16, which counts only for `.skeinignore`,
  * because Git's own files must mean what they mean to Git.
+ * @throws SkeinError PIPELINE_INVALID if a `.skeinignore` is not valid text, since a pattern that
+ * matches nothing would let its files be uploaded.
  */
 export function ignoreFileText(file: string, bytes: Uint8Array): string {
-  const isOwn = /(?:^|[\\/])\.skeinignore$/.test(file);
-  return isOwn ? lenientText(bytes) : new TextDecoder().decode(bytes);
+  if (!/(?:^|[\\/])\.skeinignore$/.test(file)) return new TextDecoder().decode(bytes);
+  const decoded = hasAppendedUtf8(bytes)
+    ? { fault: 'is partly in UTF-16; save all of it as UTF-8' }
+    : decodeText(bytes);
+  if ('fault' in decoded) throw new SkeinError('PIPELINE_INVALID', `${file} ${decoded.fault}`);
+  return decoded.text;
 }
 
-/**
- * Whether lines in UTF-16 were appended to an ignore file in UTF-8, as `>>` does in Windows
- * PowerShell, or the other way round. The appended lines then match nothing.
- */
-export function hasMixedEncodings(bytes: Uint8Array): boolean {
-  if (!bytes.includes(0)) return false;
+/** Lines in UTF-8 that were appended to UTF-16 can be valid UTF-16, with other characters. */
+function hasAppendedUtf8(bytes: Uint8Array): boolean {
   // In UTF-16, a zero byte stands beside each line feed.
-  const endsInUtf8 = bytes.at(-1) === LINE_FEED && bytes.at(-2) !== 0;
-  return endsInUtf8 || bytes.length % 2 === 1 || lenientText(bytes).includes('\0');
+  return bytes.includes(0) && bytes.at(-1) === LINE_FEED && bytes.at(-2) !== 0;
 }
 
 /** Returns the patterns of an ignore file in `folder`, relative to the top directory. */

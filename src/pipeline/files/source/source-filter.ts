@@ -8,10 +8,10 @@ import path from 'node:path';
 import { checkoutOf, GitFailure, isCheckout, isWithin, realOf } from '../../git/run-git.ts';
 import { globalIgnoreFile, VisibleFiles } from '../../git/visible-files.ts';
 import { quote } from '../../text/problems.ts';
-import { hasMixedEncodings } from './ignore-patterns.ts';
 import { exclusionsFrom, IgnoreRules, type GitView } from './ignore-rules.ts';
 import { SourceProblem } from './source-problem.ts';
-import { readdirSync, readFileSync } from '../../disk.ts';
+import { readdirSync } from '../../disk.ts';
+import { SkeinError } from '../../../errors.ts';
 
 /** What excludes an entry, if it is not an ignore file. */
 export const BY_SOURCE = '`source`';
@@ -110,12 +110,6 @@ export class SourceFilter {
     const isTop = entries.some(({ name }) => name === '.git') && isCheckout(folder);
     const outer = isTop ? this.#projectRules(where, above.rules) : above.rules;
     const names = new Set(entries.filter((entry) => entry.isFile()).map(({ name }) => name));
-    const own = path.posix.join(where, '.skeinignore');
-    const read = (): Uint8Array => readFileSync(path.join(this.top, own));
-    if (names.has('.skeinignore') && hasMixedEncodings(readable(where, read)))
-      this.warnings.add(
-        `may include files that ${own} lists, because that file is partly in UTF-16; save all of it as UTF-8`,
-      );
     return {
       entries,
       rules: readable(where, () => outer.in(this.top, where, names)),
@@ -158,6 +152,7 @@ function readable<T>(where: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
+    if (error instanceof SkeinError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;
     throw new SourceProblem(
       `cannot read ${quote(where === '' ? '.' : where)}: ${code === 'EACCES' || code === 'EPERM' ? 'permission denied' : message}`,

@@ -6,7 +6,7 @@ import { readWorkbook } from '../workbook/read-workbook.ts';
 import { readColumn } from './cells.ts';
 import { columnKey, knownNames } from './columns.ts';
 import { readDelimited } from './delimited.ts';
-import { decodeTable } from './encoding.ts';
+import { decodeText } from '../../text/decode-text.ts';
 import { readJsonRows } from './json-rows.ts';
 import { noSections } from './sections.ts';
 import {
@@ -96,11 +96,16 @@ function unnumbered(name: string): string {
 function textOf(bytes: Uint8Array, { encoding }: TableRequest): SheetText {
   for (const [signature, message] of Object.entries(BINARY_FORMATS))
     if (hasSignature(bytes, signature)) throw new TableProblem(message);
-  const { text, warnings } = decodeTable(bytes, encoding);
+  const decoded = decodeText(bytes, encoding);
+  if ('fault' in decoded)
+    throw new TableProblem(
+      `${decoded.fault} ("CSV UTF-8" in Excel), or set \`encoding\` to the file's encoding, such as windows-1252`,
+    );
+  const { text } = decoded;
   if (text.trim() === '') throw new TableProblem('is empty');
   if (/^\s*```/.test(text))
     throw new TableProblem('starts with a Markdown code fence; remove the lines with ```');
-  return { text: text.replaceAll(/\r\n?/g, '\n'), warnings };
+  return { text: text.replaceAll(/\r\n?/g, '\n'), warnings: [] };
 }
 
 function hasSignature(bytes: Uint8Array, hex: string): boolean {

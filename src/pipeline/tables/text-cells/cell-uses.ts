@@ -15,6 +15,8 @@ import type { Json } from '../../../core/cell/spec/types.ts';
 import { childrenOf, offsetOf, parseStepCondition } from '../../expressions/syntax.ts';
 import type { Params } from '../../params/spec.ts';
 import type { TableColumn } from '../../params/table-spec.ts';
+import { columnKey } from '../read/columns.ts';
+import type { ColumnTypes } from '../../../core/cell/spec/lists/written-columns.ts';
 
 export type Role =
   /** The cell is passed on as it is. */
@@ -27,7 +29,24 @@ export type Role =
   | { readonly type: 'alternative' }
   /** It is compared with a literal text. */
   | { readonly type: 'text' }
-  | { readonly type: 'order'; readonly isNumeric: boolean };
+  | Comparison;
+
+/** The cell is ordered, or tested for equality with a number. */
+export interface Comparison {
+  readonly type: 'comparison';
+  readonly operator: string;
+  readonly other: Expr;
+  /** Whether the cell is the left operand. */
+  readonly isLeft: boolean;
+  /** Whether the other operand is known to be a number. */
+  readonly isNumeric: boolean;
+}
+
+/** A use is evaluated only if the truth of this expression is `holds`. */
+export interface Guard {
+  readonly expression: Expr;
+  readonly holds: boolean;
+}
 
 export interface CellUse {
   readonly column: string;
@@ -36,11 +55,20 @@ export interface CellUse {
   readonly start: number;
   /** Whether the cell is taken from the list of a group, as in `item.lane[0]`. */
   readonly isListed: boolean;
+  readonly guards: readonly Guard[];
 }
 
 export interface KnownTypes {
   readonly params: Params;
   readonly typeOfColumn: (column: string) => TableColumn['type'] | undefined;
+}
+
+export function knownTypes(columns: ColumnTypes, params: Params): KnownTypes {
+  const types = new Map(Object.entries(columns).map(([name, type]) => [columnKey(name), type]));
+  return {
+    params,
+    typeOfColumn: (column) => types.get(columnKey(column)) as TableColumn['type'] | undefined,
+  };
 }
 
 const VALUE: Role = { type: 'value' };
@@ -49,23 +77,45 @@ const ANY_BOOLEAN: Role = { type: 'boolean', words: booleanWords };
 const PREDICATE =
   /^(?:always|cancelled|contains|endsWith|equals|failure|matches|startsWith|success)$/i;
 
-/** @param isCondition Whether only the truth of the whole expression counts. */
-export function cellUses(text: string, isCondition: boolean, known: KnownTypes): CellUse[] {
-  const visit = (expression: Expr, role: Role): CellUse[] => {
+/**
+ * @param isCondition Whether only the truth of the whole expression counts.
+ * @param outer The guards of the whole expression.
+ */
+export function cellUses(
+  text: string,
+  isCondition: boolean,
+  known: KnownTypes,
+  outer: readonly Guard[] = [],
+): CellUse[] {
+  const visit = (expression: Expr, role: Role, guards: readonly Guard[]): CellUse[] => {
     if (!(expression instanceof IndexAccess))
       return childrenOf(expression).flatMap((child, at) =>
-        visit(child, roleOfChild(expression, at, role, known)),
+        visit(child, roleOfChild(expression, at, role, known), [
+          ...guards,
+          ...guardsOfChild(expression, at),
+        ]),
       );
     const direct = cellOf(expression, known);
     const cell = direct ?? cellOf(expression.expr, known);
     if (cell === undefined)
-      return [...visit(expression.expr, VALUE), ...visit(expression.index, VALUE)];
+      return [...visit(expression.expr, VALUE, guards), ...visit(expression.index, VALUE, guards)];
     const { line, column } = cell.item.name.range.start;
     const start = offsetOf(text, line, column);
-    const use = { column: cell.column, role, start, isListed: direct === undefined };
-    return [use, ...visit(expression.index, VALUE)];
+    const use = { column: cell.column, role, start, isListed: direct === undefined, guards };
+    return [use, ...visit(expression.index, VALUE, guards)];
   };
-  return visit(parseStepCondition(text), isCondition ? TRUTH : VALUE);
+  return visit(parseStepCondition(text), isCondition ? TRUTH : VALUE, outer);
+}
+
+function guardsOfChild(parent: Expr, at: number): Guard[] {
+  const earlier = childrenOf(parent).slice(0, at);
+  if (parent instanceof Logical)
+    return earlier.map((expression) => ({ expression, holds: parent.operator.lexeme === '&&' }));
+  if (!(parent instanceof FunctionCall) || parent.functionName.lexeme.toLowerCase() !== 'case')
+    return [];
+  return earlier.flatMap((expression, position) =>
+    position % 2 === 0 ? { expression, holds: position === at - 1 } : [],
+  );
 }
 
 /** @param role The role of the parent. */
@@ -74,7 +124,7 @@ function roleOfChild(parent: Expr, at: number, role: Role, known: KnownTypes): R
   const isLast = at === children.length - 1;
   if (parent instanceof Unary) return TRUTH;
   if (parent instanceof Binary)
-    return roleInComparison(parent.operator.lexeme, ungrouped(children[1 - at]!), known);
+    return roleInComparison(parent.operator.lexeme, ungrouped(children[1 - at]!), at === 0, known);
   if (parent instanceof FunctionCall) {
     if (parent.functionName.lexeme.toLowerCase() !== 'case') return VALUE;
     return at % 2 === 0 && !isLast ? ANY_BOOLEAN : role;
@@ -87,10 +137,11 @@ function roleOfChild(parent: Expr, at: number, role: Role, known: KnownTypes): R
   return role.type === 'value' && !hasDefault ? { type: 'alternative' } : role;
 }
 
-function roleInComparison(operator: string, other: Expr, known: KnownTypes): Role {
+function roleInComparison(operator: string, other: Expr, isLeft: boolean, known: KnownTypes): Role {
   const type = typeOf(other, known);
-  if (operator !== '==' && operator !== '!=')
-    return { type: 'order', isNumeric: type === 'number' };
+  const isNumeric = type === 'number';
+  if (isNumeric || (operator !== '==' && operator !== '!='))
+    return { type: 'comparison', operator, other, isLeft, isNumeric };
   if (!(other instanceof Literal)) return type === 'boolean' ? ANY_BOOLEAN : VALUE;
   const { literal } = other;
   if (literal instanceof data.BooleanData)

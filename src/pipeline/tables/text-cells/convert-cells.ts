@@ -1,4 +1,4 @@
-/** Makes a module's expressions test TRUE and FALSE as booleans, and warns of other tested text. */
+/** Makes a module's expressions test TRUE and FALSE as booleans, and refuses misread cells. */
 import { conversionText } from '../../../core/cell/spec/lists/cell-conversions.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -13,6 +13,7 @@ import { quote } from '../../text/problems.ts';
 import { cellUses, type CellUse } from './cell-uses.ts';
 import { judgeUse } from './judge-use.ts';
 import { moduleTable, type ModuleTable } from './module-table.ts';
+import { rowCheck, type RowExpression } from './misread-cells.ts';
 
 export interface ConversionOptions {
   readonly warn: ((warning: string) => void) | undefined;
@@ -30,8 +31,34 @@ export function withConvertedCells(
   if (table === undefined) return module;
   const warnings = new Set<string>();
   const converted = rewritten(module, converter(module.name, table, context, warnings));
+  refuseMisreadCells(converted, table, context);
   for (const warning of warnings) warn?.(warning);
   return converted;
+}
+
+/** @throws SkeinError PIPELINE_INVALID */
+function refuseMisreadCells(
+  module: PipelineModule,
+  { rows, typeOfColumn }: ModuleTable,
+  { params, groupedTables }: CompileContext,
+): void {
+  const expressions = new Map<string, RowExpression>();
+  rewritten(module, (context, _path, _rest, site) => {
+    if (context !== 'item' || site === undefined) return undefined;
+    const { expression: text, isInTemplate } = site;
+    expressions.set(`${isInTemplate} ${text}`, { text, isCondition: !isInTemplate });
+    return undefined;
+  });
+  const check = rowCheck(
+    [...expressions.values()],
+    { params, typeOfColumn },
+    module.condition ?? undefined,
+  );
+  for (const row of groupedTables.get(module.name)?.values ?? rows) {
+    const misread = check(row);
+    if (misread !== undefined)
+      throw new SkeinError('PIPELINE_INVALID', `module ${quote(module.name)}: ${misread}`);
+  }
 }
 
 /** @param warnings Receives the warnings. */

@@ -11,6 +11,7 @@ import { columnKey } from '../read/columns.ts';
 export interface ModuleTable {
   /** The names of the columns. There are none if the table does not exist yet. */
   readonly columns: readonly string[];
+  readonly rows: LoadedTable['values'];
   /** Returns undefined for an undeclared column. */
   readonly typeOfColumn: (column: string) => TableColumn['type'] | undefined;
   /** Returns the distinct texts that are not empty, or undefined if the table does not exist yet. */
@@ -43,6 +44,7 @@ function described({ columns }: TableSpec, rows?: Rows): ModuleTable {
   const texts = new Map<string, readonly string[]>();
   return {
     columns: rows?.columns ?? [],
+    rows: rows?.values ?? [],
     typeOfColumn: (column) => types.get(columnKey(column)),
     textsOf: (column) => rows && getOrCreate(texts, column, () => distinctTexts(rows, column)),
   };

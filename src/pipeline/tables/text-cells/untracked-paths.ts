@@ -1,4 +1,4 @@
-/** Warns of paths in undeclared columns. A cache key covers their text, but not their files. */
+/** Refuses paths in undeclared columns. A cache key covers their text, but not their files. */
 import path from 'node:path';
 import { isSharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { CompileContext } from '../../fields/module/field.ts';
@@ -9,13 +9,14 @@ import { quote } from '../../text/problems.ts';
 import { isAbsoluteFileName, sharePathsOf } from '../absolute-paths.ts';
 import { usedColumns } from '../used-columns.ts';
 import { moduleTable } from './module-table.ts';
+import { SkeinError } from '../../../errors.ts';
 
-export async function untrackedPathWarnings(
+/** @throws SkeinError PIPELINE_INVALID */
+export async function refuseUntrackedPaths(
   modules: readonly PipelineModule[],
   context: CompileContext,
   shares: ShareAccess | undefined,
-): Promise<string[]> {
-  const warnings: string[] = [];
+): Promise<void> {
   let mounts: readonly ShareMount[] | undefined;
   const namesFile = (text: string): boolean =>
     isSharePath(text) || isAbsoluteFileName(text) || sharePathsOf(text, mounts ?? []).length > 0;
@@ -30,12 +31,12 @@ export async function untrackedPathWarnings(
       if (texts.some((text) => path.win32.isAbsolute(text))) mounts ??= await shares?.mounts?.();
       const found = texts.find(namesFile);
       if (found !== undefined)
-        warnings.push(
-          `module ${quote(module.name)}: column ${quote(column)} is text, so a row stays cached when a file such as ${quote(found)} changes; declare the column as \`file\`, or as \`string\` if that is intended`,
+        throw new SkeinError(
+          'PIPELINE_INVALID',
+          `module ${quote(module.name)}: column ${quote(column)} is text, so a row would stay cached when a file such as ${quote(found)} changes; declare the column as \`file\`, or as \`string\` if that is intended`,
         );
     }
   }
-  return warnings;
 }
 
 /** Whether a module can read cells without naming their columns in an expression. */

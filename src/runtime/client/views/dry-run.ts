@@ -77,7 +77,7 @@ export function* dryRun(
   const feature = unknownAt(state.level, given);
   if (feature !== undefined) return needsNewer(feature);
   // A wave barrier would only hide what can be known about later waves.
-  const { policy: _policy, occasion: _occasion, ...spec } = withAlignedValues(given);
+  const { policy: _policy, occasion: _occasion, ...spec } = withAlignedValues(state.level, given);
   const number = runOfEntry(state.appliedIndex + 1);
   const home = { cell: state.cellId as CellId, number };
   const init = { home, number, spec, requestKey: '', at: state.now, revision: 0 };

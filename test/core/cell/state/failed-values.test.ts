@@ -1,7 +1,7 @@
 /** Goal: the output values of a failed module reach the dependants that run anyway. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 import { ALL_STATUSES_MASK, VALUE_BYTES_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { itemSource, valuesOfNeed } from '../../../../src/core/cell/state/foreach.ts';
@@ -23,9 +23,9 @@ const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: 
 const once = { retry: { attempts: 1 } };
 const failedWith = (values: Outcome['values']): Outcome => ({ ...failed(), values });
 
-function started(modules: readonly ModuleSpec[]) {
+function started(modules: readonly ModuleSpec[], level = LEVEL) {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: LEVEL });
+  cell.apply({ type: 'level', level });
   const session = cell.open('a', { capabilities: { slots: 8 } });
   const run = cell.submit(modules);
   const end = (index: number, outcome: Outcome): void => {
@@ -176,7 +176,7 @@ for (const [title, reader, names, note] of [
     omitted,
   ],
   ['a module that only takes files is not warned', takesFiles, GOOD, /^$/],
-  ['an ordinary dependent gets all values', readsNames, ALL, included],
+  ['an ordinary dependent gets the default of its level', readsNames, ALL, included],
   ['a cleanup gets all values', { ...eachName, ...always }, ALL, included],
   ['`include` gives a foreach all values', { ...eachName, failedValues: 'include' }, ALL, /^$/],
   [
@@ -186,15 +186,18 @@ for (const [title, reader, names, note] of [
     /^$/,
   ],
 ] as const)
-  test(`after continue-on-error, ${title}`, () => {
-    const { cell, run, session } = started([check, module('read', [0], reader)]);
-    checkAll(cell, run, session);
-    for (const each of [copyOf(cell), cell]) {
-      const seen = read(each, run, session);
-      assert.deepEqual(seen.names, names);
-      assert.match(seen.note, note);
-    }
-  });
+  for (const level of [LEVEL_MIN, LEVEL])
+    test(`after continue-on-error at level ${level}, ${title}`, () => {
+      const { cell, run, session } = started([check, module('read', [0], reader)], level);
+      checkAll(cell, run, session);
+      // From level 11 on, every list omits failed items by default, and nothing warns.
+      const isOlder = level < 11;
+      for (const each of [copyOf(cell), cell]) {
+        const seen = read(each, run, session);
+        assert.deepEqual(seen.names, !isOlder && reader === readsNames ? GOOD : names);
+        assert.match(seen.note, isOlder ? note : /^$/);
+      }
+    });
 
 test('foreach items keep their names and values after the run finishes', () => {
   const { cell, run, session } = started([check, module('read', [0], eachName)]);
@@ -221,7 +224,7 @@ test("changing `failedValues` causes a cache miss when it changes a module's inp
   assert.deepEqual([keys[0] === keys[1], keys[1] === keys[2]], [false, true]);
 });
 
-test("passes a failed module's partial output values to dependents with a warning, unless `omit` is set", () => {
+test("passes a failed module's partial output values to dependents, unless `omit` is set", () => {
   const single = module('check', [], { ...once, continueOnError: true });
   const seen = [{}, { failedValues: 'omit' } as const].map((choice) => {
     const { cell, run, session, end } = started([
@@ -233,7 +236,7 @@ test("passes a failed module's partial output values to dependents with a warnin
     return [names[0], warningIn(note)?.split(';')[0]];
   });
   assert.deepEqual(seen, [
-    ['partial', 'it got the values of the failed module check'],
+    ['partial', undefined],
     [undefined, undefined],
   ]);
 });

@@ -5,8 +5,6 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { NOTE_LENGTH_MAX } from '../../../../src/core/cell/spec/limits.ts';
-import { warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 import { bench, bundled, registered, temporaryFolder } from '../../harness.ts';
 
 const VALUES = [
@@ -36,6 +34,18 @@ const VALUES = [
   '{ toJSON: () => ({ tags: new Set([1]) }) }',
 ];
 
+/** JSON changes these values, but keeps their data. */
+const CONVERTED = [
+  '[undefined]',
+  '[,1]',
+  String.raw`"\ud800"`,
+  String.raw`{ "\ud800": 1 }`,
+  'new Date(0)',
+  'new URL("file:///a")',
+  '() => 1',
+  '{ [Symbol()]: 1 }',
+];
+
 /** Each error is listed with the reason that its summary must give. */
 const ERRORS: readonly (readonly [code: string, reason: string])[] = [
   ['throw Object.assign(new RangeError("no"), { status: 404, body: { id: 7 } })', 'RangeError: no'],
@@ -63,23 +73,25 @@ async function functionsOf(t: TestContext, bodies: readonly string[]) {
   }));
 }
 
-test('a result equals the local one, or a message names the value that differs', async (t) => {
-  const bodies = VALUES.flatMap((value) => [
-    `return { rows: ${value} }`,
-    `return { rows: [0, { cell: ${value} }] }`,
+test('a result has the data of the local one, or the module fails for good', async (t) => {
+  const cases = VALUES.flatMap((value) => [
+    { value, body: `return { rows: ${value} }` },
+    { value, body: `return { rows: [0, { cell: ${value} }] }` },
   ]);
-  for (const { body, local, onNode } of await functionsOf(t, bodies))
-    for (const { error, values, remark = '' } of await onNode()) {
+  const functions = await functionsOf(
+    t,
+    cases.map(({ body }) => body),
+  );
+  for (const [at, { body, local, onNode }] of functions.entries())
+    for (const { error, values, isFinal, remark = '' } of await onNode()) {
       if (error !== null) {
-        assert.match(error.message, /^invalid return value: value "rows"/, body);
+        assert.match(error.message, /^invalid return value: (?:value )?"rows/, body);
+        assert.equal(isFinal, true, body);
         continue;
       }
       const json = JSON.stringify(local()).replace(String.raw`\ud800`, '\ufffd');
-      assert.deepEqual(values, JSON.parse(json), body);
-      const path = body.includes('cell') ? /"rows\[1\]\.cell.*: \w/ : /"rows.*: \w/;
-      if (isDeepStrictEqual(values, local())) assert.equal(remark, '', body);
-      else assert.match(warningIn(remark) ?? '', path, body);
-      assert.ok(remark.length <= NOTE_LENGTH_MAX, remark);
+      assert.deepEqual([values, remark], [JSON.parse(json), ''], body);
+      assert.ok(isDeepStrictEqual(values, local()) || CONVERTED.includes(cases[at]!.value), body);
     }
 });
 

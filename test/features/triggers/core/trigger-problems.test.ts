@@ -17,6 +17,8 @@ import type { TriggerSettings } from '../../../../src/records/automation/trigger
 import { failed, module, spec, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn } from '../../../core/cell/support/halves.ts';
 import { listTriggers } from '../../../../src/features/triggers/runtime/views.ts';
+import { wantsCompiling } from '../../../../src/features/triggers/core/fire.ts';
+import { list, over } from '../../../core/cell/support/foreach-cells.ts';
 
 const HOUR = 3_600_000;
 const name = 'job';
@@ -395,4 +397,33 @@ test('a side that leaves its schedules to a node with another key does not sugge
   assert.match(messageIf(false), /--vouch/);
   assert.match(messageIf(true), /node-b is rejecting connections.*`skein join` on the other$/);
   assert.doesNotMatch(messageIf(true), /vouch/);
+});
+
+test('a trigger over a table is compiled for each run, and is blocked while that fails', () => {
+  const origin = { file: 'p.yaml', bundle: 'f'.repeat(64), written: {} };
+  const foreach = over(list({ consent: 'no' })).foreach!;
+  const rows = module('m', [], { foreach, rows: { param: 't' } });
+  const bench = new Bench(
+    { schedule },
+    { ...spec([rows]), origin, bundles: { [origin.bundle]: '{}' } },
+  );
+  const { state } = bench.cell;
+  const row = state.tables.triggers.rows.get(name)![0]!;
+  const fire = (more: object): void => {
+    bench.cell.now += HOUR;
+    const occasion = { kind: 'schedule', occasion: String(bench.cell.now), spec: '' } as const;
+    const command = {
+      type: 'fire',
+      ...bench.target,
+      version: row.versions[0].id,
+      ...occasion,
+    } as const;
+    assert.ok(wantsCompiling(state, row, { ...command, now: bench.cell.now }));
+    bench.cell.apply({ ...command, ...more });
+  };
+  fire({ withheld: { reason: 'failed', detail: '`no` counts as true' } });
+  assert.equal(bench.codes, 'blocked');
+  assert.match(bench.problems[0]!.message, /could not start its last run: `no` counts as true/);
+  fire({});
+  assert.equal(bench.codes, '');
 });

@@ -98,31 +98,36 @@ modules: { m: { run: m, inputs: { P: '\${{ params.p }}', Q: 'share:a/q/*' } } }`
   await assert.rejects(warnings('send'), /`send` does not apply to shares/);
 });
 
-test('warns of an index beside the files of a cached foreach', async () => {
+test('the digest of a cached item covers the index beside its file', async () => {
   const text = `params: { p: { type: files, default: 'share:a/p/*.bam' } }
 modules:
   literal: { run: m, cache: true, foreach: 'share:a/q/*.bam' }
   param: { run: m, cache: true, foreach: '\${{ params.p }}' }
-  uncached: { run: m, foreach: 'share:a/q/*.bam' }
   plain: { run: m, cache: true, foreach: 'share:a/q/*.txt' }`;
-  const list: ShareAccess['list'] = async (queries) =>
-    queries.map(({ name, path }) => ({
-      kind: 'tree',
-      cid: cidOfText(path),
-      name: '',
-      size: 1,
-      count: 1,
-      share: { name, path: '', patterns: [path] },
-      ...(path.endsWith('.bam') && { sidecar: `${path[0]}/x.bai` }),
-    }));
-  const files = async () => [{ path: 'x', cid: cidOfText(''), size: 1, executable: false }];
-  const place = { shares: { list }, files } as unknown as BlobPlace;
-  const warnings: string[] = [];
-  const pipeline = await loadPipeline({ text, directory: null });
-  const spec = await compileRun(pipeline, {}, { place, onDoubt: (one) => void warnings.push(one) });
+  const digestsWith = async (sidecars: string): Promise<string[]> => {
+    const list: ShareAccess['list'] = async (queries) =>
+      queries.map(({ name, path, type }) => {
+        const sizes = { name: '', size: 1, count: 1 };
+        if (type === 'file')
+          return {
+            ...sizes,
+            kind: 'file',
+            cid: cidOfText(sidecars),
+            share: { name, path, sidecars },
+          };
+        const share = { name, path: '', patterns: [path] };
+        const sidecar = path.endsWith('.bam') && { sidecar: `${path[0]}/x.bai` };
+        return { ...sizes, kind: 'tree', cid: cidOfText(path), share, ...sidecar };
+      });
+    const files = async () => [{ path: 'x', cid: cidOfText(''), size: 1, executable: false }];
+    const place = { shares: { list }, files } as unknown as BlobPlace;
+    const spec = await compileRun(await loadPipeline({ text, directory: null }), {}, { place });
+    assert.doesNotMatch(JSON.stringify(spec), /sidecar/);
+    return spec.modules.map(({ cacheHints }) => cacheHints!.itemDigests);
+  };
+  const [before, after] = [await digestsWith('old'), await digestsWith('new')];
   assert.deepEqual(
-    warnings.map((one) => one.match(/`.*?`/g)!.slice(0, 2).join(' ')),
-    ['`literal` `q/x.bai`', '`param` `p/x.bai`'],
+    before.map((digest, at) => digest === after[at]),
+    [false, false, true],
   );
-  assert.doesNotMatch(JSON.stringify(spec), /sidecar/);
 });

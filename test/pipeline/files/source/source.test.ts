@@ -112,8 +112,6 @@ test('reads a .skeinignore in UTF-16, but no .gitignore', async (t) => {
   const cases: readonly (readonly [encoding: string, rules: Buffer, sent: string[]])[] = [
     ['UTF-16LE', utf16('\ufeffa\r\né\r\n'), ['b']],
     ['UTF-16BE', utf16('\ufeffa\r\né\r\n').swap16(), ['b']],
-    ['UTF-16 without a byte-order mark', utf16('a\né\n'), ['b']],
-    ['Latin-1', Buffer.from('# café\na\n', 'latin1'), ['b', 'é']],
   ];
   for (const [encoding, rules, sent] of cases) {
     writeFileSync(path.join(folder, '.skeinignore'), rules);
@@ -121,20 +119,13 @@ test('reads a .skeinignore in UTF-16, but no .gitignore', async (t) => {
   }
 });
 
-test('warns of a .skeinignore that is only partly in UTF-16', async (t) => {
+test('refuses a .skeinignore that is not valid text, instead of sending its files', async (t) => {
   const folder = await folderWith(t, { a: '' });
-  const [utf8, utf16] = [Buffer.from('abc\n'), Buffer.from('b\r\n', 'utf16le')];
-  const cases: readonly (readonly [parts: Buffer[], warnings: number])[] = [
-    [[utf8, utf16], 1],
-    [[utf16, utf8], 1],
-    [[utf8], 0],
-    [[utf16], 0],
-    [[Buffer.from(utf16).swap16()], 0],
-  ];
-  for (const [parts, count] of cases) {
+  const [utf8, utf16] = [Buffer.from('abc\n'), Buffer.from('\ufeffb\r\n', 'utf16le')];
+  const latin1 = Buffer.from('café\n', 'latin1');
+  for (const parts of [[utf8, utf16], [utf16, utf8], [utf16.subarray(2)], [latin1]]) {
     writeFileSync(path.join(folder, '.skeinignore'), Buffer.concat(parts));
-    const { warnings } = await findSource(['.'], folder);
-    assert.equal(warnings.filter((text) => text.includes('partly in UTF-16')).length, count);
+    await assert.rejects(findSource(['.'], folder), /\.skeinignore .*; save .* as UTF-8/);
   }
 });
 

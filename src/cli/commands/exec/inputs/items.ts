@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { excerpt } from '../../../../core/text/phrase.ts';
 import { SkeinError, tryOr, usageError } from '../../../../errors.ts';
-import { decodeText } from '../../../../pipeline/text/decode-text.ts';
+import { decodeBytes } from '../../../../pipeline/text/decode-text.ts';
 import type { CliIo } from '../../../io.ts';
 import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX, EXEC_LIST_BYTES_MAX } from '../../../limits.ts';
 import type { ExecFlags } from '../flags.ts';
@@ -14,7 +14,7 @@ import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
 const NOT_UTF8_HINT = 'If a file has such a name, rename it, for example with `convmv`.';
 
 /**
- * Returns the items in order. Empty lines are skipped, but an empty item before a NUL byte is not.
+ * Returns the items in order. Blank lines are skipped, but an empty item before a NUL byte is not.
  * @throws SkeinError OPTION_INVALID, LIMIT_EXCEEDED
  */
 export async function readItems(input: CliIo['stdin'], endsWithNul: boolean): Promise<string[]> {
@@ -53,18 +53,19 @@ function splitAtNul(bytes: Buffer): string[] {
 
 /** Such a list may have been saved by an editor or a spreadsheet. */
 function splitLines(bytes: Buffer): string[] {
-  // Without a byte-order mark, UTF-16 cannot be told from short items that end with NUL bytes.
-  const hasMark = ['fffe', 'feff'].includes(bytes.toString('hex', 0, 2));
-  const decoded = hasMark || !bytes.includes(0) ? decodeText(bytes) : undefined;
-  if (decoded !== undefined && 'fault' in decoded)
+  const decoded = decodeBytes(bytes);
+  if ('fault' in decoded)
     throw usageError(`The list on standard input ${decoded.fault}`, NOT_UTF8_HINT);
-  if (decoded === undefined || decoded.text.includes('\0'))
+  const { text } = decoded;
+  if (text.includes('\0'))
     throw usageError(
       'Standard input contains NUL bytes; if they separate the items, add -0',
       'If the list is UTF-16 text, save it with a byte-order mark or as UTF-8.',
     );
   // Lists that were joined with `cat` have a mark at the start of each.
-  return decoded.text.split(/\r?\n\ufeff?/).filter((item) => item !== '');
+  return text
+    .split(text.includes('\n') ? /\r?\n\ufeff?/ : '\r')
+    .filter((item) => item.trim() !== '');
 }
 
 /** Returns a warning for each kind of item that is probably a mistake in the list. */
@@ -88,11 +89,6 @@ export function listWarnings(cwd: string, items: readonly string[], flags: ExecF
   if (padded !== undefined)
     warnings.push(
       `the item ${JSON.stringify(padded)} is not a file, but ${JSON.stringify(bare(padded))} is, so its command gets no file. Remove the spaces or quotes around the name, or add --values if the items are text`,
-    );
-  const blank = flags.null === true ? -1 : items.findIndex((text) => text.trim() === '');
-  if (blank !== -1)
-    warnings.push(
-      `item ${blank + 1} has only white space, and the command runs for it too. Remove the line, or add --values if the items are text`,
     );
   return warnings;
 }

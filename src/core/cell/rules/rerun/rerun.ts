@@ -118,6 +118,7 @@ export function* prepareRerun(
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
       spec: withAlignedValues(
+        state.level,
         withCodeOfRerun(state, withTrustOfRerun(state, repeated, before), before),
       ),
       requestKey: command.requestKey,

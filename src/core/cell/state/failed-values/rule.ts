@@ -3,17 +3,19 @@ import { filesOf } from '../../spec/files/files.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { SUCCESS } from '../conditions.ts';
 import { takesFailedFiles } from '../failed-files/rule.ts';
+import { supports } from '../../spec/level.ts';
 
 /**
  * Returns the spec of a new run. The rule is recorded in the run, because a stored run without it
  * must keep its lists. The reducer sets it, because the specs in stored triggers lack it.
  */
-export function withAlignedValues(spec: RunSpec): RunSpec {
-  if (spec.alignsValues === true) return spec;
+export function withAlignedValues(level: number, spec: RunSpec): RunSpec {
   const mayFail = spec.modules.some(
     ({ continueOnError, excusedItems }) => continueOnError === true || excusedItems !== undefined,
   );
-  return mayFail ? { ...spec, alignsValues: true } : spec;
+  if (!mayFail) return spec;
+  const isOmitting = supports(level, 'omittedFailedItems');
+  return { ...spec, alignsValues: true, ...(isOmitting && { omitsFailedItems: true }) };
 }
 
 /** Whether a module's condition can let it run after a failure, a skip or a cancel. */
@@ -25,6 +27,7 @@ export function isCleanup({ condition }: ModuleSpec): boolean {
 export function omitsFailedValues(run: RunSpec, reader: ModuleSpec, need: number): boolean {
   if (reader.failedValues !== undefined) return reader.failedValues === 'omit';
   if (run.alignsValues !== true || isCleanup(reader) || takesFailedFiles(reader)) return false;
+  if (run.omitsFailedItems === true && run.modules[need]!.foreach !== undefined) return true;
   const list = reader.foreach?.source;
   if (list?.type === 'files' && list.module === need) return true;
   // A list that a single module has set has no failed items to leave out.

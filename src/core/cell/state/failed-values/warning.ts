@@ -1,4 +1,7 @@
-/** Warns in a module's note when `failed-values` is not set although it makes a difference. */
+/**
+ * Warns in a module's note when `failed-values` is not set although it makes a difference. This
+ * applies only to runs that started below level 11, whose notes all members must store alike.
+ */
 import { scriptOf } from '../../../../records/actions.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { ModulePhase } from '../../spec/types.ts';
@@ -11,17 +14,22 @@ import { clip } from '../mutate.ts';
 import { withWarning } from '../notes/note-warnings.ts';
 import { hasNoteCode, type CodedNote } from '../notes/note-codes.ts';
 import { isRowNeed } from '../lists/same-row.ts';
+import { supports } from '../../spec/level.ts';
 
 /** This leaves room for the whole warning in a note. */
 const DIFFERENCES_LENGTH_MAX = 120;
 
 /** Returns the note of a module that is about to end. A `foreach` module warns for all its items. */
 export function withFailedValuesWarning(
+  level: number,
   module: ModuleRecord,
   phase: ModulePhase,
   note: CodedNote,
 ): CodedNote {
   if (module.run.flow === null || module.item !== -1) return note;
+  const { alignsValues, omitsFailedItems } = module.run.spec;
+  const isOlderRun = alignsValues === true && omitsFailedItems !== true;
+  if (supports(level, 'omittedFailedItems') && !isOlderRun) return note;
   const spec = specOf(module);
   const hasRead =
     phase === 'skipped'

@@ -33,6 +33,7 @@ import {
   type WantedDelivery,
 } from './read-delivery.ts';
 import { SignatureRecord } from './signature-record.ts';
+import { isCheckedEachRun } from '../../core/outline.ts';
 
 export interface ReceiverInit {
   readonly triggers: TriggerApi;
@@ -234,8 +235,8 @@ export class WebhookReceiver {
     const params = { ...mapped };
     if (settings.payload !== '')
       params[settings.payload] = { cid: (await blobs.putBytes(payload)).cid, name: 'payload.json' };
-    if (placeholders.length + Object.keys(params).length === 0 && !usesShares(trigger.spec))
-      return undefined;
+    const isFixed = !usesShares(trigger.spec) && !isCheckedEachRun(trigger.spec);
+    if (placeholders.length + Object.keys(params).length === 0 && isFixed) return undefined;
     const fetch = async ({ secret }: { readonly secret?: string }) => ({
       ...push,
       credentials:

@@ -17,6 +17,7 @@ test('a list may have a byte-order mark, empty lines and any kind of line ending
     ['\ufeffa\r\né b\r\n', 'utf8'],
     ['\ufeffa\r\n\ufeffé b\r\n', 'utf8'],
     ['\ufeffa\r\né b\r\n', 'utf16le'],
+    ['a\n \t\né b\n', 'utf8'],
     ['a\ré b\r', 'utf8'],
     ['a\n\n\né b', 'utf8'],
   ] as const)
@@ -31,12 +32,12 @@ test('items that end with a NUL byte are kept exactly, and never taken for UTF-1
 });
 
 test('the error for a Latin-1 name says which item it is', async () => {
-  await assert.rejects(read('a\ncafé.txt\n', 'latin1'), /line 2 .*"café.txt"/);
+  await assert.rejects(read('a\ncafé.txt\n', 'latin1'), /is not UTF-8 text \(see line 2\)/);
   await assert.rejects(read('a\0café.txt\0', 'latin1', true), /Item 2 .*"café.txt"/);
 });
 
-test('a padded file name or a line of spaces is a value, and draws a warning without --values', async (t) => {
-  assert.deepEqual(await read('a \n \t\n', 'utf8'), ['a ', ' \t']);
+test('a padded file name is a value, and draws a warning without --values', async (t) => {
+  assert.deepEqual(await read('a \n \t\n', 'utf8'), ['a ']);
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'a.txt'), '');
   const padded = /warning: .* is not a file, but "a.txt" is.*API_UNREACHABLE/s;
@@ -44,7 +45,6 @@ test('a padded file name or a line of spaces is a value, and draws a warning wit
     ['a.txt \n', padded],
     [' a.txt', padded],
     ['"a.txt"', padded],
-    ['a.txt\n \t\n', /warning: item 2 has only white space.*API_UNREACHABLE/s],
   ] as const) {
     assert.match((await bed.run(['exec', 'cat', '{}'], { stdin })).stderr, warning);
     assert.doesNotMatch((await bed.run(['exec', '--values', 'cat'], { stdin })).stderr, /warning/);
