@@ -8,7 +8,6 @@ import { unexpandedExpressions } from '../../../src/pipeline/expressions/shell-s
 import { withExpandableExpressions } from '../../../src/import/shell-text.ts';
 import { refuseUnexpanded } from '../../../src/executor/node/unexpanded.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { temporaryFolder } from '../../executor/harness.ts';
 import { lacks } from '../../support/portable.ts';
 import { load, problemsOf } from '../helpers.ts';
 
