@@ -41,12 +41,10 @@ const MERGES_REPORTS = new RegExp(
 );
 const DEPLOYMENT_NAME = /deploy|publish|release|pages/i;
 const NOT_LINUX = /macos|darwin|osx|windows|bsd/i;
-/**
- * A daemon does not know the fixed path. In a user namespace `sudo` fails, and `ssh` refuses the
- * system's configuration files, which seem to belong to `nobody`.
- */
-const LEAVES_NAMESPACE =
-  /(?<![\w.$-])(?:docker(?:-compose)?|podman|sudo|doas|ssh|scp|sftp)(?=[ \t]|$)/m;
+/** A daemon does not know the fixed path, and in a user namespace `sudo` fails. */
+const LEAVES_NAMESPACE = /(?<![\w.$-])(?:docker(?:-compose)?|podman|sudo|doas)(?=[ \t]|$)/m;
+/** In a user namespace, `ssh` refuses configuration files that seem to belong to `nobody`. */
+const CALLS_SSH = /(?<![\w.$-])(?:ssh|scp|sftp)(?=[ \t]|$)/m;
 const INSTALLS_WITH_SUDO = /\bplaywright install(?:-deps| [^\n;&|]{0,100}--with-deps)/;
 
 /** What a job's definition shows about its part in a merged report. */
@@ -77,7 +75,7 @@ export function jobsWithFixedPath(pairs: readonly MatrixAndReceiver[], notes: No
     if (unable.length === 0) for (const job of pair) chosen.set(job.name, job);
   }
   for (const job of doubtful.values()) if (!chosen.has(job.name)) reportDoubt(job, notes);
-  for (const job of chosen.values()) reportHiddenSudo(job, notes);
+  for (const job of chosen.values()) reportChoice(job, notes);
   return new Set(chosen.keys());
 }
 
@@ -115,10 +113,10 @@ function keysIn(node: InputNode | undefined): string[] {
 }
 
 function reportObstacle({ name, node }: SharingJob, command: string, notes: Notes): void {
-  notes.check(
+  notes.attention(
     node,
     `${quote(name)} calls ${quote(command)}, so it gets no \`fixed-path\`, and each shard has another working directory than the job that downloads its artifacts`,
-    'a merged test report may lose tests; to merge one, remove the call and set `fixed-path: true` on both jobs',
+    'a merged test report would lose tests; remove the call and set `fixed-path: true` on both jobs, or run the tests in one job',
   );
 }
 
@@ -130,8 +128,20 @@ function reportDoubt({ name, node }: SharingJob, notes: Notes): void {
   );
 }
 
-function reportHiddenSudo({ name, node, scripts }: SharingJob, notes: Notes): void {
-  if (!INSTALLS_WITH_SUDO.test(withoutComments(scripts))) return;
+function reportChoice({ name, node, scripts }: SharingJob, notes: Notes): void {
+  const commands = withoutComments(scripts);
+  notes.info(
+    node,
+    `${quote(name)} has \`fixed-path\`, so it waits for a Linux node that may create namespaces`,
+    'for Ubuntu 24.04, Docker, Kubernetes and Macs, see `skein help fixed-path`',
+  );
+  if (CALLS_SSH.test(commands))
+    notes.check(
+      node,
+      `${quote(name)} has \`fixed-path\`, with which \`ssh\` may refuse the system's configuration`,
+      'if it does, pass `-F /dev/null` or a file of your own',
+    );
+  if (!INSTALLS_WITH_SUDO.test(commands)) return;
   notes.check(
     node,
     `${quote(name)} has \`fixed-path\`, with which Playwright can install system libraries only as root`,

@@ -8,7 +8,7 @@ import {
   ON_BACKLOG_TOOL,
 } from '../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
-import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
+import { GPU_PROBE, withProbeFailures } from '../core/plan/explain/probe-failures.ts';
 import { probeFixedPath } from '../executor/capabilities/fixed-path.ts';
 import type { FixedPathSupport } from '../executor/shared/fixed-path.ts';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
@@ -201,8 +201,10 @@ export async function settle(
     observer.notify({ level, event: 'probe-failed', message, data: { probe } });
   }
   const fixedPath = await probingFixedPath;
+  const failures = Object.entries(probed.probeFailures ?? {});
   if (fixedPath !== undefined && 'problem' in fixedPath) {
     const message = `this node cannot provide \`fixed-path\`: ${fixedPath.problem}`;
+    failures.push([FIXED_PATH_TOOL, message]);
     observer.notify({
       level: 'debug',
       event: 'probe-failed',
@@ -214,7 +216,7 @@ export async function settle(
   if (groupKill !== undefined && extras.isPrivate !== true)
     observer.notify({ level: 'warn', event: 'oom-group', message: groupKill.warning });
   const capabilities: Capabilities = {
-    ...probed,
+    ...withProbeFailures(probed, failures),
     tools: {
       ...probed.tools,
       [NODE_TOOL]: nodeToolVersion(identity.nodeId),

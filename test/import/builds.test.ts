@@ -15,7 +15,8 @@ function imported(text: string) {
   const isSuggested = notes.some(
     ({ level, instead }) => level === 'info' && instead.includes('`fixed-path: true`'),
   );
-  return { source, having, warnings, isSuggested };
+  const todo = [(parse(yaml) as Keys)['todo'] ?? []].flat().join('\n');
+  return { source, having, warnings, isSuggested, todo };
 }
 
 const MATRIX = 'strategy: { matrix: { n: [1, 2] } },';
@@ -134,17 +135,18 @@ test('of the later GitLab jobs, only one that merges reports gets the fixed path
   }
 });
 
-test('a job that calls Docker, sudo or ssh gets a warning instead of the fixed path', () => {
-  for (const run of ['docker compose up', 'sudo make', 'uses: docker/bake-action@v6']) {
-    const { having, warnings } = sharded({ run });
+test('merged shards that call Docker or sudo get a todo instead of the fixed path', () => {
+  for (const run of ['docker compose up', 'sudo make']) {
+    const { having, todo } = sharded({ run });
     assert.deepEqual(having('fixed-path'), []);
-    assert.match(warnings, /`test` calls `(?:docker|sudo)`, so it gets no `fixed-path`/);
+    assert.match(todo, /`test` calls `(?:docker|sudo)`, so it gets no `fixed-path`/);
   }
-  assert.deepEqual(sharded({ run: 'cat docker/notes' }).having('fixed-path').length, 2);
+  const plain = sharded({ run: 'cat docker/notes' });
+  assert.deepEqual([plain.having('fixed-path').length, plain.todo], [2, '']);
   const shards = 'parallel: 2, artifacts: { paths: [out] }';
-  const { having, warnings } = gitlab(shards, 'coverage combine && scp .coverage host:/srv');
-  assert.deepEqual(having('fixed-path'), []);
-  assert.match(warnings, /`merge` calls `scp`/);
+  const { having, warnings, todo } = gitlab(shards, 'coverage combine && scp .coverage host:/srv');
+  assert.deepEqual([having('fixed-path').length, todo], [2, '']);
+  assert.match(warnings, /`ssh` may refuse/);
 });
 
 test('a shard in which Playwright may call sudo keeps the fixed path, with a warning', () => {

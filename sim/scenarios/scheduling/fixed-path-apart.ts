@@ -1,6 +1,5 @@
 /** A partition leaves a node without the fixed path alone with modules that ask for it. */
 import { FIXED_PATH_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
-import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../apart.ts';
@@ -23,11 +22,10 @@ function submit(scene: Scene, node: SimNode, key: string, version: string): void
 
 export const fixedPathApart: Scenario = {
   name: 'fixed-path-apart',
-  description:
-    'a node without the fixed path is used only while it is alone, and its results warn and are not reused',
+  description: 'a node without the fixed path runs no module that needs it, even while it is alone',
   proof: {
     argument:
-      'Without `currentRequirement`, both nodes run the first modules. Without the mark in `platformText`, the last run reuses the results of the partition.',
+      'Without `Requirement.fixedPath`, both nodes run the first modules, and the lone node runs those of the partition.',
   },
   scenery: TWO_NODES,
   play(scene) {
@@ -38,13 +36,10 @@ export const fixedPathApart: Scenario = {
     scene.boot(able);
     scene.run(15_000);
     const demandRun = (key: string, node: SimNode, executions: number): void => {
-      const { modules } = scene.demandSuccess(key, 30_000);
+      scene.demandSuccess(key, 30_000);
       const places = scene.executionsOf(key).map((execution) => execution.node);
       const isPlaced = places.length === executions && places.every((id) => id === node.id);
       scene.demand('S19', isPlaced, `the run ${key} ran on [${places.join()}]`);
-      const warned = modules.filter(({ note }) => warningIn(note)?.includes('`fixed-path`')).length;
-      const wanted = node === unable ? COUNT : 0;
-      scene.demand('S19', warned === wanted, `the run ${key} has ${warned} warnings`);
     };
 
     submit(scene, unable, 'before', '1');
@@ -53,13 +48,9 @@ export const fixedPathApart: Scenario = {
     partition(scene, pairOf(scene)[1]);
     scene.run(30_000);
     submit(scene, unable, 'partitioned', '2');
-    submit(scene, unable, 'reused', '2');
     merge(scene);
-    demandRun('partitioned', unable, COUNT);
-    demandRun('reused', unable, 0);
+    demandRun('partitioned', able, COUNT);
 
-    submit(scene, unable, 'merged', '2');
-    demandRun('merged', able, COUNT);
     submit(scene, unable, 'again', '2');
     demandRun('again', able, 0);
   },

@@ -1,6 +1,14 @@
 /** The checks of `skein doctor` that run the programs that modules depend on. */
-import { ENGINE_TOOL, PACKAGES_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { tmpdir } from 'node:os';
+import {
+  ENGINE_TOOL,
+  FIXED_PATH_TOOL,
+  PACKAGES_TOOL,
+  SANDBOX_TOOL,
+} from '../../core/cell/spec/builtin-tools.ts';
 import { GPU_PROBE } from '../../core/plan/explain/probe-failures.ts';
+import { fixedPathRemedy } from '../../core/text/fixed-path-remedy.ts';
+import { probeFixedPath } from '../../executor/capabilities/fixed-path.ts';
 import { canSandbox } from '../../executor/capabilities/bubblewrap.ts';
 import { probeGpus } from '../../executor/capabilities/gpus/probe.ts';
 import {
@@ -46,7 +54,7 @@ export async function programChecks(
         warn('probe', error, 'Modules that need it do not run on this host until it works.'),
       ),
     ...Object.entries(reported)
-      .filter(([probe]) => !isSharePath(probe))
+      .filter(([probe]) => !isSharePath(probe) && probe !== FIXED_PATH_TOOL)
       .filter(([probe]) => !errors.has(probe) && !(probe === ENGINE_TOOL && errors.has('docker')))
       .map(([, error]) =>
         warn(
@@ -57,7 +65,19 @@ export async function programChecks(
       ),
     ...bashChecks(bash ?? ''),
     ...(errors.has(PACKAGES_TOOL) ? [] : [packagesCheck(path)]),
+    await fixedPathCheck(reported[FIXED_PATH_TOOL]),
   ];
+}
+
+/** Most pipelines do not need the path, so its lack is no warning. */
+async function fixedPathCheck(reported: string | undefined): Promise<Check> {
+  const support = reported === undefined ? await probeFixedPath(tmpdir()) : { problem: reported };
+  return 'kind' in support
+    ? pass('fixed-path', 'modules can run in /skein/work')
+    : skip(
+        'fixed-path',
+        `modules with this key wait for another node, because ${support.problem} (${fixedPathRemedy(process.platform)})`,
+      );
 }
 
 function packagesCheck(path: string): Check {

@@ -1,6 +1,12 @@
 /** Finds the ready modules that no node or HTTP worker could take, however long they wait. */
-import { nodeFits, type Requirement } from '../cell/spec/matching.ts';
-import type { Capabilities } from '../cell/spec/types.ts';
+import { offlinePlatformsFor } from '../cell/lookups/platforms.ts';
+import {
+  nodeFits,
+  requirementOf,
+  withoutFixedPath,
+  type Requirement,
+} from '../cell/spec/matching.ts';
+import type { Capabilities, ModuleSpec } from '../cell/spec/types.ts';
 import { isForWorkers, specOf } from '../cell/state/accessors.ts';
 import { sessionFits } from '../cell/state/scheduling/node-capacity.ts';
 import { countOf, type CellState, type ModuleRecord, type RunRecord } from '../cell/state/state.ts';
@@ -13,6 +19,8 @@ import { pinnedReason } from './explain/pinned.ts';
 import { unplaceable } from './explain/unplaceable.ts';
 import { unfitWorkersReason } from './explain/workers.ts';
 import { hasWholeGpus } from './gpus/whole-gpus.ts';
+
+type Demand = Pick<ModuleSpec, 'requires' | 'action' | 'fixedPath'>;
 
 /** Remembers its answers, so it is valid only until the state changes. */
 export class PlacementCheck {
@@ -46,7 +54,21 @@ export class PlacementCheck {
     if (isForWorkers(module)) return unfitWorkersReason(state, module.requirement)?.text ?? '';
     const pinned = pinnedReason(state, module);
     if (pinned !== undefined) return pinned.text;
-    const demand = { requires: module.requirement.requires, action: specOf(module).action };
+    const { requires, fixedPath } = module.requirement;
+    return this.#reasonForDemand({ requires, fixedPath, action: specOf(module).action });
+  }
+
+  /** Says why a module with `fixed-path` would wait although a node has all else, or returns ''. */
+  whyNoFixedPath(module: Demand): string {
+    const requirement = requirementOf(module);
+    if (this.#isPlaceable(requirement) || !this.#isPlaceable(withoutFixedPath(requirement)))
+      return '';
+    const mayReturn = offlinePlatformsFor(this.#state, requirement).length > 0;
+    return mayReturn ? '' : this.#reasonForDemand(module);
+  }
+
+  #reasonForDemand(demand: Demand): string {
+    const state = this.#state;
     const nodes = Array.from(state.sessions.values(), (session) => ({
       ...session,
       state: state.drained.has(session.nodeId) ? ('draining' as const) : ('alive' as const),

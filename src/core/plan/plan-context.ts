@@ -1,6 +1,6 @@
 /** The nodes and predictions that all placements of one planner call share. */
 import type { PlacementPolicy } from '../../records/placement.ts';
-import { currentRequirement, sessionFits } from '../cell/state/scheduling/node-capacity.ts';
+import { sessionFits } from '../cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { placementPolicyOf } from '../cell/tables/placement.ts';
 import type { Backlog } from './backlog.ts';
@@ -80,8 +80,7 @@ export function onlyAvoided(
   { state, capacities, failing, now }: PlanContext,
   { requirement, run }: ModuleRecord,
 ): readonly string[] {
-  const current = currentRequirement(state, requirement);
-  const fitting = capacities.filter(({ record }) => sessionFits(record, current));
+  const fitting = capacities.filter(({ record }) => sessionFits(record, requirement));
   const isAvoided = (capacity: NodeCapacity): boolean =>
     capacity.isAvoided || failing.avoids(capacity.record.nodeId, run.spec.name, now);
   const open = fitting.filter((capacity) => hasCapacity(capacity, requirement));
@@ -101,7 +100,7 @@ export function choicesFor(
   const { name } = module.run.spec;
   return new Choices(
     capacities,
-    currentRequirement(state, module.requirement),
+    module.requirement,
     (capacity) => capacity.isAvoided || failing.avoids(capacity.record.nodeId, name, now),
   );
 }

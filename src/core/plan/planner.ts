@@ -4,7 +4,6 @@
  * stale planner costs time but never correctness. One call takes O(claims made + nodes × distinct
  * requirements of waiting modules).
  */
-import { currentRequirement } from '../cell/state/scheduling/node-capacity.ts';
 import { queueIsPaused } from '../cell/state/scheduling/admission.ts';
 import { limitIsFull } from '../cell/state/scheduling/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
@@ -617,12 +616,7 @@ export class Planner {
         const narrowed = isAlone
           ? this.suspects.emptyNodesFor(context, module)
           : this.narrowed(context, queue);
-        const choices =
-          narrowed ??
-          (front.choices ??= new Choices(
-            capacities,
-            currentRequirement(state, bucket.requirement),
-          ));
+        const choices = narrowed ?? (front.choices ??= new Choices(capacities, bucket.requirement));
         const capacity = this.placer.chooseNode(context, choices, queue);
         if (capacity === 'wait') asides.push(this.ready.setAside(queue, now));
         else if (capacity === 'skip') {

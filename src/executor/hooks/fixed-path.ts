@@ -14,7 +14,7 @@ import { OVERLAY_VARIABLE, packageOverlayOf } from './shared-environment.ts';
 export const fixedPathHook: HookFactory = (head, _id, { unpacker }) => {
   const { fixedPath } = head;
   if (fixedPath === undefined) return undefined;
-  if ('problem' in fixedPath) return warningHook(fixedPath.problem);
+  if ('problem' in fixedPath) return refusingHook(fixedPath.problem);
   let mounting: Promise<HeldOverlay> | undefined;
   let forget: (() => void) | undefined;
   return {
@@ -57,12 +57,8 @@ async function mergeLayers(held: HeldOverlay, directory: string): Promise<void> 
   await rename(join(directory, name), join(directory, 'work'));
 }
 
-/** The leader adds a warning to a success. This line has the reason, and also explains a failure. */
-function warningHook(problem: string): Hook {
-  return {
-    beforeStart(_folder, _over, print) {
-      print(`warning: despite \`fixed-path\`, this module is not in ${FIXED_PATH}: ${problem}`);
-      return Promise.resolve(undefined);
-    },
-  };
+/** A leader of the previous release may assign the module to a node that lacks the path. */
+function refusingHook(problem: string): Hook {
+  const error = new Error(`this node cannot provide \`fixed-path\`: ${problem}`);
+  return { beforeStart: () => Promise.reject(error) };
 }

@@ -154,7 +154,7 @@ function passedOver({ needs }: ModuleSpec): DryRunModule {
 function asHardestItem(module: ModuleSpec, nodes: readonly PlayedNode[]): DryRunModule {
   if (module.foreach === undefined) return module;
   const unfit = requiresOf(module).find((requires) => {
-    const requirement = requirementOf({ action: module.action, requires });
+    const requirement = requirementOf({ ...module, requires });
     return nodes.every(({ capabilities }) => lacking(requirement, capabilities).length > 0);
   });
   return unfit === undefined ? module : { ...module, requires: unfit };

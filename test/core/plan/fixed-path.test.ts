@@ -1,12 +1,13 @@
-/** Goal: a module with `fixed-path` runs without it only if it must, and then visibly. */
+/** Goal: a module with `fixed-path` waits for a node that provides it, and says how to get one. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { reusable } from '../../../src/core/cell/lookups/lookups.ts';
 import { FIXED_PATH_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { Explainer } from '../../../src/core/plan/explain/explain.ts';
+import { PlacementCheck } from '../../../src/core/plan/placement-check.ts';
 import { module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { PlannedCell } from './planned-cell.ts';
 
@@ -14,9 +15,9 @@ const ABLE = { capabilities: { slots: 1, tools: { [FIXED_PATH_TOOL]: '' } } };
 const UNABLE = { capabilities: { slots: 8 } };
 
 class Cluster extends PlannedCell {
-  constructor() {
+  constructor(level = LEVEL) {
     super();
-    this.apply({ type: 'level', level: LEVEL });
+    this.apply({ type: 'level', level });
   }
 
   start(count: number, more: ModuleSketch = {}): number {
@@ -79,23 +80,37 @@ test('the items of a matrix with their own requirements wait for the fixed path 
   assert.deepEqual(cluster.nodesOf(run).slice(1), ['linux', '']);
 });
 
-test('a node without the fixed path is used, with a warning, if no other could run the module', () => {
-  const cluster = new Cluster();
-  cluster.open('mac', UNABLE);
-  cluster.open('linux', ABLE);
-  const large = cluster.start(1, { requires: { ...module('any').requires, cpu: 2 } });
-  assert.deepEqual(cluster.nodesOf(large), ['mac']);
-  assert.match(cluster.finish(large) ?? '', /^despite `fixed-path`.* on node-mac$/);
-  cluster.drain('linux');
-  assert.deepEqual(cluster.nodesOf(cluster.start(2)), ['mac', 'mac']);
+for (const [os, remedy] of [
+  ['linux', /Ubuntu 24\.04.*Docker.*Kubernetes/],
+  ['darwin', /on a Mac/],
+] as const)
+  test(`a module waits while no node has the fixed path, and names the remedy for ${os}`, () => {
+    const cluster = new Cluster();
+    const unable = cluster.open('unable', { capabilities: { slots: 8, os } });
+    const run = cluster.start(1);
+    assert.deepEqual(cluster.nodesOf(run), ['']);
+    assert.equal(cluster.claim(run, 0, unable), 0);
+    const check = new PlacementCheck(cluster.state);
+    assert.match(check.reasonFor(check.unplaceableOf(cluster.state.runs.get(run)!)!), remedy);
+    assert.match(check.whyNoFixedPath(module('stored', [], { fixedPath: true })), remedy);
+    cluster.open('able', ABLE);
+    assert.deepEqual(cluster.nodesOf(run), ['able']);
+    cluster.drain('able');
+    assert.deepEqual(cluster.nodesOf(cluster.start(1)), ['']);
+  });
+
+test('at the previous level, only a leader of that release assigns a node without the path', () => {
+  const cluster = new Cluster(LEVEL_MIN);
+  const unable = cluster.open('mac', UNABLE);
+  const run = cluster.start(1);
+  assert.deepEqual(cluster.nodesOf(run), ['']);
+  assert.notEqual(cluster.claim(run, 0, unable), 0);
+  assert.match(cluster.finish(run) ?? '', /^despite `fixed-path`.* on node-mac$/);
 });
 
-test('a result that was made without the fixed path is reused only without it, and warns again', () => {
+test('a result that was made with the fixed path is reused', () => {
   const cluster = new Cluster();
   cluster.open('old', UNABLE);
-  assert.equal(cluster.runCached(), 'ran on old, warned');
-  assert.equal(cluster.runCached(), 'reused from old, warned');
-  assert.equal(cluster.runCached(), 'reused from old, warned');
   cluster.open('new', ABLE);
   assert.equal(cluster.runCached(), 'ran on new');
   assert.equal(cluster.runCached(), 'reused from new');

@@ -139,9 +139,9 @@ test(
   },
 );
 
-test('a node that cannot provide the path says why in the log', async (t) => {
+test('a node that cannot provide the path does not start the module, and says why', async (t) => {
   const { run } = bench(t, { fixedPath: { problem: 'Perl is not installed' } });
-  const [warning, path] = linesOf(await run(command('echo "$SKEIN_WORK_DIR"', fixed())));
-  assert.match(warning!, /despite `fixed-path`.*: Perl is not installed$/);
-  assert.ok(!path!.startsWith('/skein/'));
+  const { ok, error, tail } = await run(command('echo started', fixed()));
+  assert.deepEqual([ok, tail], [false, '']);
+  assert.match(error!.message, /cannot provide `fixed-path`: Perl is not installed/);
 });

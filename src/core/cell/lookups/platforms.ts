@@ -4,7 +4,7 @@ import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { offlineNodes } from '../rules/joined-nodes.ts';
 import { platformText } from '../rules/reuse/cache.ts';
 import { allowsNode, fits, type Requirement } from '../spec/matching.ts';
-import { currentRequirement, sessionFits } from '../state/scheduling/node-capacity.ts';
+import { sessionFits } from '../state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../state/state.ts';
 
 /** The part of a node that cache keys depend on, and the ID of its session if it has one. */
@@ -18,16 +18,15 @@ const offlineByState = new WeakMap<CellState, { index: number; all: readonly Off
 
 /** Returns one node that fits the module for each combination of OS, CPU type and tool versions. */
 export function platformsFor(state: CellState, { requirement }: ModuleRecord): Platform[] {
-  const current = currentRequirement(state, requirement);
-  const online = [...state.sessions.values()].filter((one) => sessionFits(one, current));
+  const online = [...state.sessions.values()].filter((one) => sessionFits(one, requirement));
   return distinct(requirement, [...online, ...offlinePlatformsFor(state, requirement)]);
 }
 
 /** Returns the last known platforms of the offline members that would fit a requirement. */
 export function offlinePlatformsFor(state: CellState, requirement: Requirement): Platform[] {
-  const current = currentRequirement(state, requirement);
   const fitting = offlinePlatforms(state).filter(
-    ({ nodeId, capabilities }) => allowsNode(current, nodeId) && fits(current, capabilities),
+    ({ nodeId, capabilities }) =>
+      allowsNode(requirement, nodeId) && fits(requirement, capabilities),
   );
   return distinct(requirement, fitting);
 }

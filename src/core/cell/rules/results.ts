@@ -378,7 +378,7 @@ function withInstallWarning(state: CellState, module: ModuleRecord, remark: stri
   return remark === '' ? warning : `${warning}; ${remark}`;
 }
 
-/** Returns the note of a success, with a warning if its node could not provide the fixed path. */
+/** Returns the note of a success. Only a node of the previous release runs without a fixed path. */
 function successNote(state: CellState, module: ModuleRecord, remark: string): Note {
   const { nodeId } = module;
   const session =

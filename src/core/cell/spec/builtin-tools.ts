@@ -95,10 +95,7 @@ export const PACKAGES_TOOL = 'micromamba-packages';
  */
 export const MUSL_TOOL = 'skein:musl';
 
-/**
- * The tool that a node advertises if it can provide `fixed-path`. A module does not require it, but
- * prefers it (`Requirement.preferred`).
- */
+/** The tool that a node advertises if it can provide `fixed-path` (`Requirement.fixedPath`). */
 export const FIXED_PATH_TOOL = 'skein:fixed-path';
 
 /** The tool that a node advertises if it can unpack the npm packages of a function. */

@@ -19,6 +19,8 @@ export const featureLevels = {
   continuedResults: 11,
   /** New runs have `omitsFailedItems`. */
   omittedFailedItems: 11,
+  /** The reducer gives a module with `fixed-path` only to a node that provides it. */
+  requiredFixedPath: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

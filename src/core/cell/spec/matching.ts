@@ -8,9 +8,9 @@ import { sizeText } from '../../text/size.ts';
 import {
   absenceTool,
   ENGINE_TOOL,
-  FIXED_PATH_TOOL,
   isNameTool,
   isOwnTool,
+  providesFixedPath,
   requiredNodeName,
   SANDBOX_TOOL,
   PACKAGES_TOOL,
@@ -19,6 +19,7 @@ import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { isSharePath, shareOfTool } from './shares/share-path.ts';
+import { fixedPathRemedy } from '../../text/fixed-path-remedy.ts';
 import { nativeToolText } from './native-platform.ts';
 
 /** CPU is counted in thousandths of a slot, so that sums of fractions are exact in any order. */
@@ -50,8 +51,8 @@ export interface Requirement {
   readonly usesGpus: boolean;
   /** The only node that may run the module. `fits` and `lacking` ignore it, but `nodeFits` does not. */
   readonly node?: NodeId;
-  /** For a module with `fixed-path`, the stricter requirement that applies while a node meets it. */
-  readonly preferred?: Requirement;
+  /** Set if the node must provide `fixed-path`. */
+  readonly fixedPath?: true;
 }
 
 export const anyRequires: Requires = { cpu: 1, memory: 0, labels: [], tools: {}, os: [], arch: [] };
@@ -62,9 +63,14 @@ export function requirementOf(
   const { requires, action } = module;
   const own = plainRequirementOf(requires, action);
   if (module.fixedPath !== true) return own;
-  const tools = { ...requires.tools, [FIXED_PATH_TOOL]: '*' };
-  const preferred = plainRequirementOf({ ...requires, tools }, action);
-  return { ...own, key: shorten(`${own.key} fixed-path`), preferred };
+  return { ...own, key: shorten(`${own.key} fixed-path`), anywhere: false, fixedPath: true };
+}
+
+/** Returns a requirement that a node meets whether or not it provides `fixed-path`. */
+export function withoutFixedPath(requirement: Requirement): Requirement {
+  if (requirement.fixedPath === undefined) return requirement;
+  const { fixedPath: _dropped, key, ...rest } = requirement;
+  return { ...rest, key: shorten(`${key} waived`) };
 }
 
 function plainRequirementOf(requires: Requires, action: ModuleSpec['action']): Requirement {
@@ -101,14 +107,7 @@ function plainRequirementOf(requires: Requires, action: ModuleSpec['action']): R
 /** Restricts a requirement to one node, if one is given. */
 export function pinnedTo(requirement: Requirement, node: NodeId | undefined): Requirement {
   if (node === undefined) return requirement;
-  const { key, preferred } = requirement;
-  return {
-    ...requirement,
-    key: shorten(`${key}@${node}`),
-    anywhere: false,
-    node,
-    ...(preferred && { preferred: pinnedTo(preferred, node) }),
-  };
+  return { ...requirement, key: shorten(`${requirement.key}@${node}`), anywhere: false, node };
 }
 
 export function allowsNode({ node }: Requirement, candidate: NodeId): boolean {
@@ -186,8 +185,6 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
       else if (!versionFits(version, range)) lacks.push(`${native} (has ${version})`);
     } else if (version === undefined && isNameTool(tool))
       lacks.push(lackOfName(requiredNodeName(requires)!));
-    else if (version === undefined && tool === FIXED_PATH_TOOL)
-      lacks.push('support for `fixed-path`, which another node has');
     else if (version === undefined && isOwnTool(tool)) isOld = true;
     else if (version === undefined && tool === ENGINE_TOOL)
       lacks.push('a running container engine (Docker or podman)');
@@ -206,6 +203,8 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
   for (const program of requires.programs ?? [])
     if (Object.hasOwn(capabilities.tools, absenceTool(program)))
       lacks.push(`the program ${program}`);
+  if (requirement.fixedPath === true && !providesFixedPath(capabilities))
+    lacks.push(`support for \`fixed-path\` (${fixedPathRemedy(capabilities.os)})`);
   if (isOld) lacks.push('a newer version of Skein');
   if (requirement.function !== '' && !capabilities.functions.includes(requirement.function))
     lacks.push(`function ${requirement.function}`);

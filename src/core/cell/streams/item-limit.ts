@@ -5,7 +5,7 @@
 import { EXHAUSTED_MAX } from '../spec/limits.ts';
 import { requeued } from '../state/module-filter.ts';
 import { hasNoteCode } from '../state/notes/note-codes.ts';
-import { sessionFits } from '../state/scheduling/node-capacity.ts';
+import { enforcedRequirement, sessionFits } from '../state/scheduling/node-capacity.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { hasReceiver } from './receivers.ts';
 
@@ -27,6 +27,8 @@ function needsAllSpace(state: CellState, item: ModuleRecord): boolean {
   if (phase === 'claimed') return run.itemsMax === 1;
   if (!hasNoteCode(item, 'noSpace')) return false;
   return [...state.sessions.values()].some(
-    (session) => !state.drained.has(session.nodeId) && sessionFits(session, requirement),
+    (session) =>
+      !state.drained.has(session.nodeId) &&
+      sessionFits(session, enforcedRequirement(state, requirement)),
   );
 }

@@ -7,7 +7,7 @@ import { modulePolicy, runPolicy } from '../../cell/spec/policy.ts';
 import { specOf } from '../../cell/state/accessors.ts';
 import { queueIsPaused, runProblem } from '../../cell/state/scheduling/admission.ts';
 import { isQueued, isUnstarted } from '../../cell/state/scheduling/queued-ahead.ts';
-import { currentRequirement, sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import { Heap } from '../../lib/collections/heap.ts';
 import type { NodeId, SessionId } from '../../lib/ids.ts';
@@ -185,10 +185,9 @@ export class ClaimsAhead {
         fronts.pop();
         continue;
       }
-      const current = currentRequirement(state, bucket.requirement);
       front.capacities ??= new Heap(
         isEmptier,
-        capacities.filter(({ record }) => sessionFits(record, current)),
+        capacities.filter(({ record }) => sessionFits(record, bucket.requirement)),
       );
       const capacity = this.capacityFor(context, queues, queue, front.capacities);
       if (capacity === undefined) {
@@ -291,11 +290,10 @@ export class ClaimsAhead {
     if (exhausted.has(key)) return false;
     const place = `${module.run.number} ${module.session}`;
     if (settled.has(place)) return false;
-    const current = currentRequirement(context.state, requirement);
     const able = idle.filter(
       (other) =>
         hasCapacity(other, requirement) &&
-        sessionFits(other.record, current) &&
+        sessionFits(other.record, requirement) &&
         !avoids(context, other, module),
     );
     if (able.length === 0) {

@@ -5,7 +5,7 @@
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { QUEUED_PER_SLOT_MAX } from '../../cell/spec/limits.ts';
 import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
-import { currentRequirement, sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -83,7 +83,7 @@ export class NodeQueues {
     return this.waiters.filter(
       ({ requirement, level, needsSlot, user }) =>
         (level > priority || (level === priority && (needsSlot || isOther(user)))) &&
-        sessionFits(capacity.record, currentRequirement(this.init.state, requirement)) &&
+        sessionFits(capacity.record, requirement) &&
         (!requirement.usesGpus || hasFreeGpus(capacity, requirement)),
     );
   }

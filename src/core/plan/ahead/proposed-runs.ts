@@ -5,7 +5,7 @@
 import { requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import { modulePolicy, runPolicy } from '../../cell/spec/policy.ts';
 import type { RunSpec } from '../../cell/spec/types.ts';
-import { currentRequirement, sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { CellState, SessionRecord } from '../../cell/state/state.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 
@@ -46,11 +46,7 @@ export class ProposedRuns {
   /** Whether a module of this priority would delay one of the runs on the node. */
   areDelayedBy(state: CellState, session: SessionRecord, priority: number): boolean {
     for (const kind of this.kinds.values())
-      if (
-        kind.priority > priority &&
-        sessionFits(session, currentRequirement(state, kind.requirement))
-      )
-        return true;
+      if (kind.priority > priority && sessionFits(session, kind.requirement)) return true;
     return false;
   }
 }

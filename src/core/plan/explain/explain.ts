@@ -3,7 +3,6 @@
  * can or cannot take it. This code is pure. The caller supplies the time and any session state that
  * is not in the log.
  */
-import { currentRequirement } from '../../cell/state/scheduling/node-capacity.ts';
 import { pinnedKinds } from '../../cell/images/pins.ts';
 import { isForWorkers, moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
 import { isFault } from '../../cell/state/conditions.ts';
@@ -335,7 +334,7 @@ export class Explainer {
    */
   #view(module: ModuleRecord): NodesView {
     const { run } = module;
-    const requirement = currentRequirement(this.#state, module.requirement);
+    const requirement = module.requirement;
     const priority = priorityOf(run.spec, specOf(module));
     const isAlone = mustRunAlone(this.#state, module);
     const key = `${priority} ${isAlone} ${requirement.key}`;

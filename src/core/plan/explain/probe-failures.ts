@@ -1,5 +1,6 @@
 /** The errors of a node's probes. They explain its capabilities, and never affect planning. */
 import { PROBE_FAILURE_LENGTH_MAX, PROBE_FAILURES_MAX } from '../../../records/capabilities.ts';
+import { FIXED_PATH_TOOL } from '../../cell/spec/builtin-tools.ts';
 import type { Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities } from '../../cell/spec/types.ts';
 
@@ -20,6 +21,10 @@ export function withProbeFailures(
 }
 
 /** Returns the probes whose failure would keep a node from meeting a requirement. */
-export function probesOf({ requires, usesGpus }: Requirement): string[] {
-  return [...Object.keys(requires.tools), ...(usesGpus ? [GPU_PROBE] : [])];
+export function probesOf({ requires, usesGpus, fixedPath }: Requirement): string[] {
+  return [
+    ...Object.keys(requires.tools),
+    ...(usesGpus ? [GPU_PROBE] : []),
+    ...(fixedPath ? [FIXED_PATH_TOOL] : []),
+  ];
 }

@@ -30,14 +30,14 @@ export interface Unplaceable {
  * `EXPLAIN_GROUPS_MAX` groups.
  */
 export function unplaceable(
-  modules: readonly Pick<ModuleSpec, 'requires' | 'action' | 'foreach' | 'wait'>[],
+  modules: readonly Pick<ModuleSpec, 'requires' | 'action' | 'foreach' | 'wait' | 'fixedPath'>[],
   nodes: readonly OfferedNode[],
 ): Unplaceable[] {
   const kinds = new Map<string, { readonly requirement: Requirement; readonly at: number[] }>();
   for (const [position, module] of modules.entries()) {
     if (module.wait !== undefined || workerTypeOf(module.action) !== undefined) continue;
     for (const requires of requiresOf(module)) {
-      const requirement = requirementOf({ action: module.action, requires });
+      const requirement = requirementOf({ ...module, requires });
       const kind = kinds.get(requirement.key);
       if (kind === undefined) kinds.set(requirement.key, { requirement, at: [position] });
       else if (kind.at.at(-1) !== position) kind.at.push(position);

@@ -2,7 +2,7 @@
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { moduleName } from '../../cell/state/accessors.ts';
 import { admissionProblem } from '../../cell/state/scheduling/admission.ts';
-import { currentRequirement, sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
+import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import { isRunning } from '../../cell/state/scheduling/queued-ahead.ts';
 import { mustRunAlone } from '../../cell/state/scheduling/suspects.ts';
 import {
@@ -42,9 +42,7 @@ export class StuckSuspects {
     const { phase, requirement } = module;
     if (phase !== 'ready' || !mustRunAlone(this.#state, module)) return '';
     if (admissionProblem(this.#state, module) !== '') return '';
-    return getOrCreate(this.#reasons, requirement.key, () =>
-      this.#describe(currentRequirement(this.#state, requirement)),
-    );
+    return getOrCreate(this.#reasons, requirement.key, () => this.#describe(requirement));
   }
 
   #describe(requirement: Requirement): string {

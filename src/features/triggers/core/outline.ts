@@ -5,7 +5,7 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import { isSourceParam } from '../../../core/cell/spec/files/source.ts';
-import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Row, Version } from '../../../core/cell/tables/table.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
@@ -19,6 +19,8 @@ export interface Outline {
   readonly isCompiledEachRun: boolean;
   /** See `isCheckedEachRun`. The reducer does not read it. */
   readonly isCheckedEachRun: boolean;
+  /** The modules that have `fixed-path` and may run. */
+  readonly withFixedPath: readonly Pick<ModuleSpec, 'name' | 'requires' | 'action' | 'fixedPath'>[];
 }
 
 const outlines = new WeakMap<Version, Outline>();
@@ -40,6 +42,9 @@ export function outlineOf({ versions: [version] }: Row): Outline {
     return {
       spec: { name: spec?.name ?? '', ...(spec?.notify && { notify: spec.notify }) },
       secrets,
+      withFixedPath: (spec?.modules ?? [])
+        .filter(({ fixedPath, condition }) => fixedPath === true && condition?.under !== 0)
+        .map(({ name, requires, action }) => ({ name, requires, action, fixedPath: true })),
       isCompiledEachRun:
         spec !== undefined && (placeholders.some(isSourceParam) || usesShares(spec)),
       isCheckedEachRun: spec !== undefined && isCheckedEachRun(spec),

@@ -95,7 +95,7 @@ type Check = (subject: Subject) => Problem | undefined;
 
 const checks: readonly Check[] = [
   missed,
-  (subject) => blocked(subject) ?? refused(subject),
+  (subject) => blocked(subject) ?? refused(subject) ?? lacksFixedPath(subject),
   replaced,
   waitingRuns,
   watchFailed,
@@ -214,6 +214,17 @@ function refused({ row, history, quoted, dismissedAt: after }: Subject): Problem
     'blocked',
     `it could not start its last run: ${last.detail}; correct that and run \`skein trigger run ${quoted}\`, or \`skein trigger dismiss ${quoted}\``,
   );
+}
+
+/** Reports ahead of time that the next run would wait. `waitingRuns` reports one that does. */
+function lacksFixedPath({ row, runs, placement }: Subject): Problem | undefined {
+  if (runs.length > 0) return undefined;
+  for (const module of outlineOf(row).withFixedPath) {
+    const reason = placement.whyNoFixedPath(module);
+    if (reason !== '')
+      return problem('blocked', `${module.name} would wait: ${reason}`, UNPLACEABLE_GRACE_MS);
+  }
+  return undefined;
 }
 
 function replaced({ history, quoted, dismissedAt: after }: Subject): Problem | undefined {

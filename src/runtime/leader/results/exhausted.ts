@@ -12,10 +12,7 @@ import { EARLIER_EXECUTIONS_MAX, EXHAUSTED_MAX } from '../../../core/cell/spec/l
 import type { ModuleError } from '../../../core/cell/spec/run-types.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import { specOf } from '../../../core/cell/state/accessors.ts';
-import {
-  currentRequirement,
-  sessionFits,
-} from '../../../core/cell/state/scheduling/node-capacity.ts';
+import { sessionFits } from '../../../core/cell/state/scheduling/node-capacity.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { EarlierExecution, Outcome, ResultItem } from '../../../core/cell/spec/types.ts';
 import {
@@ -122,14 +119,13 @@ function mayFitElsewhere(
   spaceOf: SpaceOf,
 ): boolean {
   if (item === -1 || nodeId === '') return false;
-  const current = currentRequirement(state, requirement);
   const tried = new Set([nodeId, ...before.map((execution) => execution.nodeId)]);
   const bytesMin = before.length < EARLIER_EXECUTIONS_MAX ? 0 : capacityOf(spaceOf(nodeId));
   return [...state.sessions.values()].some((session) => {
     const space = spaceOf(session.nodeId);
     const takesWork = (space?.slots ?? 0) > 0 && !state.drained.has(session.nodeId);
     const hasSpace = space?.shortage === undefined && capacityOf(space) > bytesMin;
-    return takesWork && hasSpace && !tried.has(session.nodeId) && sessionFits(session, current);
+    return takesWork && hasSpace && !tried.has(session.nodeId) && sessionFits(session, requirement);
   });
 }
 

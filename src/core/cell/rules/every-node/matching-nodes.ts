@@ -7,12 +7,12 @@ import type { NodeId } from '../../../lib/ids.ts';
 import { formatList } from '../../../text/list.ts';
 import { isOwnTool } from '../../spec/builtin-tools.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../spec/limits.ts';
-import { lacking, type Requirement } from '../../spec/matching.ts';
+import { lacking, withoutFixedPath, type Requirement } from '../../spec/matching.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { Capabilities } from '../../spec/types.ts';
 import { sessionOf } from '../../state/accessors.ts';
 import { clip } from '../../state/mutate.ts';
-import { sessionFits } from '../../state/scheduling/node-capacity.ts';
+import { enforcedRequirement, sessionFits } from '../../state/scheduling/node-capacity.ts';
 import type { CellState, ListedNode } from '../../state/state.ts';
 import { isResting, sleeperOf } from '../../tables/sleepers.ts';
 import type { ValueOf } from '../../tables/values.ts';
@@ -76,15 +76,15 @@ function matchOfRecord(record: ValueOf<'nodes'>, requirement: Requirement): Matc
 }
 
 /**
- * Neither a lack of slots nor an old version excludes a node. A missing tool or version leaves the
- * match open, because a node looks for most tools only while a run requires them.
+ * A lack of slots or of `fixed-path`, or an old version, excludes no node. A missing tool or version
+ * leaves the match open, because a node looks for most tools only while a run requires them.
  */
 function matchOfCapabilities(given: Capabilities, requirement: Requirement): Match {
   const capabilities = given.slots === 0 ? { ...given, slots: CPU_PER_MODULE_MAX } : given;
   const tools = Object.entries(requirement.requires.tools).filter(([tool]) => !isOwnTool(tool));
   const fitsWith = (some: typeof tools): boolean => {
     const requires = { ...requirement.requires, tools: Object.fromEntries(some) };
-    return lacking({ ...requirement, requires }, capabilities).length === 0;
+    return lacking({ ...withoutFixedPath(requirement), requires }, capabilities).length === 0;
   };
   if (fitsWith(tools)) return 'yes';
   const isReported = (tool: string): boolean =>
@@ -115,7 +115,8 @@ export function obstacleOf(
     return { cause: 'offline', text: sentence(code, { node }) };
   }
   const { capabilities } = session;
-  const isFit = sessionFits(session, requirement);
+  const enforced = enforcedRequirement(state, requirement);
+  const isFit = sessionFits(session, enforced);
   const match = isFit ? 'yes' : matchOfCapabilities(capabilities, requirement);
   if (hasMatched || match !== 'no') {
     if (state.drained.has(nodeId))
@@ -126,7 +127,7 @@ export function obstacleOf(
       return { cause: 'no-slots', text: sentence('nodeWithoutSlots', { node }) };
   }
   if (isFit) return undefined;
-  const lacks = formatList(lacking(requirement, capabilities));
+  const lacks = formatList(lacking(enforced, capabilities));
   return hasMatched || match === 'yes'
     ? { cause: 'unfit', text: sentence('nodeUnfit', { node, lacks }) }
     : { cause: 'unmatched', text: sentence('nodeUnmatched', { node, lacks }) };

@@ -37,7 +37,7 @@ export function isCached({ cache }: ModuleSpec): boolean {
  */
 export function platformText(
   capabilities: Capabilities,
-  { requires, preferred }: Pick<Requirement, 'requires' | 'preferred'>,
+  { requires, fixedPath }: Pick<Requirement, 'requires' | 'fixedPath'>,
 ): string {
   const { tools } = capabilities;
   const system = systemText(capabilities);
@@ -53,7 +53,7 @@ export function platformText(
   // A program may divide its work by the number of devices.
   const gpus = requires.gpu === undefined ? '' : ` gpus:${requires.gpu.count}`;
   const path =
-    preferred === undefined || providesFixedPath(capabilities) ? '' : ' without fixed-path';
+    fixedPath === undefined || providesFixedPath(capabilities) ? '' : ' without fixed-path';
   return `${system}${versions.join('')}${gpus}${path}`;
 }
 

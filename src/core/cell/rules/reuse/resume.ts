@@ -13,6 +13,8 @@ import { imagesUsedBy, isMixed, isSameName, usesPins } from '../../images/pins.t
 import { contentText } from '../../spec/files/files.ts';
 import { outputsReadIndex } from '../../spec/files/item-files.ts';
 import type { ModuleSpec } from '../../spec/types.ts';
+import { supports } from '../../spec/level.ts';
+import { hasNoteCode } from '../../state/notes/note-codes.ts';
 import { findRun, specOf } from '../../state/accessors.ts';
 import { isOnlyList, itemKey, itemKeysOf, producersOf, expansionOf } from '../../state/foreach.ts';
 import { inputsHashOfModule } from '../../state/inputs.ts';
@@ -119,9 +121,15 @@ export function earlierResult(
   if (specOf(module).wait !== undefined)
     return isWhole && isSameWork && hasOnlyReusedNeeds(module, before) ? source : undefined;
   if (!isWhole || !(entry.forced || isSameWork)) return 'unusable';
+  if (!entry.forced && !specOf(module).effectful && lackedFixedPath(state, source))
+    return 'unusable';
   // A new image is no reason to repeat an effect, or to overrule the user.
   if (entry.forced || specOf(module).effectful || !usesPins(specOf(module))) return source;
   return images !== undefined && hadImages(source, images) ? source : undefined;
+}
+
+function lackedFixedPath({ level }: CellState, source: ModuleRecord): boolean {
+  return supports(level, 'requiredFixedPath') && hasNoteCode(source, 'noFixedPath');
 }
 
 /** Whether a succeeded module is known to have run in exactly these images. */

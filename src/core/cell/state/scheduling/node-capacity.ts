@@ -1,8 +1,16 @@
 /** Checks whether a node can take a module, based on its capabilities and free resources. */
 import { canServeAll } from '../../../lib/gpus/assignment.ts';
-import { allowsNode, fits, gpusOn, totalMilliCpu, type Requirement } from '../../spec/matching.ts';
+import {
+  allowsNode,
+  fits,
+  gpusOn,
+  totalMilliCpu,
+  withoutFixedPath,
+  type Requirement,
+} from '../../spec/matching.ts';
 import type { CellState, SessionRecord } from '../state.ts';
 import { QUEUED_PER_SLOT_MAX } from '../../spec/limits.ts';
+import { supports } from '../../spec/level.ts';
 import { suspectOn } from './suspects.ts';
 
 const FITS_MEMO_MAX = 1_000;
@@ -18,16 +26,18 @@ export function sessionFits(session: SessionRecord, requirement: Requirement): b
   return answer;
 }
 
-/**
- * Returns the requirement by which a module is placed now: the preferred one if an online node that
- * is not drained meets it, however busy that node is.
- */
-export function currentRequirement(state: CellState, requirement: Requirement): Requirement {
-  const { preferred } = requirement;
-  if (preferred === undefined) return requirement;
+/** Returns the requirement that the reducer applies. The planner always applies the whole one. */
+export function enforcedRequirement(state: CellState, requirement: Requirement): Requirement {
+  return supports(state.level, 'requiredFixedPath') ? requirement : withoutFixedPath(requirement);
+}
+
+/** Even a cell that does not enforce `fixed-path` insists on it while an undrained node has it. */
+function claimRequirement(state: CellState, requirement: Requirement): Requirement {
+  const enforced = enforcedRequirement(state, requirement);
+  if (enforced === requirement) return requirement;
   for (const session of state.sessions.values())
-    if (!state.drained.has(session.nodeId) && sessionFits(session, preferred)) return preferred;
-  return requirement;
+    if (!state.drained.has(session.nodeId) && sessionFits(session, requirement)) return requirement;
+  return enforced;
 }
 
 /** Returns why a session's node cannot take a module with this requirement now, or ''. */
@@ -62,7 +72,7 @@ export function queueProblem(
 function fitProblem(state: CellState, requirement: Requirement, session: SessionRecord): string {
   if (state.drained.has(session.nodeId)) return 'the node is draining';
   if (suspectOn(state, session) !== undefined) return 'another module runs alone on the node';
-  return sessionFits(session, currentRequirement(state, requirement))
+  return sessionFits(session, claimRequirement(state, requirement))
     ? ''
     : 'the node does not meet the requirements';
 }

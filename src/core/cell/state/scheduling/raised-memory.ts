@@ -1,4 +1,5 @@
 /** Raises the memory request of a module that ran out of memory (`retry: { memory: x2 }`). */
+import { enforcedRequirement } from './node-capacity.ts';
 import { specOf } from '../accessors.ts';
 import { nodeFits, pinnedTo, requirementOf } from '../../spec/matching.ts';
 import {
@@ -25,7 +26,7 @@ export function memoryForNext(state: CellState, module: ModuleRecord): number {
  * Returns the largest memory among the undrained nodes that meet the module's other requirements.
  */
 function mostMemory(state: CellState, { requirement }: ModuleRecord): number {
-  const without = { ...requirement, memory: 0 };
+  const without = { ...enforcedRequirement(state, requirement), memory: 0 };
   let most = 0;
   for (const { nodeId, capabilities } of state.sessions.values())
     if (

@@ -10,7 +10,7 @@ export interface FixedPath {
 export const fixedPathKey: types.Key = {
   type: types.boolean,
   description:
-    'Runs `run` or `steps` in `/skein/work`, on every node and also beside other modules. A node that cannot provide this path is used only if no other could run the module, and the run then warns.',
+    'Runs `run` or `steps` in `/skein/work`, on every node and also beside other modules. The module waits for a node that can provide this path.',
   default: '`false`',
 };
 
