@@ -32,6 +32,8 @@ export interface Execution {
   readonly submitter?: string;
   /** Names the runs of a trigger that have dependency caches of their own (`trustScopeOf`). */
   readonly trustedTrigger?: string;
+  /** The refs whose dependency caches it may restore, in order. It saves under the first. */
+  readonly cacheRefs?: readonly string[];
   /** Set for the commit of a fork, which saves no dependency caches. */
   readonly isFork?: boolean;
   /** By name, why the module must not read one of its secrets. */
@@ -279,6 +281,8 @@ export interface ExecutionCache {
    * cache miss.
    */
   readonly archive: Cid | undefined;
+  /** Other archives of the same cache on this node, which were built at other paths. */
+  readonly alternatives?: readonly Cid[];
   /**
    * Whether the archive matched the exact key. If so, the cache is not saved again unless unpacking
    * fails.
@@ -289,11 +293,13 @@ export interface ExecutionCache {
   /**
    * Called once the cache has been archived and stored as a blob on this node, before the execution
    * completes.
-   * @param isSubstitute Whether it stands in for `archive`, which does not work on this node.
+   * @param isSubstitute Whether it stands in for `archive`, which the execution could not use.
+   * @param isBound Whether it works only at the path of this execution.
    */
   readonly kept: (
     archive: { readonly cid: Cid; readonly size: number },
     isSubstitute?: boolean,
+    isBound?: boolean,
   ) => void;
   /** Called if the cache could not be restored or saved. The execution continues regardless. */
   readonly failed: (why: string) => void;

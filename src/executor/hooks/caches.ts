@@ -1,14 +1,15 @@
 /**
  * Unpacks dependency caches before an execution starts, and packs them after it exits. A cache that
- * mentions the directory in which it was built is restored at that path, or else relocated.
+ * mentions the directory in which it was built is restored only at that path, so a node keeps
+ * one archive for each path that it needs.
  */
 import { mkdir } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { errorMessage } from '../../errors.ts';
 import { clashText, findOverwrites, foldsNames } from '../../pipeline/files/name-clashes.ts';
 import type { HelperLimits } from '../process/cgroups/limited-program.ts';
 import { asModuleSees } from '../shared/fixed-path.ts';
-import type { JobHead } from '../shared/messages.ts';
+import type { CacheHead, JobHead } from '../shared/messages.ts';
 import { BuildInputs } from '../workdir/build-inputs.ts';
 import {
   mentionsOldDirectory,
@@ -18,7 +19,6 @@ import {
 } from '../workdir/cache-archive.ts';
 import type { CacheCopy } from '../workdir/cache-copies/layout.ts';
 import { readOrigin, type CacheOrigin } from '../workdir/cache-origin.ts';
-import { Relocation } from '../workdir/cache-relocation.ts';
 import { copyFiles } from '../workdir/copy-files.ts';
 import { TarNames } from '../workdir/tar-reader.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
@@ -33,16 +33,22 @@ export const cachesHook: HookFactory = (head, id, tools) =>
     : new CachesHook(head, id, tools);
 
 /**
- * Why a cache that was found is not restored: it is `broken`, it needs a path that is `busy` for
- * the moment, or it is `misplaced` because this execution can never have its path or its file names.
+ * Why a cache that was found is not restored: it is `broken`, or it is `misplaced` because this
+ * execution cannot have its path or its file names.
  */
-type Refusal = 'broken' | 'busy' | 'misplaced';
+type Refusal = 'broken' | 'misplaced';
+
+/** One of the archives of a cache. */
+interface Candidate extends Pick<CacheHead, 'archive' | 'cid'> {
+  readonly origin: CacheOrigin | undefined;
+}
 
 const NOT_RESTORED = 'not restored, because its files refer to';
 
 class CachesHook implements Hook {
   readonly #head: JobHead;
-  readonly #caches: NonNullable<JobHead['caches']>;
+  /** Each has the archive that suits the execution's directory, once that is known. */
+  #caches: readonly CacheHead[];
   readonly #inputs: JobHead['inputs'];
   readonly #prefix: string | undefined;
   readonly #id: number;
@@ -50,8 +56,7 @@ class CachesHook implements Hook {
   readonly #hurry = new AbortController();
   /** The refusals by the index of the cache. */
   readonly #refused = new Map<number, Refusal>();
-  /** The caches that this execution needs at another path than they mention, by their index. */
-  readonly #relocations = new Map<number, Relocation>();
+  #candidates: readonly (readonly Candidate[])[] = [];
   #origins: readonly (CacheOrigin | undefined)[] = [];
   #built: BuildInputs | undefined;
   #print: ((line: string) => void) | undefined;
@@ -67,14 +72,33 @@ class CachesHook implements Hook {
   }
 
   preferredPaths(): readonly string[] {
-    this.#origins = this.#caches.map(({ archive }) =>
-      archive === '' ? undefined : readOrigin(archive),
+    this.#candidates = this.#caches.map((cache) =>
+      [cache, ...(cache.alternatives ?? [])].map(({ archive, cid }) => ({
+        archive,
+        cid,
+        origin: archive === '' ? undefined : readOrigin(archive),
+      })),
     );
-    // Other caches prefer their path too, because compressed or hashed mentions go unnoticed.
-    return this.#origins
-      .filter((origin) => origin !== undefined)
-      .toSorted((a, b) => Number(b.isBound) - Number(a.isBound))
-      .map(({ directory }) => directory);
+    // Other caches leave their path vacant, so that a mention that went unnoticed leads nowhere.
+    const bound = this.#candidates.flatMap((all) => [
+      ...new Set(all.flatMap(({ origin }) => (origin?.isBound === true ? origin.directory : []))),
+    ]);
+    return Array.from(Map.groupBy(bound, (path) => path))
+      .toSorted(([, a], [, b]) => b.length - a.length)
+      .map(([path]) => path);
+  }
+
+  #chooseArchives(path: string): void {
+    const suits = ({ origin }: Candidate): boolean =>
+      origin !== undefined &&
+      (!origin.isBound || origin.directory === path) &&
+      (origin.prefix ?? this.#prefix) === this.#prefix;
+    const chosen = this.#candidates.map((all) => all.find(suits) ?? all[0]!);
+    this.#origins = chosen.map(({ origin }) => origin);
+    this.#caches = this.#caches.map((cache, at) => {
+      const { archive, cid } = chosen[at]!;
+      return { ...cache, archive, cid };
+    });
   }
 
   async beforeStart(
@@ -83,6 +107,7 @@ class CachesHook implements Hook {
     print: (line: string) => void,
   ): Promise<Variables> {
     this.#print = print;
+    this.#chooseArchives(asModuleSees(folder.path, folder.fixedRoot));
     // A partial cache is worse than none, so start again with only the source files.
     while (!(await this.#restore(folder, over))) {
       await removeModuleTree(folder.work);
@@ -140,12 +165,13 @@ class CachesHook implements Hook {
     folder: ExecutionDirectory,
     over: AbortSignal,
   ): Promise<CacheCopy | undefined> {
-    const [head, cache, origin] = [this.#head, this.#caches[index]!, this.#origins[index]];
+    const head = { ...this.#head, caches: this.#caches };
+    const [cache, origin] = [this.#caches[index]!, this.#origins[index]];
     const { unpacker } = this.#tools;
     const limits = helperLimitsOf(this.#tools);
     const choice = await copyToMount({ head, cache, origin, folder, unpacker, limits }, over);
     if (typeof choice !== 'string') return choice;
-    await unpackCache(folder.work, cache.archive, over, limits, this.#relocations.get(index));
+    await unpackCache(folder.work, cache.archive, over, limits);
     const name = `the cache of ${cache.paths.join(', ')}`;
     if (choice !== '') this.#print?.(`${name} was unpacked instead of mounted, because ${choice}`);
     return undefined;
@@ -159,24 +185,22 @@ class CachesHook implements Hook {
         this.#refuse(cache, 'misplaced', `${NOT_RESTORED} a working directory that is gone`);
     } else if (origin.prefix !== undefined && origin.prefix !== this.#prefix) {
       this.#refuse(cache, 'misplaced', `${NOT_RESTORED} another installation of the packages`);
-    } else if (origin.isBound && origin.directory !== path) {
-      await this.#relocate(cache, origin.directory, path, over);
+    } else if (origin.directory !== path) {
+      const problem = this.#whyNotElsewhere(origin);
+      if (problem !== undefined) this.#refuse(cache, 'misplaced', problem);
     }
     return !this.#refused.has(cache);
   }
 
-  /** Prepares to move a cache between two directories, or refuses it if that is not safe. */
-  async #relocate(cache: number, from: string, to: string, over: AbortSignal): Promise<void> {
-    const where = `${NOT_RESTORED} ${from}`;
-    if (![from, to].every((path) => this.#tools.stablePaths?.offers(path) === true))
-      return this.#refuse(cache, 'misplaced', `${where}, which this node does not have`);
-    const relocation = new Relocation(basename(from), basename(to));
-    const unsafe = (await visitCache(this.#caches[cache]!.archive, relocation, over)).unsafeFile();
-    if (unsafe === undefined) return void this.#relocations.set(cache, relocation);
-    const why = `and changing that path could damage ${JSON.stringify(unsafe.slice(-200))}`;
-    const isTaken = this.#origins.some((other) => other?.isBound && other.directory === to);
-    if (isTaken) this.#refuse(cache, 'misplaced', `${where}, unlike another cache's, ${why}`);
-    else this.#refuse(cache, 'busy', `${where}, which another module is using, ${why}`);
+  /** Returns why a cache cannot be restored at another path than its own, if it cannot. */
+  #whyNotElsewhere({ directory, isBound }: CacheOrigin): string | undefined {
+    const { stablePaths } = this.#tools;
+    const isOffered = stablePaths?.offers(directory) === true;
+    if (isBound)
+      return `${NOT_RESTORED} ${directory}, which ${isOffered ? 'is in use' : 'this node does not have'}`;
+    return !isOffered || stablePaths.keepVacant(directory, this.#id)
+      ? undefined
+      : `not restored, because its files may refer to ${directory}, which is in use`;
   }
 
   /** Refuses a cache, and returns false, if it would overwrite a file of another spelling. */
@@ -204,7 +228,7 @@ class CachesHook implements Hook {
     let files: CacheOrigin['files'] | undefined;
     for (const [cache, { paths, hit, keep }] of this.#caches.entries()) {
       const refusal = this.#refused.get(cache);
-      if (hit && (refusal === undefined || refusal === 'busy')) continue;
+      if (hit && refusal === undefined) continue;
       if (keep === undefined || (keep !== 'always' && (keep === 'on_success') !== succeeded))
         continue;
       files ??= await this.#built.describe();
@@ -218,11 +242,14 @@ class CachesHook implements Hook {
         (remark) => this.#tools.onRemark?.(this.#id, { remark }),
         helperLimitsOf(this.#tools),
       );
+      const isBound =
+        problem === '' && folder.fixedRoot === undefined && readOrigin(archive)?.isBound === true;
       this.#tools.onCached(this.#id, {
         cache,
         archive: problem === '' ? archive : '',
         problem,
         ...(hit && refusal === 'misplaced' ? { isSubstitute: true } : {}),
+        ...(isBound && { isBound }),
       });
     }
     return undefined;

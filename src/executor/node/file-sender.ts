@@ -96,10 +96,13 @@ export function cacheHeadsOf(
 ): { readonly caches?: readonly CacheHead[] } {
   if (caches === undefined || caches.length === 0) return {};
   return {
-    caches: caches.map(({ paths, archive, hit, keep }) => ({
+    caches: caches.map(({ paths, archive, alternatives, hit, keep }) => ({
       paths,
       archive: archive === undefined ? '' : shelf().pathOf(archive),
       cid: archive ?? '',
+      ...(alternatives && {
+        alternatives: alternatives.map((cid) => ({ archive: shelf().pathOf(cid), cid })),
+      }),
       hit,
       ...(keep === undefined ? {} : { keep }),
     })),

@@ -269,7 +269,7 @@ export async function recordCaches(
     ...told,
     archive: archive === '' ? '' : keptFolder(archive),
   }));
-  for (const { cache, archive, problem, isSubstitute } of moved) {
+  for (const { cache, archive, problem, isSubstitute, isBound } of moved) {
     const told = caches[cache];
     if (archive === '') {
       told?.failed(problem);
@@ -277,7 +277,7 @@ export async function recordCaches(
     }
     const takes = shelf().takeFiles([archive]);
     await takes.then(
-      ([named]) => told?.kept(named!, isSubstitute),
+      ([named]) => told?.kept(named!, isSubstitute, isBound),
       (error: unknown) => told?.failed(errorMessage(error)),
     );
     await rm(archive, { force: true }).catch(() => undefined);

@@ -144,6 +144,8 @@ export interface CacheHead {
   readonly archive: string;
   /** The archive's CID, or ''. */
   readonly cid: string;
+  /** Other archives of the same cache, which were built at other paths. */
+  readonly alternatives?: readonly Pick<CacheHead, 'archive' | 'cid'>[];
   readonly hit: boolean;
   readonly keep?: KeyedCache['when'];
 }
@@ -158,8 +160,10 @@ export interface CachedHead {
   /** The absolute path of the archive, or '' if there is a `problem`. */
   readonly archive: string;
   readonly problem: string;
-  /** Whether the archive stands in for one with the same key that does not work on this node. */
+  /** Whether the archive stands in for one with the same key that this execution could not use. */
   readonly isSubstitute?: boolean;
+  /** Whether the archive works only at the stable path of this execution. */
+  readonly isBound?: boolean;
 }
 
 /**

@@ -20,7 +20,7 @@ import {
   type CacheOrigin,
   type OriginFile,
 } from './cache-origin.ts';
-import type { Relocation } from './cache-relocation.ts';
+import { EncodedMentions } from './encoded-mentions.ts';
 import { namedPath } from './find-outputs.ts';
 import { TarReader, type TarVisitor } from './tar-reader.ts';
 import type { ExecutionDirectory } from './working-directory.ts';
@@ -80,7 +80,10 @@ export async function packCache(
             createWriteStream(archive, { mode: 0o600 }),
           ]),
       });
-      const isBound = search.isFound || fixedRoot !== undefined;
+      const isBound =
+        search.isFound ||
+        fixedRoot !== undefined ||
+        (await visitCache(archive, new EncodedMentions(name), over)).isFound;
       return { directory, isBound, files, ...(packages.isFound && { prefix }) };
     };
     // Only the pax format keeps fractions of seconds, which make compares. BusyBox cannot write it.
@@ -92,19 +95,14 @@ export async function packCache(
   }
 }
 
-/**
- * Unpacks the archive into `work`. If it throws, some files may already have been unpacked.
- * @param relocation It must have visited the archive.
- */
+/** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
 export async function unpackCache(
   work: string,
   archive: string,
   over: AbortSignal,
   limits?: HelperLimits,
-  relocation?: Relocation,
 ): Promise<void> {
-  const undoing: Transform[] = await decompressing(archive);
-  if (relocation !== undefined) undoing.push(relocation.patching());
+  const undoing = await decompressing(archive);
   grantAccess(path.dirname(work), 'enter');
   await handOver(work);
   const content = readContent(archive);

@@ -23,6 +23,8 @@ export class StablePaths {
   readonly #folder: string;
   readonly #markOf: (id: number) => string;
   readonly #claimed = new Set<string>();
+  /** The paths that must stay without a directory, by the ID of the execution that relies on it. */
+  readonly #vacant = new Map<number, readonly string[]>();
   /** The ID of the execution that last had each path. */
   readonly #lastUser = new Map<string, number>();
 
@@ -55,9 +57,17 @@ export class StablePaths {
     return path;
   }
 
+  /** Keeps other executions away from a path until this one ends. Returns false if one is there. */
+  keepVacant(path: string, id: number): boolean {
+    if (existsSync(path)) return false;
+    this.#vacant.set(id, [...(this.#vacant.get(id) ?? []), path]);
+    return true;
+  }
+
   /** Frees a path by moving its directory away, and returns the directory's new path. */
   release(path: string, id: number): string {
     this.#claimed.delete(path);
+    this.#vacant.delete(id);
     this.#lastUser.delete(path);
     this.#lastUser.set(path, id);
     if (this.#lastUser.size > REMEMBERED_MAX)
@@ -95,6 +105,7 @@ export class StablePaths {
   /** A daemon of the path's last execution could still write to it, so it must have ended. */
   #isFree(path: string): boolean {
     if (this.#claimed.has(path) || existsSync(path)) return false;
+    if (this.#vacant.values().some((paths) => paths.includes(path))) return false;
     const last = this.#lastUser.get(path);
     if (last === undefined || process.platform !== 'linux') return true;
     const owns = (mark: string): boolean => `${mark}-`.startsWith(`${this.#markOf(last)}-`);

@@ -8,16 +8,11 @@ import { Writable } from 'node:stream';
 const BLOCK_BYTES = 512;
 const EXTENSION_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Every `offset` counts the bytes from the start of the stream. */
 export interface TarVisitor {
-  /** Receives each header block, including those of extensions. */
-  header?(block: Buffer, offset: number): void;
-  /** Receives the body of an extension header, which has long names. */
-  extension?(body: Buffer, offset: number): void;
   /** Starts an entry. The path of the archive's root is ''. */
   entry(path: string, isDirectory: boolean): void;
   /** Receives the next bytes of the current entry. */
-  content?(bytes: Buffer, offset: number, isLast: boolean): void;
+  content?(bytes: Buffer, isLast: boolean): void;
 }
 
 export class TarReader extends Writable {
@@ -50,8 +45,7 @@ export class TarReader extends Writable {
         return done(new Error('it has an invalid header'));
       const start = at + BLOCK_BYTES;
       if (isExtension && start + size > bytes.length) break;
-      this.#visitor.header?.(header, base + at);
-      if (isExtension) this.#addExtension(type, bytes.subarray(start, start + size), base + start);
+      if (isExtension) this.#addExtension(type, bytes.subarray(start, start + size));
       else {
         this.#addEntry(header, type);
         this.#contentEnd = base + start + size;
@@ -68,11 +62,7 @@ export class TarReader extends Writable {
   #passContent(bytes: Buffer, start: number): void {
     const end = this.#contentEnd - this.#offset;
     if (start < Math.min(end, bytes.length))
-      this.#visitor.content?.(
-        bytes.subarray(start, end),
-        this.#offset + start,
-        end <= bytes.length,
-      );
+      this.#visitor.content?.(bytes.subarray(start, end), end <= bytes.length);
   }
 
   #addEntry(header: Buffer, type: string): void {
@@ -85,8 +75,7 @@ export class TarReader extends Writable {
     this.#visitor.entry(posix.resolve('/', name).slice(1), type === '5');
   }
 
-  #addExtension(type: string, body: Buffer, offset: number): void {
-    this.#visitor.extension?.(body, offset);
+  #addExtension(type: string, body: Buffer): void {
     if (type === 'L') this.#fields.set('path', textAt(body, 0, body.length));
     if (type === 'x') this.#addFields(body);
   }

@@ -30,6 +30,7 @@ import {
   type ParamFiles,
 } from '../files/params/submit-files.ts';
 import { foundSource, putSource } from '../files/source/submit-source.ts';
+import { recordedGit } from './contexts/recorded-git.ts';
 import type { BaseBranches } from '../git/base-branches.ts';
 import { GitReader } from '../git/reader.ts';
 import type { Checkout } from '../git/remote-checkout.ts';
@@ -278,12 +279,13 @@ async function compileWith(
     files.repositoryUrl ?? whole.remote?.url,
     onDoubt,
   );
-  const { pipeline: withGit, git } = await resolveGit(keyed, {
+  const { pipeline: withGit, git: facts } = await resolveGit(keyed, {
     reader,
     recordsGit: files.recordsGit ?? (source !== undefined && !isOnlySeen),
     isRepeated: beside !== undefined,
     warn: onDoubt,
   });
+  const git = await recordedGit(withGit, facts, reader);
   const { trigger = beside?.trigger } = files;
   const base = { branches: checkout?.bases ?? files.bases, warn: onDoubt ?? warnProcess };
   const numbers = writtenNumbers(pipeline.params, given);

@@ -1,6 +1,6 @@
 /** Finds the branches that `source: { base: true }` adds to `.git`. */
 import type { Git } from './history.ts';
-import { recordsOf } from './run-git.ts';
+import { recordsOf, runGit } from './run-git.ts';
 
 export interface BaseBranches {
   /** The name of the default branch, or '' if it is not known. */
@@ -39,6 +39,14 @@ async function localBaseBranches(git: Git): Promise<BaseBranches> {
     if (name !== undefined) return other === undefined ? only(prefix, name) : NONE;
   }
   return NONE;
+}
+
+/**
+ * Returns the name of the default branch of a user's checkout, or ''.
+ * @throws GitFailure
+ */
+export async function localDefaultBranch(directory: string): Promise<string> {
+  return (await localBaseBranches((args) => runGit(directory, args))).defaultBranch;
 }
 
 export interface SentBases extends BaseBranches {

@@ -1,6 +1,7 @@
 /** Finds the git facts of one submission. Each is read at most once, and only if it is needed. */
 import { GIT_MESSAGE_LENGTH_MAX } from '../../records/limits.ts';
 import type { GitFacts } from '../../records/run.ts';
+import { localDefaultBranch } from './base-branches.ts';
 import { localDetails, type ReadDetail } from './details.ts';
 import { readGitFacts } from './facts.ts';
 import { gitDetails, type GitDetail } from '../expressions/git-values.ts';
@@ -55,5 +56,15 @@ export class GitReader {
       if (value !== '') this.#facts = { ...this.#facts, [detail]: value };
     }
     return this.#facts;
+  }
+
+  /**
+   * Returns the default branch, or ''. Unlike `git.default-branch`, it needs no `origin/HEAD`.
+   * @throws GitFailure
+   */
+  async defaultBranch(): Promise<string> {
+    const { known, directory } = this.#init;
+    if (known === undefined && directory !== null) return await localDefaultBranch(directory);
+    return known?.defaultBranch ?? (await this.#readDetail?.('defaultBranch')) ?? '';
   }
 }

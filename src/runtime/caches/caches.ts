@@ -53,30 +53,27 @@ export class Caches {
   }
 
   /**
-   * Finds the best cache in the cluster.
+   * Finds the best cache in the cluster, in the first scope that has a match.
    * @param keys The exact key, followed by fallback prefixes.
    * @param done Receives undefined if no responding node has a match.
    */
   find(
-    scope: string,
+    scopes: readonly string[],
     keys: readonly string[],
     done: (found: ChosenCache | undefined) => void,
   ): void {
-    this.#ask({ type: 'findCaches', scope, keys }, (seen) =>
-      done(this.#substituted(chooseCache(keys, seen, this.#context.self))),
-    );
+    const answers: (ChosenCache | undefined)[] = [];
+    let open = scopes.length;
+    for (const [at, scope] of scopes.entries())
+      this.#ask({ type: 'findCaches', scope, keys }, (seen) => {
+        answers[at] = chooseCache(keys, seen, this.#context.self);
+        if (--open === 0) done(answers.find((answer) => answer !== undefined));
+      });
   }
 
-  /** Returns this node's substitute for the chosen cache if it has one, or else the chosen cache. */
-  #substituted(chosen: ChosenCache | undefined): ChosenCache | undefined {
-    if (chosen === undefined) return undefined;
-    const { key, scope, cid } = chosen.cache;
-    const own = this.#own().find(
-      (entry) => entry.replaces === cid && entry.key === key && entry.scope === scope,
-    );
-    if (own === undefined) return chosen;
-    const { self, init } = this.#context;
-    return { cache: { ...own, node: self, name: init.name }, hit: chosen.hit, holders: [self] };
+  /** Returns this node's caches that have this key in one of these scopes. */
+  stored(scopes: readonly string[], key: string): readonly CacheEntry[] {
+    return this.#own().filter((entry) => entry.key === key && scopes.includes(entry.scope));
   }
 
   /** Lists the caches on all reachable nodes. */

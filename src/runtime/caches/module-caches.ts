@@ -14,7 +14,7 @@ import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Caches } from './caches.ts';
 import type { ChosenCache } from './choose.ts';
-import { CACHE_QUERY_TIMEOUT_MS } from './limits.ts';
+import { equivalentsOf, substituteFor } from './substitutes.ts';
 import type { CacheEntry } from './table.ts';
 
 /** Fetches a cache's blob, and returns whether it is now stored locally. */
@@ -56,27 +56,46 @@ export function* restoreCaches(
       continue;
     }
     const key = wanted[0]!;
-    const { scope, about } = scopeOf(context.capabilities, execution, cache, image, lockId);
+    const places = (execution.cacheRefs ?? [undefined]).map((ref) =>
+      scopeOf(context.capabilities, execution, cache, { image, lockId, ref }),
+    );
+    const scopes = places.map((place) => place.scope);
+    const { scope, about } = places[0]!;
     const askedAt = context.now();
-    const found =
+    const chosen =
       cache.policy === 'push'
         ? undefined
-        : yield* wait<ChosenCache | undefined>((done) => caches.find(scope, wanted, done));
+        : yield* wait<ChosenCache | undefined>((done) => caches.find(scopes, wanted, done));
+    const [local, ...others] = chosen
+      ? equivalentsOf(chosen.cache, caches.stored(scopes, chosen.cache.key))
+      : [];
+    const found = chosen && local ? asLocal(context, chosen, local) : chosen;
     const isHere = found !== undefined && (yield* fetch(found.cache.cid, found.holders));
     if (isHere) caches.keep(entryOf(found));
+    const alternatives: Cid[] = [];
+    // Fetching a local blob marks it as used. With the fixed path, every archive has the same path.
+    for (const { cid } of spec.fixedPath === true ? [] : others)
+      if (yield* fetch(cid, [context.self])) alternatives.push(cid);
     const refusal =
       unsaved !== '' && cache.policy !== 'pull' ? `; not saved, because ${unsaved}` : '';
     told.push(`cache ${foundText(key, cache, found, isHere)}${refusal}`);
     taken.push({
       paths: cache.paths,
       archive: isHere ? found.cache.cid : undefined,
+      ...(alternatives.length > 0 && { alternatives }),
       hit: isHere && found.hit,
       keep: unsaved !== '' || cache.policy === 'pull' ? undefined : cache.when,
-      kept: (archive, isSubstitute) => {
-        const role =
-          isSubstitute === true && found !== undefined
-            ? substituteFor(found.cache, context.now() - askedAt)
-            : { ageMs: 0 };
+      kept: (archive, isSubstitute, isBound) => {
+        const elapsedMs = context.now() - askedAt;
+        // An execution that ran beside this one has saved the same key at another path.
+        const sibling = caches
+          .stored([scope], key)
+          .find(({ ageMs, replaces }) => replaces === undefined && ageMs < elapsedMs);
+        let role: Pick<CacheEntry, 'ageMs' | 'replaces'> = { ageMs: 0 };
+        if (isSubstitute === true && found !== undefined)
+          role = substituteFor(found.cache, elapsedMs);
+        else if (isBound === true && sibling !== undefined && cache.policy !== 'push')
+          role = substituteFor(sibling, 0);
         const whyNot = caches.keep({ key, scope, about, ...archive, ...role });
         if (whyNot !== '') caches.discard(archive.cid);
         told[at] += `; ${whyNot || `kept, ${sizeText(archive.size)}`}`;
@@ -102,16 +121,12 @@ function whyNotSaved({ spec, trustedTrigger, isFork, deniedSecrets = {} }: Execu
   return trustedTrigger !== undefined && hasSecrets ? 'the module has secrets' : '';
 }
 
-/**
- * A substitute counts as older than the cache that it stands in for. Other nodes therefore keep
- * choosing the original, instead of taking turns at replacing each other's archive.
- * @param elapsedMs The time since the original was looked up.
- */
-function substituteFor(
-  { cid, ageMs, replaces = cid }: CacheEntry,
-  elapsedMs: number,
-): Pick<CacheEntry, 'ageMs' | 'replaces'> {
-  return { replaces, ageMs: Math.round(ageMs + elapsedMs) + CACHE_QUERY_TIMEOUT_MS };
+function asLocal(
+  { self, init }: NodeContext,
+  { hit }: ChosenCache,
+  entry: CacheEntry,
+): ChosenCache {
+  return { cache: { ...entry, node: self, name: init.name }, hit, holders: [self] };
 }
 
 function foundText(
@@ -142,14 +157,13 @@ function entryOf({ cache: { node: _node, name: _name, ...entry } }: ChosenCache)
  * Returns the scope of a cache. Caches may contain binaries, so each platform, each version of a
  * required tool and each image name has its own scope. So has each trigger with limited secrets,
  * whose modules must not run what another user has put into a cache. So has the fixed path,
- * which its caches may mention anywhere.
+ * which its caches may mention anywhere, and each ref, whose files must not reach another branch.
  */
 function scopeOf(
   capabilities: Capabilities,
   { spec: { requires, fixedPath }, trustedTrigger }: Execution,
   { paths }: KeyedCache,
-  image: string | undefined,
-  lockId: string | undefined,
+  { image, lockId, ref }: Readonly<Record<'image' | 'lockId' | 'ref', string | undefined>>,
 ): { readonly scope: string; readonly about: string } {
   const { os, arch, tools } = capabilities;
   // A container brings its own C library.
@@ -164,7 +178,9 @@ function scopeOf(
   const named = paths.toSorted().join(', ');
   const hasher = new Hasher().text(platform).text(named);
   if (trustedTrigger !== undefined) hasher.text(trustedTrigger);
-  const owner = trustedTrigger === undefined ? '' : `trigger ${trustedTrigger}, `;
+  if (ref !== undefined) hasher.text(`ref ${ref}`);
+  const trigger = trustedTrigger === undefined ? '' : `trigger ${trustedTrigger}, `;
+  const owner = ref === undefined ? trigger : `${trigger}${ref}, `;
   return {
     scope: hasher.hex(),
     about: `${owner}${platform}: ${named}`.slice(0, CACHE_DESCRIPTION_LENGTH_MAX).toWellFormed(),

@@ -27,7 +27,7 @@ export interface CacheEntry {
   readonly ageMs: number;
   /**
    * The cache with the same key that this one stands in for, because its files refer to a path that
-   * this node does not have. Other nodes do not receive this field.
+   * an execution could not have. Other nodes do not receive this field.
    */
   readonly replaces?: Cid;
 }
@@ -78,7 +78,7 @@ export class CacheTable {
     return Array.from(this.#removed, ([key, at]) => ({ key, ageMs: this.#ageOf(at) }));
   }
 
-  /** Adds a cache, replacing any with the same key and scope. */
+  /** Adds a cache, replacing any with the same key and scope. Substitutes stay beside it. */
   set({ ageMs, ...entry }: CacheEntry): void {
     const at = this.#wall - ageMs;
     const place = placeOf(entry);
@@ -132,6 +132,6 @@ export class CacheTable {
   }
 }
 
-function placeOf({ key, scope }: Pick<CacheEntry, 'key' | 'scope'>): string {
-  return `${scope} ${key}`;
+function placeOf({ key, scope, cid, replaces }: Omit<CacheEntry, 'ageMs'>): string {
+  return replaces === undefined ? `${scope} ${key}` : `${scope}/${cid} ${key}`;
 }

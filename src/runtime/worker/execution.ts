@@ -23,6 +23,7 @@ import {
   withheldFrom,
 } from '../../core/cell/cache/scope.ts';
 import { isForkBuild, secretDenial } from '../../core/cell/secrets/builds.ts';
+import { cacheRefsOf } from '../caches/cache-refs.ts';
 import { trustScopeOf } from '../../core/cell/secrets/trust.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
@@ -65,6 +66,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
   const rowFiles = rowFilesOf(template, item);
   const trigger = visibleTrigger(spec, templateOf(item));
   const trustedTrigger = trustScopeOf(spec);
+  const cacheRefs = template.caches === undefined ? [] : cacheRefsOf(spec.git);
   const iterated = itemOutputs(spec.modules).get(templateOf(item));
   const denied = (template.secrets ?? []).flatMap((name) => {
     const denial = secretDenial(spec, name);
@@ -77,6 +79,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     // Only the claims of functions name the submitter.
     submitter: item.submitter ?? runId,
     ...(trustedTrigger !== undefined && { trustedTrigger }),
+    ...(cacheRefs.length > 0 && { cacheRefs }),
     ...(isForkBuild(spec) && { isFork: true }),
     ...(denied.length > 0 && { deniedSecrets: Object.fromEntries(denied) }),
     module: item.module,

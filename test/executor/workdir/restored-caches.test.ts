@@ -22,6 +22,8 @@ class Project {
   archive: Cid | undefined;
   problem = '';
   isSubstitute = false;
+  /** The archives that `archive` stands in for. */
+  alternatives: Cid[] = [];
   readonly #t: TestContext;
 
   constructor(t: TestContext, init: Partial<ExecutorInit> = {}) {
@@ -35,9 +37,11 @@ class Project {
     return {
       paths: ['made'],
       archive: this.archive,
+      alternatives: this.alternatives,
       hit: hit && this.archive !== undefined,
       keep,
       kept: ({ cid }, isSubstitute = false) => {
+        this.alternatives = isSubstitute ? [this.archive!, ...this.alternatives] : [];
         [this.archive, this.isSubstitute] = [cid, isSubstitute];
       },
       failed: (why) => {
@@ -181,50 +185,27 @@ test('restores a path-dependent cache to its original path, or rebuilds it once 
   assert.equal(await run(), 'true');
 });
 
-test('relocates a cache whose path is in use, with its symlinks, names, modes and times [full]', async (t) => {
-  const project = new Project(t);
-  const long = 'x'.repeat(120);
-  await project.run(`${recordPath}; cd made; touch ../${long}
-    ln path hard; chmod 444 path; touch -t 200001010000 path
-    ln -s "$OLDPWD/shard" short; ln -s "$OLDPWD/${long}" long
-    mkdir -p "mirror$OLDPWD"; { yes "$OLDPWD" || true; } | head -n 100000 > large`);
-  const { archive } = project;
-  const script = `${checkPath}; echo 1 > shard; echo 2 > ${long}; cat made/short made/long
-    [ "$(sort -u made/large made/hard)" = "$PWD" ]; [ -d "made/mirror$PWD" ]
-    stat -c %a made/path; date -r made/path +%Y`;
-  assert.equal(await project.runBeside(script), 'true 1 2 444 2000');
-  assert.deepEqual([project.problem, project.archive], ['', archive]);
-});
-
-test(
-  'relocates a compiled program, a static library and Python bytecode [full]',
-  { skip: without('gcc', '--version') || without('python3', '--version') },
-  async (t) => {
-    const project = new Project(t);
-    await project.run(`mkdir made; echo "int puts(); int main() { puts(\\"$PWD\\"); }" > main.c
-      gcc -g -c main.c; ar rc made/main.a main.o; gcc main.o -o made/main
-      echo "print('$PWD')" > main.py; python3 -m compileall -q -b main.py; mv main.pyc made`);
-    const script = `gcc made/main.a; for program in made/main ./a.out "python3 made/main.pyc"
-      do [ "$($program)" = "$PWD" ]; done; echo $SKEIN_CACHE_HIT`;
-    assert.equal(await project.runBeside(script), 'true');
-  },
-);
-
-for (const [kind, file, script] of [
-  ['an unknown binary format', 'data', String.raw`printf 'PK\003\004\000%s' "$PWD" > made/data`],
-  ['UTF-16 text', 'wide', String.raw`pwd | sed 's/./&@/g' | tr @ '\000' > made/wide`],
-  ['a listed checksum', 'path', 'sha256sum made/path > made/sums'],
-  ['its own checksum', 'record', '{ pwd | sha1sum; pwd; } > made/record'],
-  ['a digest as its name', '[0-9a-f]{32}', 'pwd > made/$(pwd | md5sum | cut -c 1-32)'],
+for (const [kind, write, read] of [
+  ['text', 'cat', 'cat'],
+  ['a compressed file', 'gzip', 'gzip -d'],
+  ['Base64', 'base64 -w0', 'base64 -d'],
 ] as const)
-  test(`neither relocates nor replaces a cache that has a file with ${kind} [full]`, async (t) => {
+  test(`a cache with its path in ${kind} gets one archive for each path in use [full]`, async (t) => {
     const project = new Project(t);
-    await project.run(`${recordPath}; ${script}`);
-    const { archive } = project;
-    assert.equal(await project.runBeside(checkPath), 'false');
-    assert.match(project.problem, new RegExp(`another module is using, .* damage "made/${file}"$`));
-    assert.equal(project.archive, archive);
+    const script = `[ "$SKEIN_CACHE_HIT" = true ] || { mkdir made; pwd | ${write} > made/path; }
+      [ "$(${read} < made/path)" = "$PWD" ]; echo "$SKEIN_CACHE_HIT"`;
+    await project.run(script);
+    assert.equal(await project.runBeside(script), 'false');
+    assert.match(project.problem, /which is in use$/);
+    assert.deepEqual([project.isSubstitute, await project.runBeside(script)], [true, 'true']);
   });
+
+test('a cache without a known mention hits side by side, and nobody has its path [full]', async (t) => {
+  const project = new Project(t);
+  await project.run('mkdir made; pwd | rev > made/path');
+  const script = '[ ! -e "$(rev made/path)" ]; echo "$SKEIN_CACHE_HIT"';
+  assert.equal(await project.runBeside(script), 'true');
+});
 
 const noVenv = without('python3', '-c', 'import venv');
 test(
@@ -237,6 +218,7 @@ test(
     assert.equal(await project.run(script, {}, { hit: true }), 'false True');
     assert.equal(await project.run(script, {}, { hit: true }), 'true True');
     const own = `${script}; [ "$(command -v python3)" = "$PWD/made/bin/python3" ]`;
+    assert.equal(await project.runBeside(own), 'false True');
     assert.equal(await project.runBeside(own), 'true True');
   },
 );

@@ -7,6 +7,9 @@ import test from 'node:test';
 import { FIXED_PATH_TOOL, MUSL_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import type { Execution, ExecutionCache } from '../../../src/ports/executor.ts';
+import { NO_CHECKOUT } from '../../../src/pipeline/git/facts.ts';
+import type { GitFacts } from '../../../src/records/run.ts';
+import { cacheRefsOf } from '../../../src/runtime/caches/cache-refs.ts';
 import { Caches } from '../../../src/runtime/caches/caches.ts';
 import { restoreCaches, type RestoredCaches } from '../../../src/runtime/caches/module-caches.ts';
 import { run, wait, type Flow } from '../../../src/runtime/flow.ts';
@@ -55,6 +58,8 @@ test('a deleted cache key is not found until it is saved again', () => {
 class Caching extends Lab {
   /** Further fields of the module in `restore`. */
   spec: Partial<Execution['spec']> = {};
+  /** The checkout of its run. */
+  git: Partial<GitFacts> | undefined;
 
   keep(node: SimNode, key: string, archive: File, ageMs = 0): void {
     this.put(node, archive);
@@ -64,7 +69,7 @@ class Caching extends Lab {
 
   find(node: SimNode, ...keys: readonly string[]): string {
     return this.#ask(node, (done) =>
-      node.runtime!.caches.find('s', keys, (found) =>
+      node.runtime!.caches.find(['s'], keys, (found) =>
         done(found === undefined ? 'nothing' : `${found.cache.key} on ${found.cache.name}`),
       ),
     );
@@ -75,6 +80,7 @@ class Caching extends Lab {
     const cache = { key: 'venv', restoreKeys: [], paths: ['a'], policy: 'pull-push' };
     const execution = {
       spec: { caches: [cache], requires: { tools: {} }, ...this.spec },
+      ...(this.git && { cacheRefs: cacheRefsOf({ ...NO_CHECKOUT, ...this.git }) }),
     } as unknown as Execution;
     const { context, caches, blobs } = node.runtime!;
     const fetch = (blob: File['cid']): Flow<boolean> =>
@@ -92,12 +98,11 @@ class Caching extends Lab {
   }
 
   /** Runs a module for a few seconds that saves `archive` under the key `venv`. */
-  save(node: SimNode, archive: File, isSubstitute: boolean): void {
-    const cache = this.restore(node);
+  save(node: SimNode, archive: File, isSubstitute: boolean, cache = this.restore(node)): void {
     this.run(3000);
     this.put(node, archive);
     this.#on(node, () =>
-      cache.kept({ cid: archive.cid, size: archive.bytes.length }, isSubstitute),
+      cache.kept({ cid: archive.cid, size: archive.bytes.length }, isSubstitute, true),
     );
   }
 
@@ -358,4 +363,46 @@ test('caches with the fixed path and those without it never meet', () => {
   assert.deepEqual(restored(), [fixed.cid, fixed.cid, plain.cid]);
   lab.spec = {};
   assert.deepEqual(restored(), [plain.cid, plain.cid, plain.cid]);
+});
+
+test('a node keeps one archive for each execution that has built a cache side by side', () => {
+  const { lab, nodes } = caching('paths');
+  const [node] = nodes;
+  const archives = [file(1000), file(1001), file(1002)];
+  const sideBySide = [lab.restore(node), lab.restore(node)];
+  for (const [at, cache] of sideBySide.entries()) lab.save(node, archives[at]!, false, cache);
+  lab.save(node, archives[2]!, true);
+  const { archive, alternatives = [] } = lab.restore(node);
+  assert.deepEqual(new Set([archive, ...alternatives]), new Set(archives.map((one) => one.cid)));
+  lab.save(node, file(1003), false);
+  assert.equal(lab.restore(node).alternatives, undefined);
+});
+
+test('a cache flows from the default branch and a base to other refs, and never back', () => {
+  const { lab, nodes } = caching('refs');
+  const defaultBranch = 'main';
+  const on = (branch: string): Partial<GitFacts> => ({ branch, defaultBranch });
+  const pullInto = (base: string): Partial<GitFacts> => ({
+    defaultBranch,
+    ref: 'refs/pull/1/head',
+    pullRequest: { number: 1, head: 'fix', base, isFork: false },
+  });
+  const [main, draft, substitute, refless] = [file(1000), file(1001), file(1002), file(1003)];
+  const save = (git: Partial<GitFacts> | undefined, archive: File, isSubstitute = false): void => {
+    lab.git = git;
+    lab.save(nodes[0], archive, isSubstitute);
+  };
+  const restored = (git: Partial<GitFacts> | undefined): unknown => {
+    lab.git = git;
+    return lab.restore(nodes[0]).archive;
+  };
+  save(on('draft'), draft);
+  assert.deepEqual([on('main'), on('other'), undefined].map(restored), Array(3).fill(undefined));
+  save(on('main'), main);
+  save(on('busy'), substitute, true);
+  save(undefined, refless);
+  for (const git of [on('main'), on('other'), pullInto('main'), { tag: 'v1', defaultBranch }])
+    assert.equal(restored(git), main.cid);
+  assert.deepEqual([on('draft'), pullInto('draft')].map(restored), [draft.cid, draft.cid]);
+  assert.deepEqual([on('busy'), undefined].map(restored), [substitute.cid, refless.cid]);
 });

@@ -1,0 +1,19 @@
+/** Chooses the git facts that are recorded with a run. */
+import type { GitFacts } from '../../../records/run.ts';
+import type { GitReader } from '../../git/reader.ts';
+import type { Pipeline } from '../../model.ts';
+
+/**
+ * Adds the default branch if the run reads its dependency caches, or compares with it.
+ * @throws GitFailure
+ */
+export async function recordedGit(
+  { modules, gitBase }: Pipeline,
+  git: GitFacts | undefined,
+  reader: GitReader,
+): Promise<GitFacts | undefined> {
+  if (git === undefined || git.commit === '' || git.defaultBranch !== undefined) return git;
+  const hasCaches = modules.some(({ caches = [] }) => caches.length > 0);
+  const defaultBranch = hasCaches || gitBase === true ? await reader.defaultBranch() : '';
+  return defaultBranch === '' ? git : { ...git, defaultBranch };
+}
