@@ -35,6 +35,8 @@ export interface BuildRequest extends FollowedRepository {
   readonly previous: string;
   /** How far the ref has been tested. By default, only the changes since `previous` count. */
   readonly coverage?: PushCoverage;
+  /** The last other commit of the ref that passed. It counts only for a push or a pull request. */
+  readonly passed?: { readonly commit: string; readonly hadBase: boolean } | undefined;
   /** Parameters that replace the registered ones. */
   readonly params?: RepositorySettings['params'];
   /** The registered schedules. Any other in the file causes a warning. */

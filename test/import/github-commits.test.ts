@@ -7,6 +7,7 @@ import { skippedRunWarning } from '../../src/pipeline/check/skipped-run.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { compileRegistration } from '../../src/pipeline/compile/registration.ts';
 import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
+import { emptyCommitId } from '../../src/pipeline/expressions/empty-commit.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import type { GitFacts } from '../../src/records/run.ts';
 import { load } from '../pipeline/helpers.ts';
@@ -34,6 +35,21 @@ async function variables(yaml: string, facts: Partial<GitFacts>, names: string[]
   const values = evaluateEnv(env, { params, needs: {}, run: { id: 'r', name: 'ci' } }, names);
   return names.map((name) => values[name]).join();
 }
+
+test('the commit before a push is the last one that passed, for GitHub and GitLab', async () => {
+  const facts = { ...MAIN, lastPassed: 'b'.repeat(40) };
+  const env = "\nenv: { A: '${{ github.event.before }}' }";
+  const gitlab = 'a: { script: git diff $CI_COMMIT_BEFORE_SHA }';
+  for (const [yaml, name] of [
+    [imported(`push${env}`), 'A'],
+    [imported(`{ push: null, workflow_dispatch: { inputs: { to: {} } } }${env}`), 'A'],
+    [importPipeline(gitlab, '.gitlab-ci.yml', () => undefined)[0]!.yaml, 'CI_COMMIT_BEFORE_SHA'],
+  ] as const) {
+    const sourceless = yaml.replace(/^source:.*\n(?: .*\n)*/m, '');
+    assert.equal(await variables(sourceless, facts, [name]), facts.lastPassed);
+    assert.equal(await variables(sourceless, MAIN, [name]), emptyCommitId(facts.lastPassed));
+  }
+});
 
 test('scripts and expressions see the event and the refs of a commit', async () => {
   const names = ['GITHUB_EVENT_NAME', 'GITHUB_REF', 'GITHUB_HEAD_REF', 'GITHUB_BASE_REF'];
@@ -196,7 +212,7 @@ test('a fallback does not hide a field that GitHub sends for a followed commit',
       await compiled(yaml, facts);
   }
   const manual = '{ push: null, workflow_dispatch: { inputs: { to: {} } } }';
-  const yaml = imported(`${manual}\nenv: { A: ${fallingBack('before')} }`);
+  const yaml = imported(`${manual}\nenv: { A: ${fallingBack('compare')} }`);
   for (const facts of [MAIN, TAG])
     await assert.rejects(compiled(yaml, facts), /github_push_fallbacks/);
   assert.equal(await variables(yaml, { branch: 'main' }, ['A']), 'a'.repeat(40));

@@ -54,7 +54,7 @@ export class PlacementCheck {
     if (isForWorkers(module)) return unfitWorkersReason(state, module.requirement)?.text ?? '';
     const pinned = pinnedReason(state, module);
     if (pinned !== undefined) return pinned.text;
-    const { requires, fixedPath } = module.requirement;
+    const { requires, fixedPath = false } = module.requirement;
     return this.#reasonForDemand({ requires, fixedPath, action: specOf(module).action });
   }
 

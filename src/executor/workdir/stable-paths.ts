@@ -105,7 +105,7 @@ export class StablePaths {
   /** A daemon of the path's last execution could still write to it, so it must have ended. */
   #isFree(path: string): boolean {
     if (this.#claimed.has(path) || existsSync(path)) return false;
-    if (this.#vacant.values().some((paths) => paths.includes(path))) return false;
+    if ([...this.#vacant.values()].some((paths) => paths.includes(path))) return false;
     const last = this.#lastUser.get(path);
     if (last === undefined || process.platform !== 'linux') return true;
     const owns = (mark: string): boolean => `${mark}-`.startsWith(`${this.#markOf(last)}-`);

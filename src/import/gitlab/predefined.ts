@@ -27,6 +27,9 @@ const SETTABLE: Readonly<Record<string, string>> = {
   CI_MERGE_REQUEST_TARGET_BRANCH_NAME: 'git.base-branch',
 };
 
+/** It is set only if the file reads it, because `.git` then needs the commits back to it. */
+const BEFORE_SHA = 'CI_COMMIT_BEFORE_SHA';
+
 /** GitLab runs a fork's pipeline in the fork. Here, its `main` must not be taken for the project's. */
 const PROPOSED_REF =
   "git.fork && format('refs/merge-requests/{0}/head', git.pull-request) || git.head-branch";
@@ -117,6 +120,7 @@ export class Parameters {
   /** Returns the expression of a variable that the file does not define, and that is no secret. */
   variable(name: string, node: InputNode, isCondition: boolean): string {
     if (isUsual(name)) return this.#usual(name, isCondition);
+    if (name === BEFORE_SHA) return this.declare(name, { default: templateOf('git.last-passed') });
     const isRequired = !OPTIONAL.test(name) && (isCondition || !DISPLAYED.test(name));
     if (!this.outside.has(name))
       this.#notes.info(
@@ -145,7 +149,7 @@ export class Parameters {
       ...Object.entries(DERIVED).map(([name, derive]) => [name, derive(value, this.#project)]),
       ...Object.entries(OF_EXECUTION),
       ...Array.from(this.declared.keys())
-        .filter((name) => this.outside.has(name) || isUsual(name))
+        .filter((name) => this.outside.has(name) || isUsual(name) || name === BEFORE_SHA)
         .map((name) => [name, `params.${name}`]),
     ] as [string, string][];
     return Object.fromEntries(expressions.map(([name, text]) => [name, templateOf(text)]));

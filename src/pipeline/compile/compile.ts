@@ -30,6 +30,8 @@ import {
   type ParamFiles,
 } from '../files/params/submit-files.ts';
 import { foundSource, putSource } from '../files/source/submit-source.ts';
+import { lastPassedOf } from '../expressions/git-values.ts';
+import { hasMergeBase, withAffectedBase } from './affected-base.ts';
 import { recordedGit } from './contexts/recorded-git.ts';
 import type { BaseBranches } from '../git/base-branches.ts';
 import { GitReader } from '../git/reader.ts';
@@ -279,13 +281,17 @@ async function compileWith(
     files.repositoryUrl ?? whole.remote?.url,
     onDoubt,
   );
-  const { pipeline: withGit, git: facts } = await resolveGit(keyed, {
+  const { pipeline: literal, git: facts } = await resolveGit(keyed, {
     reader,
     recordsGit: files.recordsGit ?? (source !== undefined && !isOnlySeen),
     isRepeated: beside !== undefined,
     warn: onDoubt,
   });
-  const git = await recordedGit(withGit, facts, reader);
+  const git = await recordedGit(literal, facts, reader);
+  const setsBase = literal.gitBase === true && git !== undefined && !hasMergeBase(git);
+  const withGit = setsBase ? withAffectedBase(literal, lastPassedOf(facts!)) : literal;
+  const lastPassed =
+    facts && (setsBase || reader.hasReadLastPassed) ? lastPassedOf(facts) : undefined;
   const { trigger = beside?.trigger } = files;
   const base = { branches: checkout?.bases ?? files.bases, warn: onDoubt ?? warnProcess };
   const numbers = writtenNumbers(pipeline.params, given);
@@ -311,7 +317,8 @@ async function compileWith(
       ? taken!.sources
       : isUnfetched
         ? await unfetchedSources(expanded, files.place)
-        : (sent?.sources ?? (await putSource(expanded, source, files.place, files.onSource, base)));
+        : (sent?.sources ??
+          (await putSource(expanded, source, files.place, files.onSource, { base, lastPassed })));
   const paths = await pathsOfLists(expanded, wanted, files.place);
   const { rowFiles, ...tables } = await tablesOf(expanded, {
     params,

@@ -1,6 +1,19 @@
 /** The properties of the context `git`, and how expressions receive their values. */
 import type { GitFacts } from '../../records/run.ts';
+import { emptyCommitId } from './empty-commit.ts';
 import { literal, type Rename } from './renaming.ts';
+
+/** The facts of a submission. Only a followed repository knows `lastPassed`, and no run records it. */
+export interface KnownGit extends GitFacts {
+  readonly lastPassed?: string;
+}
+
+export const LAST_PASSED = 'last-passed';
+
+/** Returns the last commit of the ref that passed, or else one from which every file differs. */
+export function lastPassedOf({ commit, lastPassed }: KnownGit): string {
+  return lastPassed ?? (commit && emptyCommitId(commit));
+}
 
 /** The facts that are read only on demand, by their names in expressions. */
 export const gitDetails = {
@@ -34,6 +47,7 @@ export const gitNames: readonly string[] = [
   'dirty',
   ...Object.keys(gitDetails),
   'ref',
+  LAST_PASSED,
   ...eventNames,
 ];
 
@@ -73,13 +87,13 @@ export function whyUnknown(name: string, facts: GitFacts): string | undefined {
 }
 
 /** Returns a renaming that replaces each reference to `git` with its value. */
-export function gitLiterals(facts: GitFacts): Rename {
+export function gitLiterals(facts: KnownGit): Rename {
   const values = gitValues(facts);
   const parsed = (value: unknown): string => `fromJSON(${literal(JSON.stringify(value))})`;
   return (context, [name]) => {
     if (context !== 'git') return undefined;
     if (name === undefined) return { text: parsed(values), parts: 0 };
-    const value = values[name]!;
+    const value = name === LAST_PASSED ? lastPassedOf(facts) : values[name]!;
     // The lexer miscounts positions after a line break in a string. The parentheses keep an index
     // after the reference valid.
     return { text: String(value).includes('\n') ? parsed(value) : `(${literal(value)})`, parts: 1 };

@@ -6,6 +6,7 @@
 import { closeSync, lstatSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { tryOr } from '../../errors.ts';
+import { emptyCommitId, emptyCommitText } from '../expressions/empty-commit.ts';
 import { basesToSend, type BaseBranches } from './base-branches.ts';
 import { historyOf, subdirectoryAsRoot, type Git, type History } from './history.ts';
 import { GitFailure, recordsOf, runGit } from './run-git.ts';
@@ -15,7 +16,7 @@ import { SUBMODULE_MODE } from './visible-files.ts';
 const COPIED_SETTING = /^core\.(autocrlf|eol|filemode|symlinks)\n(\w+)$/;
 
 /** Asks for the base branches too. */
-export interface BaseRequest {
+interface BaseRequest {
   /** @default those that the checkout records */
   readonly branches?: BaseBranches | undefined;
   readonly warn: (warning: string) => void;
@@ -31,6 +32,8 @@ export interface RepositoryRequest {
   /** Whether a node made the checkout, so that the result should not depend on its packs. */
   readonly isFetched?: boolean;
   readonly base?: BaseRequest | undefined;
+  /** An ancestor of HEAD that is sent whatever the depth, or the empty commit. */
+  readonly lastPassed?: string | undefined;
 }
 
 /**
@@ -38,7 +41,7 @@ export interface RepositoryRequest {
  * @throws GitFailure
  */
 export async function writeRepository(target: string, request: RepositoryRequest): Promise<void> {
-  const { root, depth, base } = request;
+  const { root, depth, base, lastPassed } = request;
   const git: Git = (args, input = '') =>
     runGit(root, ['--no-replace-objects', ...args], { input, encoding: 'latin1' });
   const write = (name: string, lines: readonly string[]): void => {
@@ -50,10 +53,12 @@ export async function writeRepository(target: string, request: RepositoryRequest
   const branch = (await git(['branch', '--show-current'])).slice(0, -1);
   const prefix = (await git(['rev-parse', '--show-prefix'])).slice(0, -1);
   const bases = base && (await basesToSend(git, head, base.branches, base.warn));
-  const others = bases?.commits.map(([, commit]) => commit) ?? [];
+  const isEmptyCommit = lastPassed === emptyCommitId(head);
+  const passed = lastPassed === undefined || isEmptyCommit ? [] : [lastPassed];
+  const others = [...(bases?.commits.map(([, commit]) => commit) ?? []), ...passed];
   const history = await historyOf(git, root, head, depth, {
     all: others,
-    related: bases?.related ?? [],
+    related: [...(bases?.related ?? []), ...passed],
   });
   const refs = new Map(history.tags);
   for (const [name, commit] of bases?.commits ?? [])
@@ -78,6 +83,16 @@ export async function writeRepository(target: string, request: RepositoryRequest
   const index = recordsOf(await git(['ls-files', '-z', '--stage', '-t']), '\0').map(indexEntryOf);
   await writePacks(git, request, target, [head, ...others], history, index);
   await writeIndex(target, index, request);
+  if (isEmptyCommit) await writeEmptyCommit(target);
+}
+
+async function writeEmptyCommit(target: string): Promise<void> {
+  const write = (type: string, input: string): Promise<string> =>
+    runGit(target, ['hash-object', '-w', '-t', type, '--stdin'], {
+      input,
+      env: { GIT_DIR: target },
+    });
+  await write('commit', emptyCommitText((await write('tree', '')).trim()));
 }
 
 function linesOf(lines: readonly string[], end = '\n'): string {

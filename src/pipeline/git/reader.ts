@@ -4,7 +4,7 @@ import type { GitFacts } from '../../records/run.ts';
 import { localDefaultBranch } from './base-branches.ts';
 import { localDetails, type ReadDetail } from './details.ts';
 import { readGitFacts } from './facts.ts';
-import { gitDetails, type GitDetail } from '../expressions/git-values.ts';
+import { gitDetails, LAST_PASSED, type GitDetail } from '../expressions/git-values.ts';
 
 export interface GitReaderInit {
   /** The directory of the pipeline file, or null if it has none. */
@@ -19,6 +19,8 @@ export interface GitReaderInit {
 }
 
 export class GitReader {
+  /** Whether an expression has read `git.last-passed`, so that `.git` needs that commit. */
+  hasReadLastPassed = false;
   readonly #init: GitReaderInit;
   readonly #asked = new Set<GitDetail>();
   #facts: GitFacts | undefined;
@@ -41,6 +43,7 @@ export class GitReader {
    */
   async read(names: ReadonlySet<string>): Promise<GitFacts | undefined> {
     const { directory, out, warn } = this.#init;
+    this.hasReadLastPassed ||= names.has(LAST_PASSED);
     if (this.#facts === undefined && directory !== null) {
       this.#facts = await readGitFacts(directory, out);
       this.#readDetail = localDetails(directory);

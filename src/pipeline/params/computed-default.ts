@@ -10,6 +10,8 @@ import {
   eventValues,
   gitNames,
   gitValues,
+  LAST_PASSED,
+  lastPassedOf,
   whyUnknown,
 } from '../expressions/git-values.ts';
 import { Meter } from '../expressions/meter.ts';
@@ -69,7 +71,7 @@ export function computedDefault(
       return eventNames.includes(key) ? eventValues({})[key]! : stop({ unknown: git });
     const why = whyUnknown(key, git);
     if (why !== undefined) stop({ unknown: `its default reads \`git.${key}\`, but ${why}` });
-    return gitValues(git)[key]!;
+    return key === LAST_PASSED ? lastPassedOf(git) : gitValues(git)[key]!;
   });
   provide('params', Object.keys(specs), (key) => {
     const value = paramValue(specs[key]!, isGiven(values, key) ? values[key]! : null);

@@ -119,3 +119,26 @@ test('`base` needs `git`', async () => {
   const text = 'source: { base: true }\nmodules: { a: { run: ls } }';
   await assert.rejects(loadPipeline({ text, directory: '.' }), /`base` needs `git: true`/);
 });
+
+test('only modules with `.git` get a base, and only without a merge base', { skip }, async (t) => {
+  const directory = checkout(await home(t), 'app', { a: '0' });
+  const text = `source: { git: true, base: true }
+modules:
+  all: { run: ls }
+  own: { run: ls, env: { NX_BASE: mine } }
+  some: { run: ls, source: [a] }
+  none: { run: ls, source: false }`;
+  const bases = async (): Promise<string[]> => {
+    const pipeline = await loadPipeline({ text, directory });
+    const { modules } = await compileRun(pipeline, {}, { place: new DryRunUploads() });
+    return modules.map(({ env }) => [env['TURBO_SCM_BASE'], env['NX_BASE']].join(' ').trim());
+  };
+  const onMain = await bases();
+  const empty = onMain[0]!.split(' ')[0]!;
+  assert.deepEqual(onMain, [`${empty} ${empty}`, `${empty} mine`, '', '']);
+  assert.equal(git((await sent(directory)).work, 'diff', '--name-only', empty, 'HEAD'), 'a');
+  git(directory, 'checkout', '-q', '--detach');
+  assert.deepEqual(await bases(), onMain);
+  git(directory, 'checkout', '-qb', 'feature');
+  assert.deepEqual(await bases(), ['', 'mine', '', '']);
+});

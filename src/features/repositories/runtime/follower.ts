@@ -12,6 +12,7 @@ import {
   repositoryOf,
 } from '../core/known-refs.ts';
 import { triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { lastPassed } from '../core/last-passed.ts';
 import { admissionOf } from '../core/settle.ts';
 import { isRetargeted, tracksBase } from '../core/retargeted.ts';
 import { pushCoverage } from '../core/verdicts.ts';
@@ -297,7 +298,7 @@ export class Follower {
       previous,
       schedules,
       expectMs,
-      ...(coverage && { coverage }),
+      ...(coverage && { coverage, passed: lastPassed(state, this.#row.id, revision) }),
     };
     attempt.job.dueAt = Infinity;
     this.#call<PreparedBuild>(

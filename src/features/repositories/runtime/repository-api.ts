@@ -35,6 +35,7 @@ import {
   readListing,
   type Report,
 } from './findings.ts';
+import { lastPassed } from '../core/last-passed.ts';
 import { manualPush } from './manual-push.ts';
 
 const MANUAL_ATTEMPTS_MAX = 3;
@@ -127,6 +128,8 @@ export class RepositoryApi {
     let found = finding(listed, 'listed');
     if (pullRequest?.isFork !== true) {
       const push = manualPush(known, listed);
+      // This node's own state may lag, which at worst gives an earlier commit that passed.
+      const state = this.#runtime.replica?.state;
       // The listing is older than `known`, so the fetch finds the commit.
       const revision = { ...listed, commit: '' };
       const prepared = await this.#call<PreparedBuild>((port, done) =>
@@ -136,6 +139,7 @@ export class RepositoryApi {
             event,
             revision,
             ...push,
+            passed: state && lastPassed(state, id, listed),
             params,
             schedules: on.schedule,
             expectMs: on.expectMs,

@@ -60,6 +60,7 @@ const FROM_CHECKOUT: Readonly<Record<string, string>> = {
   'github.repository': 'git.repository',
   'github.head_ref': `git.head-branch || ${IS_REVIEW} && git.branch || ''`,
   'github.base_ref': `git.base-branch || ${IS_REVIEW} && git.default-branch || ''`,
+  'github.event.before': 'git.last-passed',
   'github.event.number': 'git.pull-request',
   'github.event.pull_request.number': 'git.pull-request',
   'github.event.pull_request.head.sha': 'git.pull-request && git.commit',
@@ -184,6 +185,8 @@ export class GithubValues {
     if (/^pull_request\.(?:base|head)\.ref$/.test(field)) return this.#branch(written);
     if (field === 'ref' && /^(?:push|workflow_dispatch)$/.test(event)) return this.github(['ref']);
     if (field === 'after' && event === 'push') return this.github(['sha']);
+    if (field === 'before' && !isPresent && declaredEvents(this.#root).includes('push'))
+      return this.#pushedBefore(written);
     if (field === 'repository.name')
       return call('extract', this.github(['repository']), constant('([^/]*)$'));
     const owners = this.events.filter((name) => mayHave(name, key)).join();
@@ -195,6 +198,15 @@ export class GithubValues {
     }
     const term = this.#param(written, fieldType(path.at(-1)!), !isPresent);
     return isPresent ? term : this.#absent(term, written, key);
+  }
+
+  /** A plain run stands for another event, which has no such field. */
+  #pushedBefore(written: string): Term {
+    const fallback = `\${{ (${FOLLOWED.push}) && git.last-passed || '' }}`;
+    const name = paramName(written);
+    return withEffect(this.#param(written), () => {
+      this.#params.set(name, { ...this.#params.get(name), default: fallback });
+    });
   }
 
   /** The parameter is `none` without a pull request. */

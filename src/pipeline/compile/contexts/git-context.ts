@@ -12,7 +12,14 @@ import { rewrittenModule } from '../../reusable/rewrite-module.ts';
 import { quote } from '../../text/problems.ts';
 import { NO_CHECKOUT } from '../../git/facts.ts';
 import type { GitReader } from '../../git/reader.ts';
-import { eventNames, gitLiterals, gitNames, whyUnknown } from '../../expressions/git-values.ts';
+import {
+  eventNames,
+  gitLiterals,
+  gitNames,
+  LAST_PASSED,
+  whyUnknown,
+  type KnownGit,
+} from '../../expressions/git-values.ts';
 import { GitFailure } from '../../git/run-git.ts';
 import { renamedLiteral } from '../../fields/share-literal.ts';
 
@@ -21,7 +28,7 @@ export interface GitContextOptions {
    * The facts to record with the run and to use for `git.*`.
    * @default read from the checkout of the pipeline file
    */
-  readonly git?: GitFacts;
+  readonly git?: KnownGit;
   /** The URL of a followed repository, from which `git.ref-key` is derived. */
   readonly repositoryUrl?: string;
   /** Reads the details that `git` lacks, if the pipeline needs them. */
@@ -82,12 +89,14 @@ export async function resolveGit(
   return { pipeline: rewritten(pipeline, gitLiterals(git)), git };
 }
 
+const wholeContext = gitNames.filter((name) => name !== LAST_PASSED);
+
 /** Returns the properties of `git` that `visit` passes to its renaming. */
 function propertiesOf(visit: (rename: Rename) => unknown): ReadonlySet<string> {
   const read = new Set<string>();
   visit((context, [name]) => {
     if (context === 'git')
-      for (const each of name === undefined ? gitNames : [name]) read.add(each);
+      for (const each of name === undefined ? wholeContext : [name]) read.add(each);
     return undefined;
   });
   return read;

@@ -20,7 +20,7 @@ const marks = { mode: 0o644, changedUs: 1e15 };
  */
 export async function withRepository<T>(
   found: FoundSource,
-  history: Pick<RepositoryRequest, 'depth' | 'base'>,
+  history: Pick<RepositoryRequest, 'depth' | 'base' | 'lastPassed'>,
   use: (found: FoundSource) => Promise<T>,
 ): Promise<T> {
   const { root, files, links, folders } = found;

@@ -15,7 +15,7 @@ import { isIn, sourceTree } from './source-tree.ts';
 import { putTree, type SourceProgress } from '../params/submit-files.ts';
 import { selectionsOf } from '../../fields/module/source.ts';
 import { selectedTree } from './source-selection.ts';
-import type { BaseRequest } from '../../git/portable-repository.ts';
+import type { RepositoryRequest } from '../../git/portable-repository.ts';
 
 /**
  * Finds the local files that the pipeline's `source` selects. Returns undefined if no module uses
@@ -55,7 +55,7 @@ function refuse({ origin }: Pipeline, message: string, hint = ''): never {
  * Uploads the source files. Returns internal run parameters that refer to them, one for each source
  * directory that a module uses.
  * @param pipeline The expanded pipeline.
- * @param base It applies only if the pipeline has `base: true`.
+ * @param compared Its `base` applies only if the pipeline has `base: true`.
  * @throws SkeinError PIPELINE_INVALID, or an error from `place`.
  */
 export async function putSource(
@@ -63,7 +63,7 @@ export async function putSource(
   found: FoundSource | undefined,
   place: BlobPlace | undefined,
   told: (progress: SourceProgress) => void = () => undefined,
-  base?: BaseRequest,
+  compared: Pick<RepositoryRequest, 'base' | 'lastPassed'> = {},
 ): Promise<Record<string, Json>> {
   const { gitDepth, gitBase, modules } = pipeline;
   const put = (files: FoundSource | undefined): Promise<Record<string, Json>> =>
@@ -78,7 +78,8 @@ export async function putSource(
       'only modules without `source: false` and `folder` receive it',
     );
   try {
-    return await withRepository(found, { depth: gitDepth, base: gitBase && base }, put);
+    const history = { ...compared, depth: gitDepth, base: gitBase && compared.base };
+    return await withRepository(found, history, put);
   } catch (error) {
     if (error instanceof SourceProblem) return refuse(pipeline, error.message, error.hint);
     throw error;

@@ -14,7 +14,7 @@ import path from 'node:path';
 import { SkeinError, tryOr } from '../../../../errors.ts';
 import { compileRun } from '../../../../pipeline/compile/compile.ts';
 import { withOrigin } from '../../../../pipeline/compile/origin.ts';
-import type { GitDetail } from '../../../../pipeline/expressions/git-values.ts';
+import type { GitDetail, KnownGit } from '../../../../pipeline/expressions/git-values.ts';
 import type { PipelineOn } from '../../../../pipeline/fields/pipeline/on/on.ts';
 import { allowedPath, confinedTo } from '../../../../pipeline/disk.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
@@ -39,6 +39,8 @@ export interface CommitTask extends Required<
   readonly file: string;
   readonly git: GitFacts;
   readonly details: Readonly<Record<GitDetail, string>>;
+  /** The last commit of the ref that passed, if it is an ancestor. */
+  readonly passed?: BuildRequest['passed'];
   /** The files that path filters apply to, if they are known. */
   readonly changedFiles: readonly string[] | undefined;
   /** For a tag, the marker in its commit's message, such as `[skip ci]`. */
@@ -95,7 +97,7 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<Compilation>
   const compiled = await compileRun(pipeline, params, {
     place,
     directory: root,
-    git,
+    git: withLastPassed(task, pipeline),
     readGitDetail: async (detail) => task.details[detail],
     bases: task.bases,
     repositoryUrl: task.settings.url,
@@ -111,6 +113,13 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<Compilation>
     outcome: { type: 'run', spec, overlap: on?.overlap ?? 'default' },
     warnings: [...warnings],
   };
+}
+
+/** A run in which Turborepo and Nx had no base has passed without testing anything. */
+function withLastPassed({ git, passed, details }: CommitTask, { gitBase }: Pipeline): KnownGit {
+  const needsBase = gitBase === true && git.branch === details.defaultBranch;
+  if (passed === undefined || (needsBase && !passed.hadBase)) return git;
+  return { ...git, lastPassed: passed.commit };
 }
 
 /** Whether a group that cancels runs is named after the branch, and after nothing that a pull request has. */

@@ -203,6 +203,7 @@ async function build(
       file,
       git: { branch, tag, commit, dirty: false, event, ...(pullRequest && { pullRequest, ref }) },
       details: { defaultBranch, message, repository: repositoryOf(remote.url) },
+      passed: ranges && (await passedAncestor(git, request)),
       changedFiles: judgement.files,
       tagMarker,
       base: pullRequest && refs.commits.get(`refs/heads/${pullRequest.base}`),
@@ -223,6 +224,18 @@ async function build(
   }
   await rm(root, { recursive: true, force: true });
   return await build(request, refs, root, preparation, true);
+}
+
+/** After a force-push, the merge base with the commit that passed may itself never have passed. */
+function passedAncestor(
+  git: Git,
+  { passed, revision }: BuildRequest,
+): Promise<BuildRequest['passed']> {
+  if (passed === undefined) return Promise.resolve(undefined);
+  return git('merge-base', '--is-ancestor', passed.commit, revision.commit).then(
+    () => passed,
+    () => undefined,
+  );
 }
 
 async function hasCommits(git: Git, commits: readonly string[]): Promise<boolean> {
