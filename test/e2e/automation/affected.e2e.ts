@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import { checkout, commit, git, home, skip } from '../../pipeline/git/checkout.ts';
 import { monorepoEnvironment, withoutMonorepoTools } from '../support/monorepo-tools.ts';
 import { scenario } from '../support/scenario.ts';
@@ -61,14 +62,12 @@ scenario(
       await start();
       count++;
       const finished = async (): Promise<string | undefined> => {
-        const { runs } = JSON.parse(await skein('runs list -o json')) as {
-          runs: { phase: string }[];
-        };
+        const { runs } = JSON.parse(await skein('runs list -o json')) as RunListJson;
         return runs.length === count
           ? /^(?:succeeded|failed)$/.exec(runs[0]!.phase)?.[0]
           : undefined;
       };
-      const phase = await until(`run ${count} ends`, finished, RUN_MS, 1000);
+      const phase = await until(`run ${count} ends`, finished, RUN_MS);
       return [phase, ...readFileSync(ledger, 'utf8').split('\n').filter(Boolean).toSorted()].join(
         ' ',
       );

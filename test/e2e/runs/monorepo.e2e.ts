@@ -87,6 +87,12 @@ scenario(
       checkReport(0);
     });
 
+    await step('the pipeline for nodes without the fixed path gives the same report', async () => {
+      const { code, stdout, stderr } = await skein('run unsharded.yaml --out ../results');
+      assert.equal(code, 0, stdout + stderr);
+      checkReport(0);
+    });
+
     await step('an edit repeats only its own package and the dependents', async () => {
       edit('packages/address/src/index.ts', 'town.toUpperCase', 'town.trim().toUpperCase');
       assert.deepEqual(await run(0), ['build-address', 'install', 'report', 'test-address']);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { valueOf } from '../../../../src/features/notifications/core/rows.ts';
 import { stateHash } from '../../../../src/core/cell/snapshot/snapshot.ts';
+import { FIXED_PATH_TOOL } from '../../../../src/core/cell/spec/builtin-tools.ts';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { mergeTables } from '../../../../src/core/cell/rules/table-rows.ts';
@@ -425,5 +426,13 @@ test('a trigger over a table is compiled for each run, and is blocked while that
   assert.equal(bench.codes, 'blocked');
   assert.match(bench.problems[0]!.message, /could not start its last run: `no` counts as true/);
   fire({});
+  assert.equal(bench.codes, '');
+});
+
+test('a trigger whose next run would wait for the fixed path is blocked until a node has it', () => {
+  const bench = new Bench({ schedule }, spec([module('m', [], { fixedPath: true })]));
+  assert.equal(bench.codes, 'blocked');
+  assert.match(bench.problems[0]!.message, /^m would wait: .*`fixed-path`.*Docker/);
+  bench.cell.open('able', { capabilities: { tools: { [FIXED_PATH_TOOL]: '' } } });
   assert.equal(bench.codes, '');
 });
