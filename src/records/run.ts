@@ -243,6 +243,8 @@ export const runRest = struct({
    * (`core/cell/state/failed-values/rule.ts`).
    */
   omitsFailedItems: added(11, flag, drop('only the reducer sets it')),
+  /** Whether a followed commit's run has told Turborepo and Nx what to compare with. */
+  hasAffectedBase: added(11, flag, drop('the next commit then tests everything')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -2,10 +2,11 @@
  * Tells Turborepo and Nx what to compare with. Their default is the merge base with the default
  * branch, which on that branch is the commit itself, so that they would test nothing.
  */
-import { AFFECTED_BASE_VARIABLES } from '../../core/cell/spec/affected-base.ts';
 import type { GitFacts } from '../../records/run.ts';
 import { selects } from '../files/source/source-selection.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
+
+const BASE_VARIABLES = ['TURBO_SCM_BASE', 'NX_BASE'];
 
 /** Whether a run is for a pull request, or is known to be for another branch than the default. */
 export function hasMergeBase({ branch, defaultBranch, pullRequest }: GitFacts): boolean {
@@ -15,7 +16,7 @@ export function hasMergeBase({ branch, defaultBranch, pullRequest }: GitFacts): 
 
 /** Sets the variables in the modules that receive `.git`, unless the pipeline sets them. */
 export function withAffectedBase(pipeline: Pipeline, commit: string): Pipeline {
-  const unset = AFFECTED_BASE_VARIABLES.filter((name) => !Object.hasOwn(pipeline.env, name));
+  const unset = BASE_VARIABLES.filter((name) => !Object.hasOwn(pipeline.env, name));
   const variables = Object.fromEntries(unset.map((name) => [name, commit]));
   const modules = pipeline.modules.map((module) =>
     receivesGit(module) ? { ...module, env: { ...variables, ...module.env } } : module,

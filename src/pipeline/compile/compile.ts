@@ -401,6 +401,7 @@ async function compileWith(
     ),
     bundles: carriedBy(bundles),
     ...(git && { git }),
+    ...(setsBase && git.event !== undefined && { hasAffectedBase: true }),
     ...(typeof trigger === 'object' && { trigger: { ...trigger, queued: false } }),
   };
   refuseBlocksWithPackages(spec.modules, expanded.origin);

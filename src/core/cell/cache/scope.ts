@@ -68,6 +68,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'unique',
   'jobLimits',
   'repairs',
+  'hasAffectedBase',
   'deadlineMs',
   'resumes',
   'paths',

@@ -3,11 +3,10 @@
  * passed is a safe base, and without one a build tests everything, so nothing more is stored.
  */
 import type { Revision } from '../../../records/automation/repository.ts';
-import { AFFECTED_BASE_VARIABLES } from '../../../core/cell/spec/affected-base.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
 
-export interface PassedCommit {
+interface PassedCommit {
   readonly commit: string;
   /** Whether Turborepo and Nx were given a base. On the default branch, they else tested nothing. */
   readonly hadBase: boolean;
@@ -25,11 +24,8 @@ export function lastPassed(
     if (isLater && triggerIdOf(run) === trigger && hasPassedBefore(run, revision)) last = run;
   }
   if (last === undefined) return undefined;
-  const { env, modules, occasion } = last.spec;
-  const hadBase = modules.some((module) =>
-    AFFECTED_BASE_VARIABLES.every((name) => name in env || name in module.env),
-  );
-  return { commit: occasion!.build!.revision.commit, hadBase };
+  const { occasion, hasAffectedBase } = last.spec;
+  return { commit: occasion!.build!.revision.commit, hadBase: hasAffectedBase === true };
 }
 
 /** Other events and parameters may run other modules, so their success proves nothing for a push. */
