@@ -15,7 +15,7 @@ function imported(text: string) {
   const isSuggested = notes.some(
     ({ level, instead }) => level === 'info' && instead.includes('`fixed-path: true`'),
   );
-  const todo = [(parse(yaml) as Keys)['todo'] ?? []].flat().join('\n');
+  const todo = [(parse(yaml) as { todo?: string[] }).todo ?? []].flat().join('\n');
   return { source, having, warnings, isSuggested, todo };
 }
 

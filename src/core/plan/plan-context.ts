@@ -77,7 +77,7 @@ export function totalMilliCpuOf(context: PlanContext): number {
  * requirements.
  */
 export function onlyAvoided(
-  { state, capacities, failing, now }: PlanContext,
+  { capacities, failing, now }: PlanContext,
   { requirement, run }: ModuleRecord,
 ): readonly string[] {
   const fitting = capacities.filter(({ record }) => sessionFits(record, requirement));
@@ -94,7 +94,7 @@ export function onlyAvoided(
  * unless no other node can run the module.
  */
 export function choicesFor(
-  { state, capacities, failing, now }: PlanContext,
+  { capacities, failing, now }: PlanContext,
   module: ModuleRecord,
 ): Choices {
   const { name } = module.run.spec;

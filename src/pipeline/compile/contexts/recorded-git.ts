@@ -16,7 +16,7 @@ export async function recordedGit(
   if (known === undefined) return undefined;
   const { lastPassed: _unrecorded, ...git } = known;
   if (git.commit === '' || git.defaultBranch !== undefined) return git;
-  const hasCaches = modules.some(({ caches = [] }) => caches.length > 0);
+  const hasCaches = modules.some(({ caches }) => caches.length > 0);
   const defaultBranch = hasCaches || gitBase === true ? await reader.defaultBranch() : '';
   return defaultBranch === '' ? git : { ...git, defaultBranch };
 }
