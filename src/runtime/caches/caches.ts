@@ -71,9 +71,9 @@ export class Caches {
       });
   }
 
-  /** Returns this node's caches that have this key in one of these scopes. */
-  stored(scopes: readonly string[], key: string): readonly CacheEntry[] {
-    return this.#own().filter((entry) => entry.key === key && scopes.includes(entry.scope));
+  /** Returns this node's caches in these scopes, in the order in which they were saved. */
+  stored(scopes: readonly string[]): readonly CacheEntry[] {
+    return this.#own().filter(({ scope }) => scopes.includes(scope));
   }
 
   /** Lists the caches on all reachable nodes. */

@@ -14,7 +14,8 @@ import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Caches } from './caches.ts';
 import type { ChosenCache } from './choose.ts';
-import { equivalentsOf, substituteFor } from './substitutes.ts';
+import { OTHER_MATCHES_PER_SLOT_MAX } from './limits.ts';
+import { equivalentsOf, otherMatchesOf, substituteFor } from './substitutes.ts';
 import type { CacheEntry } from './table.ts';
 
 /** Fetches a cache's blob, and returns whether it is now stored locally. */
@@ -66,9 +67,12 @@ export function* restoreCaches(
       cache.policy === 'push'
         ? undefined
         : yield* wait<ChosenCache | undefined>((done) => caches.find(scopes, wanted, done));
-    const [local, ...others] = chosen
-      ? equivalentsOf(chosen.cache, caches.stored(scopes, chosen.cache.key))
-      : [];
+    const stored = caches.stored(scopes);
+    const [local, ...others] = chosen ? equivalentsOf(chosen.cache, stored) : [];
+    if (chosen?.hit === false) {
+      const count = Math.ceil(context.capabilities.slots) * OTHER_MATCHES_PER_SLOT_MAX;
+      others.push(...otherMatchesOf(chosen.cache, wanted, stored).slice(0, count));
+    }
     const found = chosen && local ? asLocal(context, chosen, local) : chosen;
     const isHere = found !== undefined && (yield* fetch(found.cache.cid, found.holders));
     if (isHere) caches.keep(entryOf(found));
@@ -89,8 +93,8 @@ export function* restoreCaches(
         const elapsedMs = context.now() - askedAt;
         // An execution that ran beside this one has saved the same key at another path.
         const sibling = caches
-          .stored([scope], key)
-          .find(({ ageMs, replaces }) => replaces === undefined && ageMs < elapsedMs);
+          .stored([scope])
+          .find((one) => one.key === key && one.replaces === undefined && one.ageMs < elapsedMs);
         let role: Pick<CacheEntry, 'ageMs' | 'replaces'> = { ageMs: 0 };
         if (isSubstitute === true && found !== undefined)
           role = substituteFor(found.cache, elapsedMs);

@@ -8,14 +8,33 @@ import type { CacheEntry } from './table.ts';
 
 /**
  * Returns the local archives that are as good as a chosen one, with the latest substitute first.
- * @param stored This node's caches with the same key, in the order in which they were saved.
+ * @param all This node's caches, in the order in which they were saved.
  */
-export function equivalentsOf(chosen: CacheEntry, stored: readonly CacheEntry[]): CacheEntry[] {
+export function equivalentsOf(chosen: CacheEntry, all: readonly CacheEntry[]): CacheEntry[] {
+  const stored = all.filter(({ key }) => key === chosen.key);
   const original = originalOf(stored.find(({ cid }) => cid === chosen.cid) ?? chosen);
   return [
     ...stored.filter(({ replaces }) => replaces === original).toReversed(),
     ...stored.filter(({ cid, replaces }) => cid === original && replaces === undefined),
   ];
+}
+
+/**
+ * Returns the other local archives that match the same prefix as an inexact match, newest first.
+ * Executions that save under keys of their own have one there for each path.
+ * @param keys The primary key, followed by fallback prefixes.
+ */
+export function otherMatchesOf(
+  chosen: CacheEntry,
+  keys: readonly string[],
+  all: readonly CacheEntry[],
+): CacheEntry[] {
+  const prefix = keys.find((key) => chosen.key.startsWith(key))!;
+  return all
+    .filter(
+      ({ key, scope }) => scope === chosen.scope && key !== chosen.key && key.startsWith(prefix),
+    )
+    .toSorted((a, b) => a.ageMs - b.ageMs);
 }
 
 function originalOf({ cid, replaces = cid }: CacheEntry): Cid {

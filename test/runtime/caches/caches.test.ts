@@ -406,3 +406,20 @@ test('a cache flows from the default branch and a base to other refs, and never 
   assert.deepEqual([on('draft'), pullInto('draft')].map(restored), [draft.cid, draft.cid]);
   assert.deepEqual([on('busy'), undefined].map(restored), [substitute.cid, refless.cid]);
 });
+
+test('executions that save under keys of their own can restore each recent archive', () => {
+  const { lab, nodes } = caching('prefixes');
+  const withKey = (key: string): Partial<Execution['spec']> => ({
+    caches: [{ key, restoreKeys: ['job-'], paths: ['a'], policy: 'pull-push', when: 'always' }],
+  });
+  const archives = [file(1000), file(1001)];
+  for (const [at, archive] of archives.entries()) {
+    lab.spec = withKey(`job-${at}`);
+    lab.save(nodes[0], archive, false);
+  }
+  lab.spec = withKey('job-2');
+  const { archive, alternatives } = lab.restore(nodes[0]);
+  assert.deepEqual([archive, alternatives], [archives[1]!.cid, [archives[0]!.cid]]);
+  lab.spec = withKey('job-1');
+  assert.equal(lab.restore(nodes[0]).alternatives, undefined);
+});
