@@ -3,10 +3,11 @@ import { posix } from 'node:path';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import { globMatcher } from '../../../pipeline/files/glob.ts';
+import { descends, globMatcher } from '../../../pipeline/files/glob.ts';
 import { isSafePath } from '../../../protocol/blobs/tree-codec.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import type { ResolvedOutput } from '../../../executor/shared/computed-outputs.ts';
+import { parentsOf } from '../../../core/cell/spec/shares/publishing.ts';
 import { globsOf, namedPath } from '../../../executor/workdir/find-outputs.ts';
 import { inParallel } from '../../../io/in-parallel.ts';
 import type { HttpWorkersApi } from '../runtime/api.ts';
@@ -25,7 +26,12 @@ function matchersOf({
   const named = namedPath(pattern, pieces);
   return [
     (path) => named !== undefined && (named === '' || `${path}/`.startsWith(`${named}/`)),
-    ...globsOf(pieces).map(globMatcher),
+    ...globsOf(pieces).map((glob) => {
+      const matches = globMatcher(glob);
+      // A matching directory brings its files.
+      return (path: string): boolean =>
+        matches(path) || (!descends(glob) && parentsOf(path).some((above) => matches(above, true)));
+    }),
   ];
 }
 
