@@ -183,7 +183,10 @@ export class Client {
   async request(method: string, path: string, call: Call = {}): Promise<unknown> {
     const json = await this.#json({ ...call, method, path }, this.#requestRules(call)).catch(
       async (error: unknown) => {
-        throw isNotUnderstood(error) ? await this.explain(error) : error;
+        if (!isNotUnderstood(error)) throw error;
+        const body = (await import('./previous-release.ts')).withoutNewFields(call.body);
+        if (body === undefined) throw await this.explain(error);
+        return this.request(method, path, { ...call, body });
       },
     );
     this.#lostAt = undefined;

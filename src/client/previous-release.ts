@@ -1,0 +1,17 @@
+/** Adapts a request to a node of the previous release, which refuses the fields that it does not know. */
+import { LEVEL_MIN } from '../core/cell/spec/level.ts';
+import type { RunSpec } from '../core/cell/spec/types.ts';
+import { unknownAt } from '../core/cell/spec/versioned-fields.ts';
+import { isRecord } from '../records/json.ts';
+import { specAtLevel } from '../records/run.ts';
+
+/** Returns a body without the fields of its run that may be dropped, or undefined if it has none. */
+export function withoutNewFields(body: unknown): object | undefined {
+  if (!isRecord(body) || !isRecord(body['spec']) || !Array.isArray(body['spec']['modules']))
+    return undefined;
+  const given = body['spec'] as unknown as RunSpec;
+  const spec = specAtLevel(given, LEVEL_MIN);
+  return spec === given || unknownAt(LEVEL_MIN, given) !== undefined
+    ? undefined
+    : { ...body, spec };
+}
