@@ -11,6 +11,7 @@ import { triggerValueOf } from './occasions/rows.ts';
 import { decodeStoredRun } from './occasions/stored-run.ts';
 import { taskRunOf } from './backlog/job-run.ts';
 import { dropJob } from './rules/backlog/drop.ts';
+import { taskOfJob } from './state/scheduling/task-queues.ts';
 import { originsOf } from './state/lineage/lineage.ts';
 
 const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
@@ -56,11 +57,14 @@ export function holdEffects(
     }
   // The jobs that the log has lost must not count as gone.
   if (cause === 'recovery') state.backlog.seen.clear();
-  const tasks = pauseStoredEffects(state, reasons[cause], now);
   // Even a module that was still waiting may have run since.
-  const runs = [...state.runs.values()].filter(({ modules }) =>
-    modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
+  const { jobs = [], runs = [] } = Object.groupBy(
+    [...state.runs.values()].filter(({ modules }) =>
+      modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
+    ),
+    (run) => (isWaitingJob(run) ? 'jobs' : 'runs'),
   );
+  const tasks = pauseTasks(state, jobs, reasons[cause], now);
   return {
     runs: pauseRuns(state, runs, reasons[cause], now),
     triggers: [...triggers].sort(),
@@ -69,11 +73,22 @@ export function holdEffects(
   };
 }
 
-/** Pauses the queues of the effectful tasks with stored jobs, which are too many to pause each. */
-function pauseStoredEffects(state: CellState, reason: string, now: number): string[] {
+function isWaitingJob(run: RunRecord): boolean {
+  const hasBegun = run.modules.some(({ fence, acceptedFence }) => fence + acceptedFence !== 0);
+  return !hasBegun && taskOfJob(run) !== undefined;
+}
+
+/** Pauses the queues of these jobs and of the stored effectful ones, so that one command continues each. */
+function pauseTasks(
+  state: CellState,
+  jobs: readonly RunRecord[],
+  reason: string,
+  now: number,
+): string[] {
   const templates = Array.from(state.backlog.lanes.values(), ({ template }) => template);
   const effectful = templates.filter((template) => hasEffects(taskRunOf(template)));
-  const tasks = [...new Set(effectful.map(({ name }) => name))].sort();
+  const names = [...effectful.map(({ name }) => name), ...jobs.map((job) => taskOfJob(job)!)];
+  const tasks = [...new Set(names)].sort();
   for (const task of tasks)
     apply(state, state.appliedIndex + 1, { type: 'taskPause', now, task, on: true, reason });
   return tasks;

@@ -149,6 +149,13 @@ test('a restore pauses the queue of a task whose stored jobs have effects', () =
   assert.deepEqual([...cell.state.tables.taskPauses.rows.keys()], ['mail']);
 });
 
+test('a restore holds the jobs that have not begun only by the pause of their task', () => {
+  const cell = new BacklogCell(taskRun('mail', { effectful: true }));
+  cell.start({ storeFrom: 100 });
+  const { runs, tasks } = holdEffects(cell.state, 'restore', cell.now);
+  assert.deepEqual([cell.state.runs.size, runs, tasks], [1, [], ['mail']]);
+});
+
 test('a rehearsal drops the stored jobs, and counts them', () => {
   const cell = new BacklogCell();
   cell.start();
