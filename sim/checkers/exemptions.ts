@@ -84,6 +84,7 @@ export const exemptions = {
   },
   S41: { 'closed-session': 'The cell cannot know whether a node without a session has stopped.' },
   S42: { 'confirmed-off': 'A node that was confirmed to be off has restarted.' },
+  S270: { 'confirmed-off': 'A node that was confirmed to be off has restarted.' },
   S43: {
     'partitioned-success': 'The cell that recorded the success was waiting for another cell.',
     'confirmed-off': 'A node was confirmed to be off, and the success has not reached the cell.',

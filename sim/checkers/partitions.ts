@@ -4,9 +4,13 @@
  * @invariant S42 One side of a partition starts no run that it yielded, and no exclusive module
  *   while the other side may have a leader. A run that only a merge source had remains its own
  *   while the merge target waits for it.
+ * @invariant S270 While the other side of a partition has a leader, the side that has taken over
+ *   claims no job and no scheduled time that both have, unless its module is cached or says that
+ *   it has no effects.
  * @invariant S43 An effectful module does not start again after its success was recorded by a cell
  *   that waited for no other.
  */
+import { LEVEL_MIN } from '../../src/core/cell/spec/level.ts';
 import { findRun, moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
 import { triggerIdOf } from '../../src/core/cell/state/trigger-runs.ts';
@@ -151,7 +155,11 @@ export class PartitionChecker implements Checker {
   }
 
   /** S42, by the leaders that really exist, whatever the cell has recorded about them. */
-  #compareWithPredecessors(cell: CellId, { lineage }: CellState, module: ModuleRecord): void {
+  #compareWithPredecessors(
+    cell: CellId,
+    { lineage, level }: CellState,
+    module: ModuleRecord,
+  ): void {
     const { knowledge, confirmations } = this.#components;
     const { runId, requestKey, number } = module.run;
     for (const [distance, id] of knowledge.predecessorsOf(cell).entries()) {
@@ -167,6 +175,12 @@ export class PartitionChecker implements Checker {
         this.#report(
           'S42',
           `${moduleName(module)} of ${runId} was claimed although ${leader!.name} still leads the cell that the run came from`,
+          confirmations.isContradicted() ? 'confirmed-off' : undefined,
+        );
+      else if (level > LEVEL_MIN && isUnmarkedTriggeredWork(module))
+        this.#report(
+          'S270',
+          `${moduleName(module)} of ${runId} was claimed although ${leader!.name} may run it too`,
           confirmations.isContradicted() ? 'confirmed-off' : undefined,
         );
     }
@@ -186,4 +200,11 @@ export class PartitionChecker implements Checker {
 function isExclusive(module: ModuleRecord): boolean {
   const { effectful, policy } = specOf(module);
   return effectful || (policy?.limits.length ?? 0) > 0;
+}
+
+function isUnmarkedTriggeredWork(module: ModuleRecord): boolean {
+  const { trigger, occasion } = module.run.spec;
+  const isJob = trigger?.kind === 'manual' && occasion?.build === undefined;
+  const { cache, hasNoEffects } = specOf(module);
+  return (isJob || trigger?.kind === 'schedule') && cache !== true && hasNoEffects !== true;
 }

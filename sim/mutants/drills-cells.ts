@@ -60,6 +60,7 @@ import { idleCluster } from '../scenarios/membership/idle-cluster.ts';
 import { everyNode } from '../scenarios/scheduling/every-node.ts';
 import { offlineListed } from '../scenarios/membership/offline-listed.ts';
 import { jobsUpdatedApart } from '../scenarios/scheduling/jobs-updated-apart.ts';
+import { triggeredOnce } from '../scenarios/automation/triggered-once.ts';
 import { schedulesApart } from '../scenarios/automation/schedules-apart.ts';
 import { triggerEditsRace } from '../scenarios/automation/trigger-edits-race.ts';
 import { restoredTriggers } from '../scenarios/automation/restored-triggers.ts';
@@ -195,6 +196,7 @@ export const cellDrills = {
   restoredTriggers,
   imagesApart,
   schedulesApart,
+  triggeredOnce,
   jobsUpdatedApart,
   triggerEditsRace,
   offlineListed,

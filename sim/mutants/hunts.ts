@@ -177,6 +177,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'full-disk-is-broken', invariants: ['crash'], drill: 'fullVoter', seed: '1' },
   { mutant: 'orphans-live', invariants: ['S20'], drill: 'killedWorker', seed: '1' },
   { mutant: 'rivals-ignored', invariants: ['S42', 'S20'], drill: 'cable', seed: '1' },
+  { mutant: 'triggered-work-not-held', invariants: ['S270'], drill: 'triggeredOnce', seed: '1' },
   { mutant: 'yield-ignored', invariants: ['S42'], drill: 'halves', seed: '1' },
   { mutant: 'unknown-claim-ended', invariants: ['S93'], drill: 'workerAtMinority', seed: '1' },
   {

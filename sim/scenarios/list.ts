@@ -89,6 +89,7 @@ import { placementApart } from './scheduling/placement-apart.ts';
 import { idleCluster } from './membership/idle-cluster.ts';
 import { offlineListed } from './membership/offline-listed.ts';
 import { shareSchedule } from './automation/share-schedule.ts';
+import { triggeredOnce } from './automation/triggered-once.ts';
 import { schedulesApart } from './automation/schedules-apart.ts';
 import { triggerEditsRace } from './automation/trigger-edits-race.ts';
 import { restoredTriggers } from './automation/restored-triggers.ts';
@@ -336,6 +337,7 @@ export const scenarios: readonly Scenario[] = [
   restoredTriggers,
   imagesApart,
   schedulesApart,
+  triggeredOnce,
   shareSchedule,
   triggerEditsRace,
   offlineListed,

@@ -590,8 +590,8 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly retry?: number | RetryDefinition;
   /**
    * Marks a module with side effects, such as a deployment. Within one run, it never runs on two
-   * nodes at once, unless a node that was confirmed as off is running.
-   * @default false
+   * nodes at once, unless a node that was confirmed as off is running. With `false`, a job or a
+   * trigger's run continues on both sides of a partition.
    */
   readonly effectful?: boolean;
   /**

@@ -34,7 +34,7 @@ import {
   type PassthroughOf,
   trailing,
 } from './shape.ts';
-import { passthrough } from './spec-field.ts';
+import { added, drop, passthrough } from './spec-field.ts';
 import { stepsAction } from './steps.ts';
 import { wait } from './automation/wait.ts';
 import { packages } from './packages.ts';
@@ -557,6 +557,8 @@ export const moduleTemplate = struct({
       startsEarly: flag,
     }),
   ),
+  /** Whether the module says `effectful: false` (`core/cell/state/lineage/triggered-work.ts`). */
+  hasNoEffects: added(11, flag, drop('without it, the module only waits during a partition')),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -14,6 +14,7 @@ const SEEDS = ['1'];
 /** These scenarios are in the full tier. Each takes about half a second of CPU time or more. */
 const SLOW: ReadonlySet<string> = new Set([
   'edit-on-share',
+  'triggered-once',
   'missing-program',
   'rows-apart',
   'failed-files-apart',

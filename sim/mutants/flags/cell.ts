@@ -481,6 +481,11 @@ export const cellMutants = [
     breaks: 'New claims of an imported run may get lower fences than its earlier claims.',
   },
   {
+    name: 'triggered-work-not-held',
+    rule: 'merges: diverged cells',
+    breaks: 'The side that takes over starts jobs and scheduled times that the other side has too.',
+  },
+  {
     name: 'yield-ignored',
     rule: 'merges: diverged cells',
     breaks: 'A cell continues runs that it had left to a diverged cell.',

@@ -58,7 +58,8 @@ function addTriggers(scene: Scene, leader: SimNode): void {
   send(scene, leader, addReceiver(leader, 'ops', ['failure'], 'report'));
   const client = new TriggerClient();
   client.put(leader, TRIGGER, { repository: repositorySettings(2000) }, standInRun(TRIGGER));
-  const report = { name: 'report', params: {}, env: {}, bundles: {}, modules: chain(10) };
+  const modules = chain(10).map((module) => ({ ...module, hasNoEffects: true }));
+  const report = { name: 'report', params: {}, env: {}, bundles: {}, modules };
   client.put(leader, 'report', { schedule: [every(30_000)] }, report);
   scene.run(3000);
 }

@@ -63,12 +63,12 @@ export const jobsApart: Scenario = {
     }
     const locked = pair.flatMap((node) => sendThree(scene, node, { delay, ...MUTEX }));
     const limited = pair.flatMap((node) => sendThree(scene, node, { delay, ...LIMIT }));
-    const { phase } = scene.runOf(dueApart, second)!;
-    scene.demand('S240', phase === 'succeeded', `a due job is ${phase} after the takeover`);
+    const { phase } = scene.runOf(dueApart, first)!;
+    scene.demand('S240', phase === 'succeeded', `a due job is ${phase} on the leader's side`);
 
     merge(scene);
     for (const key of delayed) demandStartAt(scene, key, dueAt);
-    for (const key of [...kept, running, lockedApart]) demandOnce(scene, key);
+    for (const key of [...kept, running, dueApart, lockedApart]) demandOnce(scene, key);
     demandAtMost(scene, 1, locked);
     demandAtMost(scene, 2, limited);
     for (const key of replaced) demandReplaced(scene, key);

@@ -247,7 +247,10 @@ export class Planner {
           if (!event.on) this.ready.restart(event.at);
           break;
         case 'taskPauses':
+          this.ready.touchAll();
+          break;
         case 'rivals':
+          this.ready.held.cellsChanged();
           this.ready.touchAll();
           break;
         default:

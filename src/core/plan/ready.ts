@@ -18,6 +18,7 @@ import { Heap } from '../lib/collections/heap.ts';
 import type { RunNumber, SessionId } from '../lib/ids.ts';
 import { waitsForInputs } from './absent-inputs.ts';
 import { AwaitedUploads } from './awaited-uploads.ts';
+import { HeldModules } from './held-modules.ts';
 import { specOf } from '../cell/state/accessors.ts';
 import { assumedDurationMs, knownDurationMs } from './durations.ts';
 import type { PendingResults } from './pending-results.ts';
@@ -79,6 +80,7 @@ export class ReadyModules {
   private readonly pipelines = new PlannedPipelines();
   private retries = newRetries();
   private readonly uploads = new AwaitedUploads();
+  readonly held = new HeldModules();
   /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
   private readonly touched = new Set<PlannedRun>();
   /** Runs whose items wait for their receiver. Nodes that come or go can end that without an event. */
@@ -104,6 +106,7 @@ export class ReadyModules {
     this.touched.clear();
     this.awaitingDelivery.clear();
     this.uploads.clear();
+    this.held.clear();
     this.retries = newRetries();
     this.agedAt = -Infinity;
     this.observedAt = -Infinity;
@@ -271,6 +274,8 @@ export class ReadyModules {
    */
   buckets(state: CellState, now: number): Iterable<Bucket> {
     for (const module of this.uploads.release(state)) this.refile(module, now);
+    for (const module of this.held.release())
+      if (this.runs.get(module.run.number)?.record === module.run) this.refile(module, now);
     for (const run of this.awaitingDelivery) this.touched.add(run);
     this.awaitingDelivery.clear();
     for (const run of this.touched) this.review(state, run, now);
@@ -315,7 +320,7 @@ export class ReadyModules {
       }
       const module = queue.modules.peek()!;
       const waits = this.isWaiting(module);
-      if (waits && this.uploads.holds(state, module)) {
+      if (waits && (this.held.holds(state, module) || this.uploads.holds(state, module))) {
         this.shorten(queue, now);
         continue;
       }

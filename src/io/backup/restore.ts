@@ -3,6 +3,7 @@
  * voter of a successor of the original cell, as after a takeover. The runs therefore keep their
  * IDs, and the two cells merge if they ever meet. See src/core/cell/merge/DESIGN.md.
  */
+import { hasOneWatcher } from '../../core/cell/spec/watched-directory.ts';
 import { randomBytes } from 'node:crypto';
 import {
   chownSync,
@@ -21,7 +22,7 @@ import { addHolderOfCachedResults } from '../../core/cell/rules/holders.ts';
 import { isSilent } from '../../core/cell/rules/partitions/diverged-cells.ts';
 import { holdEffects, stopForRehearsal, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { succeed } from '../../core/cell/successor.ts';
-import { fileTriggers, hasOneWatcher } from '../../features/triggers/core/watchers.ts';
+import { fileTriggers } from '../../features/triggers/core/watchers.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
 import { usageError } from '../../errors.ts';
 import { runToCompletion } from '../../core/lib/slice.ts';

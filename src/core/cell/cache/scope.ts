@@ -39,6 +39,7 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   'retry',
   'hasFinalErrors',
   'effectful',
+  'hasNoEffects',
   'durationMs',
   'policy',
   'condition',

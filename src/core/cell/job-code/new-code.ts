@@ -20,6 +20,7 @@ const MODULE_CODE = [
   'secrets',
   'variableSecrets',
   'hasFinalErrors',
+  'hasNoEffects',
   'files',
   'cache',
   'strictCache',

@@ -21,6 +21,8 @@ export const featureLevels = {
   omittedFailedItems: 11,
   /** The reducer gives a module with `fixed-path` only to a node that provides it. */
   requiredFixedPath: 11,
+  /** The side of a partition that takes over holds the unmarked modules of triggers and jobs. */
+  triggeredWorkRunsOnce: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

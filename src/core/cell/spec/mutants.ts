@@ -101,6 +101,7 @@ export type CellMutant =
   | 'fences-not-spread'
   | 'fences-not-raised'
   | 'yield-ignored'
+  | 'triggered-work-not-held'
   | 'stale-fence-accepted'
   | 'effectful-late-result'
   | 'effectful-released-early'

@@ -34,6 +34,7 @@ import { formatSpan } from '../../text/duration.ts';
 import { commaList, formatList } from '../../text/list.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 import { sizeText } from '../../text/size.ts';
+import { isHeldForOtherSide } from '../../cell/state/lineage/triggered-work.ts';
 import { arrivalOf, unfinishedLists, uploadOf } from '../../cell/state/requests/uploads.ts';
 import { absentSources } from '../absent-inputs.ts';
 import { deliveryReason, isShareFull, shareFullText } from './delivery.ts';
@@ -350,6 +351,7 @@ function apartReasons(
   const isLeft = yieldProblem(state, module.run) !== '';
   const waits =
     waitsWithGroup(state, module.run) ||
+    isHeldForOtherSide(state, module) ||
     specOf(module).wait !== undefined ||
     limitsOf(module).some(({ key }) => key === REMOTE_KEY || !isOwnKey(key));
   if (!isLeft && !(waits && hasExclusiveDivergedCell(state))) return [];
@@ -376,7 +378,7 @@ function apartReasons(
         }
       : {
           code: 'apart',
-          text: `${who} may still be running this or a conflicting exclusive module; if ${pluralize(names.length, 'that node is', 'those nodes are')} off, confirm it with: skein node vouch ${shellQuote(names[0]!)}`,
+          text: `${who} may still be running this${isHeldForOtherSide(state, module) ? '' : ' or a conflicting exclusive module'}; if ${pluralize(names.length, 'that node is', 'those nodes are')} off, confirm it with: skein node vouch ${shellQuote(names[0]!)}`,
         },
   ];
 }

@@ -13,7 +13,18 @@ import { trustedName } from '../../../core/cell/secrets/trust.ts';
 import { absentNodes } from '../../../core/cell/rules/partitions/diverged-cells.ts';
 import { isUnlisted, joinedNode } from '../../../core/cell/rules/joined-nodes.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
+import { specOf } from '../../../core/cell/state/accessors.ts';
+import {
+  isHeldForOtherSide,
+  leavesTriggeredWork,
+} from '../../../core/cell/state/lineage/triggered-work.ts';
+import { formatList } from '../../../core/text/list.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../../core/cell/state/state.ts';
 import {
   isApprovalRun,
   isBackfilled,
@@ -33,7 +44,8 @@ import {
   leavesSchedules,
   triggerValueOf,
 } from '../../../core/cell/occasions/rows.ts';
-import { watchersOf, hasOneWatcher } from './watchers.ts';
+import { hasOneWatcher } from '../../../core/cell/spec/watched-directory.ts';
+import { watchersOf } from './watchers.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { wallText } from '../../../core/lib/wall-text.ts';
 import { formatDuration } from '../../../core/text/duration.ts';
@@ -56,6 +68,8 @@ const QUEUED_COMMITS_GRACE_MS = 3_600_000;
 const UNPLACEABLE_GRACE_MS = 120_000;
 /** Every run is idle for a moment between two modules. */
 const STUCK_GRACE_MS = 60_000;
+/** A cable that is plugged in again this soon needs no notification. */
+const HELD_GRACE_MS = 15_000;
 const WATCH_FAILED_GRACE_MS = 15_000;
 const POLL_FAILED_GRACE_MS = 120_000;
 const UNWATCHED_GRACE_MS = 60_000;
@@ -250,8 +264,21 @@ function waitingRuns(subject: Subject): Problem | undefined {
     const message = `no node can take run ${run.shortId}: ${placement.reasonFor(module)}`;
     return problem('unplaceable', message, UNPLACEABLE_GRACE_MS);
   }
+  const held = whyHeld(subject);
+  if (held !== undefined) return problem('stuck', held, HELD_GRACE_MS);
   const reason = whyStuck(state, subject, now);
   return reason === undefined ? undefined : problem('stuck', reason, STUCK_GRACE_MS);
+}
+
+/** Says that runs wait for the other side of a partition, where nobody may be left to run them. */
+function whyHeld({ state, runs }: Subject): string | undefined {
+  const names = absentNodes(state).map((node) => state.nodeNames.get(node) ?? node);
+  if (names.length === 0 || !leavesTriggeredWork(state)) return undefined;
+  const isHeld = (module: ModuleRecord): boolean =>
+    module.phase === 'ready' &&
+    (specOf(module).effectful ? module.run.shared : isHeldForOtherSide(state, module));
+  if (!runs.some(({ modules }) => modules.some(isHeld))) return undefined;
+  return `its runs wait, because ${formatList(names)} cannot be reached and may run them; for a node that is off, run \`skein node vouch ${shellQuote(names[0]!)}\``;
 }
 
 function watchFailed({ state, row, on: { files } }: Subject): Problem | undefined {

@@ -6,12 +6,13 @@ import { isUnlisted } from '../../../core/cell/rules/joined-nodes.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import { hasLabel } from '../../../core/cell/spec/matching.ts';
 import { ok, type Applied, rejected } from '../../../core/cell/spec/reply.ts';
-import { isSharePath, shareOfTool, shareTool } from '../../../core/cell/spec/shares/share-path.ts';
+import { shareOfTool, shareTool } from '../../../core/cell/spec/shares/share-path.ts';
 import type { Capabilities } from '../../../core/cell/spec/types.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { newRow, type Row } from '../../../core/cell/tables/table.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
 import { triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
+import { hasOneWatcher } from '../../../core/cell/spec/watched-directory.ts';
 
 export interface FileTriggerRow {
   readonly name: string;
@@ -26,11 +27,6 @@ export function fileTriggers({ tables: { triggers } }: CellState): FileTriggerRo
       return files === undefined ? [] : [{ name, row, files }];
     }),
   );
-}
-
-/** Whether only the node on which the trigger was added watches. */
-export function hasOneWatcher({ labels, path }: FilesTrigger): boolean {
-  return labels.length === 0 && !isSharePath(path);
 }
 
 /** Returns the name of the share that holds the watched directory, if any. */

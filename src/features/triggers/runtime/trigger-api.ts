@@ -1,10 +1,10 @@
 /** Implements `TriggerApi` on any node. */
+import { hasOneWatcher } from '../../../core/cell/spec/watched-directory.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import type { Reply, RunSpec } from '../../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.ts';
 import { clip } from '../../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
-import { hasOneWatcher } from '../core/watchers.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { scheduleProblem, withShortNames } from '../../../core/schedule/cron.ts';
 import { fitWords } from '../../../core/text/phrase.ts';

@@ -1,4 +1,5 @@
 /** Stops or pauses a live run whose copy or duplicate has been removed in another cell. */
+import { runsOnOneSide } from '../../state/lineage/triggered-work.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { hasCachedResults } from '../../retention/cached-results.ts';
 import { keepLastOf } from '../../retention/series.ts';
@@ -11,7 +12,13 @@ import { originsOf } from '../../state/lineage/lineage.ts';
 import { findTombstone, hasRemovedDuplicate } from '../../state/lineage/tombstones.ts';
 import { isWanted } from '../../state/requests/duplicates.ts';
 import { FAILURE_STAGE } from '../../state/requests/facts.ts';
-import { isFinal, isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
+import {
+  isFinal,
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../state/state.ts';
 import { cancelRun } from '../finish.ts';
 import { pauseOnce } from '../pause.ts';
 
@@ -40,7 +47,9 @@ export function guardEffects(state: CellState, run: RunRecord, events: CellEvent
   endIfDuplicateRemoved(state, run, events);
   if (isRunFinal(run.phase) || mutant(state.hooks, 'expired-effect-repeats')) return;
   const removal = findTombstone(state, run.requestKey, originsOf(state, run.number));
-  if (!removal || run.modules.every((one) => isFinal(one.phase) || !specOf(one).effectful)) return;
+  const mayRepeat = (module: ModuleRecord): boolean =>
+    !isFinal(module.phase) && (specOf(module).effectful || runsOnOneSide(state, module));
+  if (!removal || !run.modules.some(mayRepeat)) return;
   if (removal.isConclusive) cancelRun(state, run, sentence('removedElsewhere'), events, false);
   // Only a user can tell which effects the failed copy reached, or whether they are still wanted.
   else if (removal.endsDuplicates || isPastRetention(state, run)) pauseStale(state, run, events);

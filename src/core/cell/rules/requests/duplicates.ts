@@ -2,6 +2,7 @@
  * Brings the runs of a request in line with what is known about it: users' cancels and pauses, and
  * the progress of duplicates. Doing so again changes nothing. See src/core/cell/merge/DESIGN.md.
  */
+import { wouldRepeatFailure } from '../../state/lineage/triggered-work.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { cancelRun } from '../finish.ts';
 import { holdRun, releaseRun } from './hold.ts';
@@ -90,7 +91,7 @@ function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): vo
     if (other.phase === 'failed' && mutant(state.hooks, 'duplicate-repeats-effect')) return false;
     if (other.phase === 'cancelled' && mutant(state.hooks, 'duplicate-repeats-cleanup'))
       return false;
-    if (wouldRestartEffect(state, run, other)) return true;
+    if (wouldRestartEffect(state, run, other) || wouldRepeatFailure(state, run, other)) return true;
     return endsDuplicates(other, run) || mutant(state.hooks, 'twins-end-each-other');
   });
   const cancel = cancelOf(state, run);

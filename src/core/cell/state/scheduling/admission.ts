@@ -7,6 +7,7 @@ import { liveClaims } from '../accessors.ts';
 import { aheadOf } from './groups.ts';
 import { runPolicy } from '../../spec/policy.ts';
 import { waitsWithGroup, yieldProblem } from '../lineage/remote-executions.ts';
+import { isHeldForOtherSide } from '../lineage/triggered-work.ts';
 import { fullLimit } from './permits.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state.ts';
 import { awaitsCancelledRun } from '../requests/facts.ts';
@@ -51,6 +52,7 @@ export function admissionProblem(state: CellState, module: ModuleRecord): string
   const problem = runProblem(state, module.run);
   if (problem !== '') return problem;
   if (arrivalOf(state, module) !== 'arrived') return 'its files have not been uploaded';
+  if (isHeldForOtherSide(state, module)) return 'a diverged cell may run it';
   if (isOverSlotLimit(state, module)) return 'its token has reached its slot limit';
   const full = fullLimit(state, module);
   return full === undefined ? '' : `limit ${full.key} is full`;

@@ -3,11 +3,11 @@
  * files are new, and starts their runs, oldest first. The cluster's state decides what is
  * new, so a watch can be stopped and started again at any time.
  */
+import { hasOneWatcher } from '../../../../core/cell/spec/watched-directory.ts';
 import { createHash, type Hash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSharePath } from '../../../../core/cell/spec/shares/share-path.ts';
-import { hasOneWatcher } from '../../core/watchers.ts';
 import { backoffMs } from '../../../../core/lib/backoff.ts';
 import { commaList } from '../../../../core/text/list.ts';
 import { errorMessage, isSkeinError } from '../../../../errors.ts';
