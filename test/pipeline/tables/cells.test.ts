@@ -284,6 +284,10 @@ test('runs a condition on text cells that gives the right rows', async () => {
   assert.equal((await compile([], { if: 'item.x' }, unseen)).warnings, '');
 });
 
+test('reads full-width digits in a column of numbers', async () => {
+  assert.deepEqual(await cellsRead(['１２．５', '3'], { x: 'number' }), [12.5, 3]);
+});
+
 test('reads a boolean column, and refuses other words and comparisons with text', async () => {
   const x = 'boolean';
   const cells = ['TRUE', 'false', 'Yes', 'no', '1', '0', 'T', 'F'];

@@ -16,8 +16,14 @@ function form(mark: DecimalMark, group: DecimalMark): RegExp {
 
 const FORMS = { '.': form('.', ','), ',': form(',', '.') };
 
+/** Replaces full-width digits and signs, as typed on East Asian keyboards, with their ASCII forms. */
+function narrowed(text: string): string {
+  return text.replaceAll(/[\uff0b-\uff19]+/g, (wide) => wide.normalize('NFKC'));
+}
+
 /** Returns undefined if the text is not a number with this mark, and text if it is out of range. */
-export function readNumber(text: string, mark: DecimalMark): number | string | undefined {
+export function readNumber(cell: string, mark: DecimalMark): number | string | undefined {
+  const text = narrowed(cell);
   const match = FORMS[mark].exec(text);
   if (match === null) return undefined;
   const digits = match[1] === undefined ? text : text.replaceAll(match[1], '');
@@ -26,13 +32,15 @@ export function readNumber(text: string, mark: DecimalMark): number | string | u
 }
 
 /** Returns the decimal mark, if the text is a number with only one of the two. */
-export function evidentMark(text: string): DecimalMark | undefined {
+export function evidentMark(cell: string): DecimalMark | undefined {
+  const text = narrowed(cell);
   const [point, comma] = [FORMS['.'].test(text), FORMS[','].test(text)];
   if (point === comma) return undefined;
   return point ? '.' : ',';
 }
 
 /** Whether the text is a number with either decimal mark. */
-export function isNumber(text: string): boolean {
+export function isNumber(cell: string): boolean {
+  const text = narrowed(cell);
   return FORMS['.'].test(text) || FORMS[','].test(text);
 }
