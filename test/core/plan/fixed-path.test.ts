@@ -92,6 +92,7 @@ for (const [os, remedy] of [
     assert.equal(cluster.claim(run, 0, unable), 0);
     const check = new PlacementCheck(cluster.state);
     assert.match(check.reasonFor(check.unplaceableOf(cluster.state.runs.get(run)!)!), remedy);
+    assert.match(check.reasonFor(cluster.module(run, 0)), /^requires support for `fixed-path`, /);
     assert.match(check.whyNoFixedPath(module('stored', [], { fixedPath: true })), remedy);
     cluster.open('able', ABLE);
     assert.deepEqual(cluster.nodesOf(run), ['able']);

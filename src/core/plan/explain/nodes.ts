@@ -366,9 +366,9 @@ function noneFits(
   return { code: 'unfit', text: `${start} (${notes.join('; ')})` };
 }
 
-/** Strips the `(has …)` suffix from the description of an unmet requirement. */
+/** Strips the suffix `(has …)`, or the remedy for `fixed-path`, from the description of an unmet requirement. */
 function wanted(lack: string): string {
-  return lack.replace(/ \(has .*\)$/, '');
+  return lack.replace(/ \(has .*\)$|(?<=`fixed-path`) \(.*\)$/, '');
 }
 
 function queuedText({ claims }: SessionRecord): string {
