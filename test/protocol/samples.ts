@@ -687,6 +687,7 @@ export const workMessages: WorkMessage[] = [
   { type: 'messagePart', id: 3, part: 1, parts: 70, bytes: Uint8Array.of(1, 2, 3) },
   { type: 'started', cell, starts: [{ run: 5, module: 2, fence: 8192, agoMs: 40 }] },
   { type: 'assign', cell, session: 3, items: [], ahead: [4096] },
+  { type: 'assign', cell, session: 3, items: [], ahead: [4096], largestGpus: [4096] },
   { type: 'recall', cell, claims: [{ run: 5, module: 2, fence: 8192 }] },
   { type: 'wake', name: 'anser', address: { mac: '02:00:00:00:00:01', network: '10.0.0.0/24' } },
   { type: 'roster', id: 3, after: 'node-1' },
