@@ -71,6 +71,7 @@ export const exemptions = {
     forced: 'The simulator ended the retention of the run early.',
     'over-limit': 'The number or the size of the finished runs is at its limit.',
   },
+  S280: { forced: 'The simulator ended the retention of the job, as an explicit age would.' },
   S37: {
     'partial-log': 'A joining node had only part of the log, and its cell has a successor.',
     'long-wait': 'The node kept its previous log for a minute without getting the new one.',

@@ -9,6 +9,7 @@ import type { Ledger } from '../ledger.ts';
 import type { LogStep } from '../ports/process-disk.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import { AgeChecker } from './ages.ts';
+import { FailedJobChecker } from './failed-jobs.ts';
 import { AuditChecker } from './audit.ts';
 import { ChainChecker } from './chains.ts';
 import { ClaimChecker } from './scheduling/claims.ts';
@@ -71,6 +72,7 @@ export class Checkers {
   readonly confirmations: Confirmations;
   readonly removals: RemovalChecker;
   readonly ages: AgeChecker;
+  readonly failedJobs: FailedJobChecker;
   readonly elections: ElectionChecker;
   readonly membership: MembershipChecker;
   readonly quorums: QuorumChecker;
@@ -138,6 +140,7 @@ export class Checkers {
       conditions,
     });
     this.ages = new AgeChecker(report, conditions);
+    this.failedJobs = new FailedJobChecker(report, (runId) => this.ages.expired.has(runId));
     this.elections = new ElectionChecker(report);
     this.membership = new MembershipChecker(report, this.logs, this.elections, nodeOf, conditions);
     this.claims = new ClaimChecker(report, ledger, conditions);
@@ -222,6 +225,7 @@ export class Checkers {
       this.stability,
       this.timing,
       this.ages,
+      this.failedJobs,
     ];
     this.secrets = new SecretChecker(report, ledger);
     this.httpWorkers = new HttpWorkerChecker(report, ledger);

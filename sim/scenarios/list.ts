@@ -27,6 +27,7 @@ import { backfillRepairApart } from './automation/backfill-repair-apart.ts';
 import { withdrawnApart } from './automation/withdrawn-apart.ts';
 import { expiredApart } from './merged-runs/retention/expired-apart.ts';
 import { removedApart } from './merged-runs/retention/removed-apart.ts';
+import { failedJobsApart } from './merged-runs/retention/failed-jobs-apart.ts';
 import { keptApart } from './merged-runs/retention/kept-apart.ts';
 import { cacheAgeApart } from './merged-runs/cache/cache-age-apart.ts';
 import { streamApart } from './streams/stream-apart.ts';
@@ -265,6 +266,7 @@ export const scenarios: readonly Scenario[] = [
   twinComesLate,
   removedApart,
   keptApart,
+  failedJobsApart,
   lastingFiles,
   streamKills,
   streamApart,

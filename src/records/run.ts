@@ -245,6 +245,11 @@ export const runRest = struct({
   omitsFailedItems: added(11, flag, drop('only the reducer sets it')),
   /** Whether a followed commit's run has told Turborepo and Nx what to compare with. */
   hasAffectedBase: added(11, flag, drop('the next commit then tests everything')),
+  /**
+   * Whether this is the summary of a deployed task's failed job. The reducer sets it
+   * (`core/cell/rules/failed-jobs.ts`).
+   */
+  isFailedJob: added(11, flag, drop('only the reducer sets it')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

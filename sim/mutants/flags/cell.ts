@@ -430,6 +430,16 @@ export const cellMutants = [
     breaks: 'A merge removes a kept run that the other side has removed.',
   },
   {
+    name: 'failed-job-expires',
+    rule: 'retention',
+    breaks: 'A failed job expires like any other run, although nobody has repaired it.',
+  },
+  {
+    name: 'merge-removes-failed-job',
+    rule: 'retention',
+    breaks: 'A merge removes a failed job because its copy has expired on the other side.',
+  },
+  {
     name: 'expiry-deletes-copies',
     rule: 'merges: import',
     breaks: 'A run that has expired on one side is removed on both, even if it is still running.',

@@ -48,6 +48,7 @@ import { triggerRules } from '../../features/triggers/core/rules.ts';
 import { streamRules } from './rules/streams/commands.ts';
 import { applyPromoted, backlogRules } from './rules/backlog/promote.ts';
 import { cancelJobs } from './rules/backlog/cancel.ts';
+import { markEarlierFailures } from './rules/failed-jobs.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -221,6 +222,7 @@ function raise(state: CellState, level: number): Applied {
   if (level < state.level)
     return rejected('REQUEST_INVALID', `this cell is already at level ${state.level}`);
   state.level = level;
+  markEarlierFailures(state);
   return { reply: ok, events: [] };
 }
 

@@ -21,6 +21,7 @@ import { addAbsent } from './rules/partitions/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 import { rankDuplicatesAgain } from './rules/requests/duplicates.ts';
 import { doubtedCells, noteSeen } from './state/backlog/seen.ts';
+import { markEarlierFailures } from './rules/failed-jobs.ts';
 
 export interface Succession {
   readonly cellId: CellId;
@@ -76,6 +77,7 @@ export function succeed(state: CellState, succession: Succession): void {
   state.closedFor = '';
   lineage.importedUpTo = 0;
   state.level = Math.max(state.level, succession.level);
+  markEarlierFailures(state);
   lineage.mergingInto = '';
   lineage.earlierLeader = succession.earlierLeader ?? '';
   leapFences(state);

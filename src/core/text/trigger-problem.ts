@@ -14,6 +14,8 @@ const phrases: Readonly<Record<ProblemCode, string>> = {
   overdue: 'is overdue',
   elsewhere: 'waits for unreachable nodes',
   'poll-failed': 'cannot poll its repository',
+  'many-failures': 'has many failed jobs',
+  'failures-full': 'refuses jobs, because too many have failed',
 };
 
 /** Returns the words that follow the name of the trigger. A newer node may send an unknown code. */

@@ -296,7 +296,7 @@ export const taskListSchema = z
     warnings: z
       .array(
         z.strictObject({
-          code: z.enum(['backlog-full', 'runs-full', 'keys-full', 'failures-dropped']),
+          code: z.enum(['backlog-full', 'runs-full', 'keys-full']),
           text: z.string(),
           advice: z.string(),
         }),

@@ -27,6 +27,10 @@ export const BACKLOG_JOBS_MAX = 1_000_000;
 export const BACKLOG_BYTES_MAX = 320 * 1024 * 1024;
 /** Waiting jobs that a task may still have when those limits are reached, until they are exceeded by a tenth. @limit jobs */
 export const BACKLOG_RESERVE_JOBS = 10_000;
+/** Failed jobs that wait for a repair. A task refuses jobs once it has twice as many as would still fit. @limit jobs */
+export const FAILED_JOBS_MAX = 75_000;
+/** Total size of those jobs, with their inputs, errors and log tails. It is shared in the same way. @limit jobs */
+export const FAILED_JOBS_BYTES_MAX = 300 * 1024 * 1024;
 /** Keys that all triggers with `keep-keys` remember together. Those that expire first then go early. @limit jobs */
 export const KEPT_KEYS_MAX = 1_000_000;
 export const KEEP_KEYS_MS_MIN = 60_000;

@@ -26,6 +26,8 @@ export const problemCodes = [
   'overdue',
   'elsewhere',
   'poll-failed',
+  'many-failures',
+  'failures-full',
 ] as const;
 export type ProblemCode = (typeof problemCodes)[number];
 

@@ -258,7 +258,7 @@ export interface QueueCounts {
 
 /** A problem of the backlog that needs an operator. */
 export interface JobWarning {
-  readonly code: 'backlog-full' | 'runs-full' | 'keys-full' | 'failures-dropped';
+  readonly code: 'backlog-full' | 'runs-full' | 'keys-full';
   readonly text: string;
   /** What to do next. */
   readonly advice: string;

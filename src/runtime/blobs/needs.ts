@@ -3,7 +3,12 @@
  * query.
  */
 import type { BlobRef } from '../../core/cell/spec/files/files.ts';
-import { blobRefs, cachedBlobRefs, logRefs } from '../../core/cell/state/files/blob-refs.ts';
+import {
+  blobRefs,
+  cachedBlobRefs,
+  submittedWith,
+  logRefs,
+} from '../../core/cell/state/files/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { publishedLists, streamedRoots } from '../../core/cell/streams/spent.ts';
@@ -21,9 +26,10 @@ import { triggerBlobs } from './roots.ts';
 import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
 import { isSegment, wasSegment } from '../../features/history/core/segments.ts';
 import { isKept } from '../../core/cell/retention/kept.ts';
-import { retainsLogs } from '../../core/cell/retention/series.ts';
+import { retainsFiles, retainsLogs } from '../../core/cell/retention/series.ts';
 import { retainsCachedFiles } from '../../core/cell/retention/cached-results.ts';
 import { addSpent, mergeSpent, readSpent, type Spent } from './spent.ts';
+import { awaitsRepair } from '../../core/cell/retention/failed-jobs.ts';
 
 export interface Need {
   /** Whether an unfinished or kept run or a trigger refers to the blob, or it is a result pack. */
@@ -115,7 +121,7 @@ export function answerNeeds(
     if (need === undefined) continue;
     const { live, finishedAt, tree, lasting = false } = need;
     const isRetained =
-      lasting || index.isRetainedByCache(cid as Cid) || index.hasRunFrom(cid as Cid, divergedAt);
+      lasting || index.isRetained(cid as Cid, clock) || index.hasRunFrom(cid as Cid, divergedAt);
     // A node keeps the files of a run that has yet to end, so a retained blob ends in the future.
     const endedAt = isRetained
       ? clock.now + DIVERGED_AHEAD_MS
@@ -254,11 +260,15 @@ class NeedsIndex {
     return false;
   }
 
-  /** Whether `cache-age` keeps the blob from expiring. It can still be evicted for space. */
-  isRetainedByCache(cid: Cid): boolean {
+  /** Whether a run or its cached result keeps the blob from expiring. It can still be evicted. */
+  isRetained(cid: Cid, { ageOf }: NeedsClock): boolean {
+    const state = this.#state;
     for (const number of this.#byCid.get(cid) ?? []) {
       const isCached = this.#runs.get(number)!.cached.has(cid);
-      if (isCached && retainsCachedFiles(this.#state, this.#state.runs.get(number)!)) return true;
+      const run = state.runs.get(number)!;
+      if (isCached && retainsCachedFiles(state, run)) return true;
+      if (state.finished.has(number) && retainsFiles(state, run, ageOf(run.finishedAt)))
+        return true;
     }
     return false;
   }
@@ -271,7 +281,10 @@ class NeedsIndex {
       const tree = refs.get(cid)!;
       const delivered = all.get(cid);
       const isLive =
-        !this.#state.finished.has(number) || packs.includes(cid) || isKept(this.#state, run);
+        !this.#state.finished.has(number) ||
+        packs.includes(cid) ||
+        isKept(this.#state, run) ||
+        isNeededForRepair(this.#state, run, cid);
       // The list of a cached result is all that says what the share should have.
       const isLasting = (logs.has(cid) && retainsLogs(this.#state, run)) || published.has(cid);
       const isRecord = isLasting || logs.has(cid);
@@ -331,6 +344,7 @@ class NeedsIndex {
     const { packs, logs, cached } = this.#runs.get(run.number)!;
     if (isKept(state, run)) return 'kept-run';
     if (!state.finished.has(run.number)) return 'unfinished-run';
+    if (isNeededForRepair(state, run, cid)) return 'run-record';
     if (packs.includes(cid) || (logs.has(cid) && retainsLogs(state, run))) return 'run-record';
     if (run.submittedAt <= divergedAt) return 'partition';
     return cached.has(cid) && retainsCachedFiles(state, run) ? 'cached-result' : 'retained-run';
@@ -362,6 +376,11 @@ class NeedsIndex {
     }
     this.#runs.delete(number);
   }
+}
+
+/** Whether a blob is the code or an input of a failed job, which cannot be repaired without it. */
+function isNeededForRepair(state: CellState, run: RunRecord, cid: Cid): boolean {
+  return awaitsRepair(state, run) && submittedWith(run.spec).some((blob) => blob.cid === cid);
 }
 
 export function mergeNeeds(a: Need | undefined, b: Need): Need {

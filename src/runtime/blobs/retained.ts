@@ -4,7 +4,7 @@ import { withoutUnsent } from '../../core/cell/state/requests/uploads.ts';
 import { rootsOf, SUBMITTED, type BlobRoot } from '../../core/cell/state/files/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import { isKept } from '../../core/cell/retention/kept.ts';
-import { retainsLogs } from '../../core/cell/retention/series.ts';
+import { retainsFiles, retainsLogs } from '../../core/cell/retention/series.ts';
 import { retainsCachedFiles } from '../../core/cell/retention/cached-results.ts';
 import { partOfStripe, stripedLists } from '../../core/plan/spread/stripes.ts';
 import type { CountedRef } from './inventory-requests.ts';
@@ -42,6 +42,7 @@ export function countedRoots(state: CellState, run: RunRecord, index: number): C
 /** Whether a blob lasts as long as its run or cached result, whatever the retention of files. */
 export function lastsWithRun(state: CellState, run: RunRecord, blob: BlobRoot): boolean {
   if (blob.isCached === true && retainsCachedFiles(state, run)) return true;
+  if (retainsFiles(state, run, state.now - run.finishedAt)) return true;
   return (
     blob.isPack === true || isKept(state, run) || (blob.isLog === true && retainsLogs(state, run))
   );

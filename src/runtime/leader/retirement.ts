@@ -96,7 +96,11 @@ export class Retirement implements Duty {
     const rest = this.#rest;
     if (rest === undefined || now >= rest.until) return false;
     const load = finishedLoad(this.#replica.state, this.#pendingBytes());
-    return stateLimits.every((one) => load[one] - rest.load[one] < REST_SHARE * LOAD_MAX[one]);
+    return stateLimits.every((one) => {
+      // Failed jobs can take the load far beyond a bound, and each pass visits them too.
+      const growthMax = REST_SHARE * Math.max(LOAD_MAX[one], rest.load[one]);
+      return load[one] - rest.load[one] < growthMax;
+    });
   }
 
   /** Reports the runs that a user believes to be deleted, although a keep has saved them. */

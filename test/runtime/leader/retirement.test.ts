@@ -17,7 +17,14 @@ const RUNS_PER_TICK = 300;
 
 function stateWith(finished: ReadonlyMap<number, unknown>) {
   const counts = { finishedModules: 0, finishedBytes: 0, appliedIndex: 0 };
-  return { finished, ...counts, cache: new Map(), tables: emptyTables(), hooks: {} };
+  return {
+    finished,
+    ...counts,
+    failedJobs: new Map(),
+    cache: new Map(),
+    tables: emptyTables(),
+    hooks: {},
+  };
 }
 
 function retirementOf(fake: object): { tick(now: number): void } {

@@ -16,6 +16,7 @@ import { elapsesAt, clockOf, isDelay, waitsOf, type WaitTimes } from '../waits/s
 import { taskRunOf } from './job-run.ts';
 import { byDueTime, chainLimitOf, type Lane, type StoredJob } from '../state/backlog/lane.ts';
 import { isFrom } from '../state/backlog/lane.ts';
+import { failureLoadOf } from '../retention/failed-jobs.ts';
 
 /** A delayed job becomes a run this long before it is due, so that it starts on time. */
 export const PROMOTION_LEAD_MS = 2000;
@@ -139,8 +140,12 @@ export function countWindows(
   }
   const busy = [...windows.values()].filter(({ hasDueJobs }) => hasDueJobs);
   const share = Math.max(1, Math.floor(sizes.total / busy.length));
-  for (const window of busy)
-    window.size = Math.min(share, Math.max(sizes.min, WINDOW_ROUNDS * capacityFor(state, window)));
+  for (const window of busy) {
+    const wanted = Math.max(sizes.min, WINDOW_ROUNDS * capacityFor(state, window));
+    // The jobs wait, because they could not be retained if they failed too.
+    const isHeld = failureLoadOf(state, window.lanes[0]!.template.name, now.log) >= 1;
+    window.size = isHeld ? 0 : Math.min(share, wanted);
+  }
   return windows;
 }
 

@@ -1,4 +1,7 @@
-/** The table `droppedFailures`, which counts the failed jobs that were removed before anyone repaired them. */
+/**
+ * The table `droppedFailures`, in which the previous release counts the failed jobs that it removes.
+ * Only its nodes show the count, but all members of their cell must have the same state.
+ */
 import { TRIGGERS_MAX } from '../../../records/automation/trigger-limits.ts';
 import { trimOldest } from '../../lib/collections/trim-oldest.ts';
 import { deployedTaskOf } from '../occasions/deployed-task.ts';
@@ -7,8 +10,9 @@ import { queueNameOf } from '../state/scheduling/task-queues.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
 import { retentionAgeOf } from './settings.ts';
+import { supports } from '../spec/level.ts';
 
-export interface DroppedFailures {
+interface DroppedFailures {
   readonly task: string;
   readonly count: number;
   /** The log time of the latest removal. */
@@ -20,7 +24,7 @@ const SHOWN_MS = 24 * 3_600_000;
 
 /** Counts a run that retention is about to remove, if it is a failed job that is not old yet. */
 export function noteDroppedFailure(state: CellState, run: RunRecord): void {
-  if (run.phase !== 'failed') return;
+  if (run.phase !== 'failed' || supports(state.level, 'retainedFailures')) return;
   const task = queueNameOf(run.spec);
   if (deployedTaskOf(state, task) === undefined || repairOf(state, run) !== undefined) return;
   if (state.now - run.finishedAt >= retentionAgeOf(state, run)) return;
@@ -29,11 +33,6 @@ export function noteDroppedFailure(state: CellState, run: RunRecord): void {
   rows.delete(task);
   storeCombined(state, 'droppedFailures', task, { count, at: Math.floor(state.now) });
   trimOldest(rows, TRIGGERS_MAX);
-}
-
-export function recentlyDropped(state: CellState, now: number): DroppedFailures[] {
-  const tasks = [...state.tables.droppedFailures.rows.keys()];
-  return tasks.flatMap((task) => recentOf(state, task, now) ?? []);
 }
 
 /** Both sides of a partition may have counted the same jobs, so the higher count stands. */

@@ -2,6 +2,7 @@
  * Selects the finished runs to remove: first those that their settings no longer retain, then as
  * many as the bounds of the state require. A bound takes the oldest run of the series that holds
  * most, so a frequent trigger cannot push out a rare one. Within a series, failures go last.
+ * The failed jobs of deployed tasks are outside these bounds (`failed-jobs.ts`).
  */
 import { stateLimits, type StateLimit } from '../../../records/retention.ts';
 import { Heap } from '../../lib/collections/heap.ts';
@@ -9,7 +10,7 @@ import { RUN_AGE_MIN_MS } from '../spec/limits.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { finishedLoad, LOAD_MAX, loadOf, weightOf } from './load.ts';
 import { rankingOf, type RankedRun } from './series.ts';
-import { hasLongRetention, retentionAgeOf } from './settings.ts';
+import { hasExplicitAge, hasLongRetention, retentionAgeOf } from './settings.ts';
 import { isRetainedForCache } from './cached-results.ts';
 
 /**
@@ -38,12 +39,14 @@ export function retirable(state: CellState, ageOf: AgeOf, pendingBytes = 0): Due
   const due = new Map<RunRecord, DueRun>();
   for (const run of expired(state, runs, ageOf)) due.set(run, { run });
   const [load, keptLoad] = [finishedLoad(state, pendingBytes), loadOf(kept)];
+  const failures = runs.filter(({ run, isFailure }) => isFailure && !due.has(run));
+  const failureLoad = loadOf(failures.map(({ run }) => run));
   for (const limit of stateLimits) {
     const uncounted = Math.max(0, keptLoad[limit] - KEPT_SHARE_MAX * LOAD_MAX[limit]);
-    let excess = load[limit] - uncounted - LOAD_MAX[limit];
+    let excess = load[limit] - failureLoad[limit] - uncounted - LOAD_MAX[limit];
     for (const run of due.keys()) excess -= weightOf(run, limit);
     if (excess <= 0) continue;
-    const left = runs.filter(({ run }) => !due.has(run));
+    const left = runs.filter(({ run, isFailure }) => !isFailure && !due.has(run));
     for (const { run, rank } of evicted(left, limit, excess, ageOf)) {
       const isWanted = hasLongRetention(state, run) || isRetainedForCache(state, run);
       const isOverride = rank === 'last' || (rank === 'ordinary' && isWanted);
@@ -56,8 +59,9 @@ export function retirable(state: CellState, ageOf: AgeOf, pendingBytes = 0): Due
 function* expired(state: CellState, runs: readonly RankedRun[], ageOf: AgeOf): Iterable<RunRecord> {
   // The runs get younger, so none of the rest is older than this.
   let ageMs = Infinity;
-  for (const { run, rank } of runs) {
+  for (const { run, rank, isFailure } of runs) {
     if (rank === 'last') continue;
+    if (rank === 'ordinary' && isFailure && !hasExplicitAge(state, run)) continue;
     if (rank === 'ordinary' && isRetainedForCache(state, run)) continue;
     // Even a surplus run stays for a while, because its client may still be reading its results.
     const retainedMs = rank === 'surplus' ? RUN_AGE_MIN_MS : retentionAgeOf(state, run);

@@ -3,20 +3,22 @@
  * is the runs of one trigger, or the other runs of one pipeline name. Each run is judged by its own
  * settings, so a pipeline cannot shorten the retention of another one that has the same name.
  */
-import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { LogIndex } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { isBackfilled, triggerIdOf } from '../state/trigger-runs.ts';
 import { copiesAt } from '../tables/combined.ts';
+import { awaitsRepair, retainedFailures } from './failed-jobs.ts';
 import { isKept } from './kept.ts';
-import { clusterRetention, hasLongRetention, retentionAgeOf } from './settings.ts';
+import { clusterRetention, hasExplicitAge, hasLongRetention, retentionAgeOf } from './settings.ts';
 
 export interface RankedRun {
   readonly run: RunRecord;
   readonly series: string;
   /** `last`: among the newest `keep-last` runs of its series. `surplus`: beyond `max-runs`. */
   readonly rank: 'last' | 'ordinary' | 'surplus';
+  /** Whether the run is among the `retainedFailures`, which only explicit settings remove. */
+  readonly isFailure: boolean;
 }
 
 interface Ranking {
@@ -35,6 +37,12 @@ export function rankingOf(state: CellState): Ranking {
   if (known?.index === state.appliedIndex) return known;
   const cluster = clusterRetention(state);
   const counts = new Map<string, number>();
+  const countOne = (name: string): number => {
+    const before = counts.get(name) ?? 0;
+    counts.set(name, before + 1);
+    return before;
+  };
+  const failures = retainedFailures(state);
   const [runs, last, kept] = [[] as RankedRun[], new Set<RunRecord>(), [] as RunRecord[]];
   // A merge appends the runs that it imports, however old they are.
   const oldestFirst = [...state.finished.values()].sort((a, b) => a.finishedAt - b.finishedAt);
@@ -44,13 +52,15 @@ export function rankingOf(state: CellState): Ranking {
       continue;
     }
     const series = seriesOf(state, run);
-    const newer = getOrCreate(counts, series, () => 0);
-    counts.set(series, newer + 1);
+    const isFailure = failures.has(run);
+    const newer = countOne(series);
+    // Successes must not push a failed job beyond `max-runs`.
+    const rivals = isFailure ? countOne(`failures of ${series}`) : newer;
     const maxRuns = run.spec.retention?.maxRuns ?? cluster.maxRuns;
-    const isSurplus = maxRuns > 0 && newer >= maxRuns;
+    const isSurplus = maxRuns > 0 && rivals >= maxRuns;
     const rank = isSurplus ? 'surplus' : newer < keepLastOf(state, run) ? 'last' : 'ordinary';
     if (rank === 'last') last.add(run);
-    runs.push({ run, series, rank });
+    runs.push({ run, series, rank, isFailure });
   }
   const ranking = { index: state.appliedIndex, runs: runs.toReversed(), last, kept };
   rankings.set(state, ranking);
@@ -93,4 +103,13 @@ export function retainsLogs(state: CellState, run: RunRecord): boolean {
   if (mutant(state.hooks, 'retained-logs-expire')) return false;
   if (hasLongRetention(state, run)) return true;
   return keepLastOf(state, run) > 0 && rankingOf(state).last.has(run);
+}
+
+/**
+ * Whether the files of a finished run stay, whatever the retention of files. They can still be
+ * evicted for space.
+ */
+export function retainsFiles(state: CellState, run: RunRecord, ageMs: number): boolean {
+  if (awaitsRepair(state, run)) return true;
+  return hasExplicitAge(state, run) && ageMs <= retentionAgeOf(state, run);
 }

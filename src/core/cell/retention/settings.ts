@@ -61,6 +61,14 @@ export function retentionAgeOf(state: CellState, { spec }: RunRecord): number {
   return spec.retention?.ageMs ?? clusterRetention(state).ageMs;
 }
 
+/**
+ * Whether a user has chosen the age of a run. The cluster's row has an age whichever of its settings
+ * was changed, so there the default value does not count.
+ */
+export function hasExplicitAge(state: CellState, { spec }: RunRecord): boolean {
+  return spec.retention?.ageMs !== undefined || clusterRetention(state).ageMs !== DEFAULTS.ageMs;
+}
+
 /** Whether a user has asked for a run to be retained for longer than the default. */
 export function hasLongRetention(state: CellState, run: RunRecord): boolean {
   return retentionAgeOf(state, run) > FINISHED_AGE_MAX_MS;

@@ -9,6 +9,7 @@ import type { CellState, RunRecord } from '../state/state.ts';
 import type { Outcome } from '../spec/types.ts';
 import { withLists } from '../state/conditions.ts';
 import { valueBytes } from '../../lib/values/output-values.ts';
+import { withFailureMark } from './failed-jobs.ts';
 
 export function valuesBytes(outcome: Outcome | null): number {
   if (outcome === null) return 0;
@@ -22,10 +23,11 @@ export function valuesBytes(outcome: Outcome | null): number {
  * Reduces a run that has just finished. The spec shrinks to names, dependencies and parameters.
  */
 export function summarise(state: CellState, run: RunRecord): void {
-  keepSource(state, run);
+  const { spec } = run;
   const writable = editRun(state, run);
-  const names = keptNames(withLists(run, run.spec));
-  writable.spec = summarySpec(run.spec, names, keptConditions(run.spec));
+  const names = keptNames(withLists(run, spec));
+  writable.spec = withFailureMark(state, run, summarySpec(spec, names, keptConditions(spec)));
   writable.summary = true;
+  keepSource(state, run, spec);
   state.sharedParts.share(writable);
 }

@@ -23,6 +23,8 @@ export const featureLevels = {
   requiredFixedPath: 11,
   /** The side of a partition that takes over holds the unmarked modules of triggers and jobs. */
   triggeredWorkRunsOnce: 11,
+  /** Failed jobs have `isFailedJob`, and keep their specs until they are repaired. */
+  retainedFailures: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

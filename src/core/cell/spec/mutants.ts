@@ -87,6 +87,8 @@ export type CellMutant =
   | 'removed-run-stays'
   | 'removed-success-forgotten'
   | 'last-runs-expire'
+  | 'failed-job-expires'
+  | 'merge-removes-failed-job'
   | 'retained-logs-expire'
   | 'cached-files-expire'
   | 'merge-removes-kept-run'

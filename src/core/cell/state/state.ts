@@ -662,10 +662,12 @@ export interface CellState {
   readonly finished: Map<RunNumber, RunRecord>;
   /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
   readonly cache: ResultCache<ModuleRecord>;
-  /** Derived: the finished runs whose full spec is kept, in no fixed order. */
+  /** Derived: the finished runs whose full spec is kept, apart from `failedJobs`, in no fixed order. */
   readonly sources: Map<RunNumber, RunRecord>;
   /** Derived: the total size of the specs in `sources`. */
   sourceBytes: number;
+  /** Derived: the finished runs that have `isFailedJob` and their full spec, in no fixed order. */
+  readonly failedJobs: Map<RunNumber, RunRecord>;
   /** What recently finished runs can share with the next ones. It only saves memory. */
   readonly sharedParts: SharedParts;
   /** The remembered request keys, oldest first. */
@@ -798,6 +800,7 @@ export function createCell(hooks: CellHooks): CellState {
     cache: new ResultCache(),
     sources: new Map(),
     sourceBytes: 0,
+    failedJobs: new Map(),
     sharedParts: new SharedParts(),
     requests: new Map(),
     requestHorizon: 0,

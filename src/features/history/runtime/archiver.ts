@@ -90,10 +90,10 @@ export class Archiver implements Duty {
     if (!this.#pending.has(run.number)) return true;
     this.#isUrgent = true;
     if (mutant(this.#init.context.init, 'retired-before-archived')) return true;
-    const { finished, finishedModules, finishedBytes } = this.#state;
+    const { finished, finishedModules, finishedBytes, failedJobs } = this.#state;
     return (
       this.#isFailing &&
-      (finished.size > OVERLOAD * FINISHED_RUNS_MAX ||
+      (finished.size - failedJobs.size > OVERLOAD * FINISHED_RUNS_MAX ||
         finishedModules > OVERLOAD * FINISHED_MODULES_MAX ||
         finishedBytes > OVERLOAD * FINISHED_BYTES_MAX)
     );

@@ -33,6 +33,7 @@ import { describe } from './occurrences.ts';
 import { owe } from './outbox.ts';
 import { receiversOf, type Subject } from './receivers.ts';
 import { extendStreak, type Fault } from './streaks.ts';
+import { FAILED_JOBS_MAX } from '../../../records/automation/trigger-limits.ts';
 
 const faults: Readonly<Record<Occasion['outcome'] | UnstartedCause, Fault | undefined>> = {
   fired: undefined,
@@ -160,6 +161,8 @@ function reasonOf({ kind, outcome, run, detail }: Occasion, count: number): stri
     case 'overlap':
       return `${what} ${count === 1 ? 'was' : 'were'} skipped, because run ${parseRunId(run).short} has not finished`;
     case 'full':
+      if (detail === String(FAILED_JOBS_MAX))
+        return `${what} was skipped, because the failed jobs of the task fill its share`;
       return `${what} was skipped, because the trigger has reached its limit of ${detail} unfinished runs`;
     default:
       return detail;

@@ -57,6 +57,8 @@ const ROUTES: Readonly<Record<ProblemCode, Route>> = {
   overdue: { via: 'alert', quietMs: HOUR_MS },
   elsewhere: { via: 'stall' },
   'poll-failed': { via: 'alert', quietMs: HOUR_MS },
+  'many-failures': { via: 'alert', quietMs: HOUR_MS },
+  'failures-full': { via: 'alert', quietMs: HOUR_MS },
 };
 
 /** At its limit of runs, a followed repository keeps its commits queued, so no occasion is lost. */
@@ -86,6 +88,12 @@ function alertOf(state: CellState, id: string, code: ProblemCode): TriggerAlert 
 export function openAlertsOf(state: CellState, id: string): TriggerAlert[] {
   if (state.tables.triggerAlerts.rows.size === 0) return [];
   return problemCodes.flatMap((code) => alertOf(state, id, code) ?? []).filter(isOpen);
+}
+
+/** Whether the leader has recorded that a task's failed jobs fill its share, so that it takes no more. */
+export function isFullOfFailures(state: CellState, id: string): boolean {
+  if (state.failedJobs.size === 0) return false;
+  return alertOf(state, id, 'failures-full')?.isOpen === true;
 }
 
 /** Returns the problems of a trigger that ended while their notification was put off. */

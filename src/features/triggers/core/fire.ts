@@ -6,6 +6,7 @@ import { SEEN_FILES_MAX, seenFile } from '../../../records/automation/files.ts';
 import type { Build } from '../../../records/automation/repository.ts';
 import {
   CATCH_UP_DEFAULT_MS,
+  FAILED_JOBS_MAX,
   FETCHING_PER_TRIGGER_MAX,
   HELD_RUNS_PER_TRIGGER_MAX,
   LIVE_RUNS_PER_TRIGGER_MAX,
@@ -52,6 +53,7 @@ import {
 import { occasionKey } from '../../../core/cell/spec/occasion-key.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { withDueTime } from '../../../core/cell/waits/due-time.ts';
+import { isFullOfFailures } from './alerts.ts';
 import { holdReason, heldUntil } from './holds.ts';
 import { closeFetch, isTrusted, progressOf } from './occasions/progress.ts';
 import { olderPreparerProblem, olderWorkerProblem } from '../../../upgrade/state/older-node.ts';
@@ -326,6 +328,8 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   // A request that starts no run is not subject to `overlap` or to any limit.
   const joined = given && joinUnfinishedJob(state, given, requestKey, isGeneratedKey(occasion));
   if (joined !== undefined) return only(joined);
+  if (isFullOfFailures(state, row.id))
+    return skip(state, command, 'full', { detail: String(FAILED_JOBS_MAX) });
   const held = isBackfill ? undefined : holdReason(state, command, given);
   if (held !== undefined && holdCapacity(state, row.id) <= 0)
     return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });

@@ -53,6 +53,7 @@ import { keyAdvice } from '../../../core/text/health.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { PlacementCheck } from '../../../core/plan/placement-check.ts';
 import { whyStuck, type RunsOfTrigger } from './stuck-runs.ts';
+import { failureLoadOf } from '../../../core/cell/retention/failed-jobs.ts';
 
 export interface Problem {
   readonly code: ProblemCode;
@@ -75,6 +76,14 @@ const POLL_FAILED_GRACE_MS = 120_000;
 const UNWATCHED_GRACE_MS = 60_000;
 /** This leaves another node time to encrypt a secret again after a key rotation. */
 const SECRET_GRACE_MS = 15_000;
+
+/** A task is reported when its failed jobs take this much of its share. */
+const MANY_FAILURES_LOAD = 0.02;
+const JUDGED_WHILE_YIELDING: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
+  'elsewhere',
+  'many-failures',
+  'failures-full',
+]);
 
 export interface ProblemFacts {
   /** The time on the log's clock. */
@@ -120,7 +129,7 @@ const checks: readonly Check[] = [
   pollFailed,
 ];
 
-/** Returns every trigger with its current problems. A paused trigger has none. */
+/** Returns every trigger with its current problems. A paused trigger still takes jobs, and has only their problems. */
 export function triggerProblems(state: CellState, facts: ProblemFacts): ProblemsOfTrigger[] {
   const placement = new PlacementCheck(state);
   const unfinished: RunRecord[] = [];
@@ -129,7 +138,8 @@ export function triggerProblems(state: CellState, facts: ProblemFacts): Problems
   unfinished.sort((a, b) => a.number - b.number);
   const runs = Map.groupBy(unfinished, triggerIdOf);
   const problemsOf = (name: string, row: Row): Problem[] => {
-    if (isTriggerPaused(state, row.id)) return [];
+    const failures = failedJobs(state, name, facts.now);
+    if (isTriggerPaused(state, row.id)) return failures;
     const dismissed = dismissedAt(state, row.id);
     const subject: Subject = {
       ...facts,
@@ -143,9 +153,10 @@ export function triggerProblems(state: CellState, facts: ProblemFacts): Problems
       runs: runs.get(row.id) ?? [],
       dismissedAt: isTrusted(dismissed, facts.wall) ? dismissed : 0,
     };
-    return leavesSchedules(state)
+    const others = leavesSchedules(state)
       ? whileYielding(subject)
       : checks.flatMap((check) => check(subject) ?? []);
+    return [...others, ...failures];
   };
   return [...state.tables.triggers.rows].flatMap(([name, rows]) =>
     rows.map((row) => ({ name, row, problems: problemsOf(name, row) })),
@@ -159,7 +170,7 @@ function problem(code: ProblemCode, message: string, graceMs = NO_GRACE_MS): Pro
 /** The side of a partition that yields cannot judge the other's work, so it keeps what is recorded. */
 function whileYielding({ state, row, history, isRejectedBy }: Subject): Problem[] {
   const recorded = openAlertsOf(state, row.id).flatMap(({ code, message }) =>
-    code === 'elsewhere' ? [] : problem(code, message),
+    JUDGED_WHILE_YIELDING.has(code) ? [] : problem(code, message),
   );
   if (history.find(isScheduled)?.outcome !== 'elsewhere') return recorded;
   const rejecting = absentNodes(state).filter((node) => isRejectedBy?.(node) === true);
@@ -169,6 +180,23 @@ function whileYielding({ state, row, history, isRejectedBy }: Subject): Problem[
       : 'start them, or if they are off, run `skein cluster recover --vouch`';
   const message = `its scheduled times are left to nodes that this one cannot reach; ${advice}`;
   return [...recorded, problem('elsewhere', message)];
+}
+
+function failedJobs(state: CellState, name: string, now: number): Problem[] {
+  const load = failureLoadOf(state, name, now);
+  if (load < MANY_FAILURES_LOAD) return [];
+  const advice = `list them with \`skein runs list --name ${shellQuote(name)} --phase failed\`, and rerun or delete them`;
+  return [
+    load < 1
+      ? problem(
+          'many-failures',
+          `its failed jobs are piling up, and it will refuse new ones when they fill its share; ${advice}`,
+        )
+      : problem(
+          'failures-full',
+          `its failed jobs fill its share, so it refuses new jobs and holds its backlog; ${advice}`,
+        ),
+  ];
 }
 
 function isScheduled({ kind }: Occasion): boolean {

@@ -24,6 +24,7 @@ import { hasOtherFiles } from './other-files.ts';
 import {
   BACKLOG_BYTES_MAX,
   BACKLOG_JOBS_MAX,
+  FAILED_JOBS_MAX,
   JOB_BACKLOG_MAX,
 } from '../../../records/automation/trigger-limits.ts';
 import { findRunOrJob } from '../../../core/cell/job-views/view.ts';
@@ -63,6 +64,8 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
 }
 
 function fullMessage(limit: string): string {
+  if (limit === String(FAILED_JOBS_MAX))
+    return 'the failed jobs of the task had filled its share; rerun or delete them, and try again';
   if (limit === String(BACKLOG_JOBS_MAX))
     return `the backlog had reached its limit of ${limit} waiting jobs or ${BACKLOG_BYTES_MAX / 2 ** 20} MiB of inputs; try again when some have finished`;
   return limit === String(JOB_BACKLOG_MAX)

@@ -1,7 +1,6 @@
 /** What an operator must know about the backlog, for `skein status` and the web UI. */
 import { backlogLoad } from '../../../core/cell/rules/backlog/accept.ts';
 import { PARKED_RUNS_MAX } from '../../../core/cell/backlog/window.ts';
-import { recentlyDropped } from '../../../core/cell/retention/dropped-failures.ts';
 import { liveRunCount, type CellState } from '../../../core/cell/state/state.ts';
 import { formatCount, grouped } from '../../../core/text/count.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
@@ -25,17 +24,7 @@ export interface WaitingJobs {
 }
 
 export function jobWarnings(state: CellState, jobs: WaitingJobs, now: number): JobWarning[] {
-  const dropped = recentlyDropped(state, now).map(({ task, count }): JobWarning => {
-    const text = `retention has removed ${formatCount(count, 'failed job')} of ${task} early, which can no longer be rerun`;
-    const advice = `While its jobs keep failing, hold them: skein queue pause ${shellQuote(task)}`;
-    return { code: 'failures-dropped', text, advice };
-  });
-  return [
-    ...limitWarning(state, jobs),
-    ...retryWarning(state, jobs),
-    ...keyWarning(state, now),
-    ...dropped,
-  ];
+  return [...limitWarning(state, jobs), ...retryWarning(state, jobs), ...keyWarning(state, now)];
 }
 
 function keyWarning({ backlog }: CellState, now: number): JobWarning[] {

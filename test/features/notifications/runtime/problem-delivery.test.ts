@@ -9,7 +9,10 @@ import { Delivery } from '../../../../src/features/notifications/runtime/deliver
 import { StallWatch } from '../../../../src/features/notifications/runtime/stall-watch.ts';
 import { openAlerts } from '../../../../src/features/triggers/core/alerts.ts';
 import { TriggerWatch } from '../../../../src/features/triggers/runtime/trigger-watch.ts';
-import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../../src/records/automation/trigger-limits.ts';
+import {
+  FAILED_JOBS_BYTES_MAX,
+  LIVE_RUNS_PER_TRIGGER_MAX,
+} from '../../../../src/records/automation/trigger-limits.ts';
 import {
   problemCodes,
   REJECTIONS_MAX,
@@ -55,6 +58,17 @@ function watched(pipeline = ''): Following {
   ci.cell.apply({ type: 'put', table: 'secrets', key: 'KEY', row: '', value });
   listen(ci, pipeline);
   return ci;
+}
+
+/** Leaves a failed job that takes this fraction of the budget. */
+function failJob(ci: Following, fraction: number): void {
+  ci.put({});
+  const number = ci.cell.submit([module('a')]);
+  ci.cell.apply({ type: 'cancel', run: number, reason: '' });
+  const run = ci.cell.state.runs.get(number)!;
+  const valuesBytes = fraction * FAILED_JOBS_BYTES_MAX;
+  const summary = { ...run.spec, name: 't', isFailedJob: true } as const;
+  ci.cell.state.failedJobs.set(number, { ...run, phase: 'failed', spec: summary, valuesBytes });
 }
 
 /** Returns the titles that the receivers get, one per line. */
@@ -139,6 +153,14 @@ const causes: Record<ProblemCode, (ci: Following) => RegExp> = {
     ci.follow().server.listError = new Error('the token has expired');
     ci.work();
     return /cannot poll/;
+  },
+  'many-failures'(ci) {
+    failJob(ci, 0.1);
+    return /many failed jobs/;
+  },
+  'failures-full'(ci) {
+    failJob(ci, 0.7);
+    return /refuses jobs/;
   },
 };
 

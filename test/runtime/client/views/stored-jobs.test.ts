@@ -16,7 +16,6 @@ import { activeRuns } from '../../../../src/runtime/client/views/active-runs.ts'
 import { queueView } from '../../../../src/runtime/client/views/queue-view.ts';
 import { queueCounts } from '../../../../src/runtime/client/views/task-counts.ts';
 import { BacklogCell, taskRun } from '../../../core/cell/support/backlog-cell.ts';
-import { failed } from '../../../core/cell/support/cells.ts';
 import { isWhole } from '../../../core/cell/support/halves.ts';
 
 const HOUR_MS = 3_600_000;
@@ -127,16 +126,12 @@ test('cancelling a task leaves its executing jobs, its later ones and other task
   isWhole(cell);
 });
 
-test('status warns about a backlog at 80 %, and about failed jobs that retention has removed', () => {
+test('status warns about a backlog at 80 %', () => {
   const cell = new BacklogCell();
   const codes = () => queueCounts(cell.state, cell.now).warnings!.map(({ code }) => code);
-  const { run } = cell.start();
-  cell.finish(run, failed());
+  cell.start();
   cell.state.backlog.bytes = 0.79 * BACKLOG_BYTES_MAX;
   assert.deepEqual(codes(), []);
   cell.state.backlog.bytes = 0.8 * BACKLOG_BYTES_MAX;
-  cell.apply({ type: 'retire', runs: [run] });
-  assert.deepEqual(codes(), ['backlog-full', 'failures-dropped']);
-  cell.now += 25 * HOUR_MS;
   assert.deepEqual(codes(), ['backlog-full']);
 });

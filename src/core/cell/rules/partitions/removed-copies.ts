@@ -21,13 +21,15 @@ import {
 } from '../../state/state.ts';
 import { cancelRun } from '../finish.ts';
 import { pauseOnce } from '../pause.ts';
+import { awaitsRepair } from '../../retention/failed-jobs.ts';
 
 /**
  * Whether retention would have removed a run by now, had it finished at its last activity. Whether
  * an unfinished run is stale does not depend on the settings.
  */
 export function isPastRetention(state: CellState, run: RunRecord): boolean {
-  const { now, finished } = state;
+  const { now, finished, failedJobs } = state;
+  if (awaitsRepair(state, run) && !mutant(state.hooks, 'merge-removes-failed-job')) return false;
   // The leader decides about these once it has all runs of their series.
   if (isRunFinal(run.phase) && (keepLastOf(state, run) > 0 || hasLongRetention(state, run)))
     return false;
@@ -37,7 +39,7 @@ export function isPastRetention(state: CellState, run: RunRecord): boolean {
     Math.max(run.submittedAt, run.finishedAt),
   );
   if (now - activeAt > FINISHED_AGE_MAX_MS) return true;
-  if (finished.size < FINISHED_RUNS_MAX) return false;
+  if (finished.size - failedJobs.size < FINISHED_RUNS_MAX) return false;
   for (const { finishedAt } of finished.values()) if (finishedAt < activeAt) return false;
   return true;
 }

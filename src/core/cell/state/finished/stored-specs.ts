@@ -1,17 +1,15 @@
 /**
  * Keeps the encoded specs of the most recently finished runs, within a size budget, so that they
- * can be rerun.
+ * can be rerun. Those of failed jobs are outside that budget, and are never evicted.
  */
 import { assert } from '../../../lib/assert.ts';
 import { SOURCE_BYTES_MAX, SOURCES_BYTES_MAX } from '../../spec/limits.ts';
 import { editRun } from '../mutate.ts';
 import type { CellState, RunRecord } from '../state.ts';
+import type { RunSpec } from '../../spec/types.ts';
 
-/**
- * Stores a finishing run's full spec, and evicts the oldest specs if needed. Call it before the
- * spec is reduced to a summary.
- */
-export function keepSource(state: CellState, run: RunRecord, spec = run.spec): void {
+/** Stores a finished run's full spec, and evicts the oldest specs if needed. */
+export function keepSource(state: CellState, run: RunRecord, spec: RunSpec): void {
   const source = state.hooks.encodeSubmit(spec, state.level);
   if (source.length === 0 || source.length > SOURCE_BYTES_MAX) return;
   editRun(state, run).source = source;
@@ -51,6 +49,7 @@ function earlierOf(run: RunRecord, other: RunRecord | undefined): RunRecord {
 }
 
 export function addSource(state: CellState, run: RunRecord): void {
+  if (run.spec.isFailedJob === true) return void state.failedJobs.set(run.number, run);
   state.sources.set(run.number, run);
   state.sourceBytes += run.source?.length ?? 0;
 }
@@ -60,5 +59,6 @@ export function addSource(state: CellState, run: RunRecord): void {
  * or its spec is deleted.
  */
 export function dropSource(state: CellState, run: RunRecord): void {
+  state.failedJobs.delete(run.number);
   if (state.sources.delete(run.number)) state.sourceBytes -= run.source?.length ?? 0;
 }
