@@ -171,6 +171,8 @@ export const exemptions = {
   S222: {
     'unmarked-commit': 'The run was lost in that way, and its client has submitted it again.',
     'last-copy': 'Only the disk that was restored had the run under this ID.',
+    reissued:
+      'Another request got the ID while no disk had the run, which a later restore brought back.',
     'joining-copy': 'The run was lost with the copy of a joining node.',
   },
   S225: {

@@ -15,6 +15,7 @@
  * @invariant S225 No trigger, secret, token or other row that a user wrote is lost, and no removed
  *   one returns, while some disk still knows of it.
  */
+import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { NodeId, RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Invariant, NodeView, Report } from '../checker.ts';
@@ -67,6 +68,8 @@ export class RestoreChecker implements Checker {
   readonly #promised: ReadonlyMap<string, RunId>;
   /** The facts that the final state must have, by their `loss`. */
   readonly #required = new Map<string, Fact>();
+  /** The facts that no disk had at some time. */
+  readonly #onceLost = new Set<string>();
   readonly #excuses = new Map<string, Excuse>();
 
   constructor(report: Report, promised: ReadonlyMap<string, RunId>) {
@@ -92,6 +95,8 @@ export class RestoreChecker implements Checker {
       // A client may still receive the acknowledgement of a run that nothing requires yet.
       for (const fact of [...this.#required.values(), ...factsIn(whole)])
         if (fact.holdsIn(whole)) this.#excuses.set(fact.loss, excuseFor(fact, logs));
+    for (const [loss, { fact }] of this.#excuses)
+      if (logs.every(({ whole }) => !fact.holdsIn(whole))) this.#onceLost.add(loss);
     for (const { marked, joiningNode } of logs)
       for (const [loss, { fact, holders }] of this.#excuses) {
         if (!fact.holdsIn(marked)) continue;
@@ -136,8 +141,17 @@ export class RestoreChecker implements Checker {
     for (const { invariant, loss, holdsIn } of facts) {
       if (holdsIn(state)) continue;
       const excuse = this.#excuses.get(loss);
-      this.#report(invariant, loss, excuse?.holders.size === 0 ? excuse.exemption : undefined);
+      const exemption = excuse?.holders.size === 0 ? excuse.exemption : undefined;
+      this.#report(invariant, loss, exemption ?? this.#whyReissued(state, loss));
     }
+  }
+
+  /** A later restore can bring back a run whose ID another request got while no disk had it. */
+  #whyReissued(state: CellState, loss: string): 'reissued' | undefined {
+    if (!this.#onceLost.has(loss)) return undefined;
+    const [key, runId] = [...this.#promised].find((one) => runHasId(...one).loss === loss) ?? [];
+    const owner = runId && findRun(state, runId)?.requestKey;
+    return owner && owner !== key ? 'reissued' : undefined;
   }
 }
 
