@@ -57,6 +57,7 @@ import { StateChecker } from './state.ts';
 import { SyncChecker } from './consensus/sync.ts';
 import { TableChecker } from './tables.ts';
 import { TimingChecker } from './timing.ts';
+import { DeliveryChecker } from './automation/deliveries.ts';
 import { TriggerChecker } from './automation/triggers.ts';
 import { WriteChecker } from './writes.ts';
 import { WaitChecker } from './automation/waits.ts';
@@ -211,6 +212,7 @@ export class Checkers {
       withdrawnTimes,
       this.notifications,
       this.tables,
+      new DeliveryChecker(report),
       new WriteChecker(report),
       new AuditChecker(report),
       new WaitChecker(report),

@@ -61,6 +61,10 @@ import { everyNode } from '../scenarios/scheduling/every-node.ts';
 import { offlineListed } from '../scenarios/membership/offline-listed.ts';
 import { jobsUpdatedApart } from '../scenarios/scheduling/jobs-updated-apart.ts';
 import { triggeredOnce } from '../scenarios/automation/triggered-once.ts';
+import {
+  keptDeliveriesApart,
+  keptDeliveriesFailover,
+} from '../scenarios/automation/kept-deliveries.ts';
 import { schedulesApart } from '../scenarios/automation/schedules-apart.ts';
 import { triggerEditsRace } from '../scenarios/automation/trigger-edits-race.ts';
 import { restoredTriggers } from '../scenarios/automation/restored-triggers.ts';
@@ -196,6 +200,8 @@ export const cellDrills = {
   restoredTriggers,
   imagesApart,
   schedulesApart,
+  keptDeliveriesApart,
+  keptDeliveriesFailover,
   triggeredOnce,
   jobsUpdatedApart,
   triggerEditsRace,

@@ -91,6 +91,7 @@ import { idleCluster } from './membership/idle-cluster.ts';
 import { offlineListed } from './membership/offline-listed.ts';
 import { shareSchedule } from './automation/share-schedule.ts';
 import { triggeredOnce } from './automation/triggered-once.ts';
+import { keptDeliveriesApart, keptDeliveriesFailover } from './automation/kept-deliveries.ts';
 import { schedulesApart } from './automation/schedules-apart.ts';
 import { triggerEditsRace } from './automation/trigger-edits-race.ts';
 import { restoredTriggers } from './automation/restored-triggers.ts';
@@ -339,6 +340,8 @@ export const scenarios: readonly Scenario[] = [
   restoredTriggers,
   imagesApart,
   schedulesApart,
+  keptDeliveriesApart,
+  keptDeliveriesFailover,
   triggeredOnce,
   shareSchedule,
   triggerEditsRace,

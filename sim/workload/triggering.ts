@@ -1,6 +1,6 @@
 /**
  * Clients that add, edit, pause, resume, fire and remove triggers through random nodes. Once the
- * faults have stopped and the cells have merged, they clear all schedules, so that the work ends.
+ * faults have stopped and the cells have merged, they clear all schedules and pauses, so that the work ends.
  */
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../src/core/cell/tables/values.ts';
@@ -86,6 +86,14 @@ export class TriggerClient {
         const cleared = encodeValue('triggers', { ...value, on: { ...value.on, schedule: [] } });
         this.#write(node, 'put', name, id, cleared);
       }
+  }
+
+  /** Resumes every paused trigger that the node knows, so that its kept deliveries run. */
+  resumeAll(node: SimNode): void {
+    const tables = node.replica?.state.tables;
+    for (const [name, rows] of tables?.triggers.rows ?? [])
+      for (const { id } of rows)
+        if (tables!.triggerPauses.rows.has(id)) this.#write(node, 'resume', name, id, '');
   }
 
   #write(
@@ -203,8 +211,10 @@ export class Triggering {
       for (const node of nodes) {
         const { replica } = node;
         if (replica?.leads !== true) continue;
-        if (!mustMerge || nodes.every(({ runtime }) => runtime?.cell === replica.cell))
+        if (!mustMerge || nodes.every(({ runtime }) => runtime?.cell === replica.cell)) {
           this.#client.clearSchedules(node);
+          this.#client.resumeAll(node);
+        }
       }
       this.#clearLater(mustMerge);
     });

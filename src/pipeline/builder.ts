@@ -270,7 +270,7 @@ export interface ConcurrencyDefinition {
   readonly 'cancel-in-progress'?: boolean | ItemExpression;
   /**
    * With `single`, a new run replaces the run that is waiting. With `max`, all runs wait.
-   * @default 'single'
+   * @default runs wait in order, and a push replaces a waiting build of its ref
    */
   readonly queue?: 'single' | 'max';
 }

@@ -250,6 +250,10 @@ export const runRest = struct({
    * (`core/cell/rules/failed-jobs.ts`).
    */
   isFailedJob: added(11, flag, drop('only the reducer sets it')),
+  /** Set if `concurrency` has neither `queue` nor `cancel-in-progress`. It overrides `queue`. */
+  waitsInOrder: added(11, flag, drop('the run then replaces the waiting runs, as it always has')),
+  /** Set if the run is for a push that a webhook has delivered. */
+  isDeliveredPush: added(11, flag, drop('only the reducer sets it')),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

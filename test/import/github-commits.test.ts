@@ -125,6 +125,7 @@ test('each pull request has its own concurrency group', async () => {
   const yaml = imported(
     `${on}\nconcurrency: 'pr-\${{ github.event.pull_request.number || github.ref_name }}'`,
   );
+  assert.match(yaml, /queue: single/);
   assert.match((await compiled(yaml, REVIEW)).concurrency!.group, /pr-7$/);
   assert.match((await compiled(yaml, { branch: 'fix' })).concurrency!.group, /pr-fix$/);
 });

@@ -15,6 +15,8 @@ const SEEDS = ['1'];
 const SLOW: ReadonlySet<string> = new Set([
   'edit-on-share',
   'triggered-once',
+  'kept-deliveries-apart',
+  'kept-deliveries-failover',
   'missing-program',
   'rows-apart',
   'failed-files-apart',

@@ -189,11 +189,19 @@ class Audit {
     return this.#isUnfinished(occasion) ? 'unfinished' : undefined;
   }
 
-  /** A pause drops times and deliveries. Files wait for its end. */
-  #isPaused({ at, answeredAt = at + COMMIT_MS, runId }: Occasion): boolean {
-    const { kind, pauses } = this.#account;
-    if (kind === 'files' || runId !== undefined) return false;
-    return pauses.some(({ from, to }) => from <= answeredAt && at <= to);
+  /** A pause drops times, and the pushes that another one of their branch replaces. The rest waits. */
+  #isPaused(occasion: Occasion): boolean {
+    const { kind, pauses, occasions } = this.#account;
+    const covering = pauses.filter((pause) => isDuring(pause, occasion));
+    if (kind === 'schedule') return occasion.runId === undefined && covering.length > 0;
+    if (kind === 'files' || occasion.runId === undefined || occasion.execution !== undefined)
+      return false;
+    const replaces = (other: Occasion): boolean =>
+      other.work === occasion.work &&
+      other.id !== occasion.id &&
+      other.runId !== undefined &&
+      (other.answeredAt ?? Infinity) >= (occasion.answeredAt ?? occasion.at);
+    return covering.some((pause) => occasions.some((one) => replaces(one) && isDuring(pause, one)));
   }
 
   #outageAt(time: number): Outage | undefined {
@@ -522,4 +530,8 @@ function describe({ name, kind, overlap }: Account, occasion: Occasion): string 
   const ran = hasFailed(occasion) ? 'failed' : `was ${execution?.end}`;
   const fate = execution === undefined ? unstarted : `run ${runId} ${ran}`;
   return `${what} ${id} of trigger ${name} (overlap: ${overlap}) was due at ${(at / 1000).toFixed(1)} s; ${fate}, and nobody was notified`;
+}
+
+function isDuring({ from, to }: Period, { at, answeredAt = at + COMMIT_MS }: Occasion): boolean {
+  return from <= answeredAt && at <= to;
 }

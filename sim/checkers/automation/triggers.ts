@@ -40,9 +40,12 @@ import type { LogListener, Logs, LogTrack } from '../consensus/logs.ts';
 import type { Confirmations, Success } from '../merge/confirmations.ts';
 import { waitsForAnotherCell } from '../observed.ts';
 import { firstThatApplies } from '../exemptions.ts';
+import { KEPT_REASON } from './deliveries.ts';
 
 /** Two clocks that are each this wrong can make the reducer distrust and reset a trigger's progress. */
 const CLOCK_ERROR_MAX_MS = 11 * 3_600_000;
+/** From this level on, the default `overlap` of a schedule does not count jobs. */
+const IGNORES_JOBS_FROM_LEVEL = 11;
 
 type Fire = Extract<Command, { type: 'fire' }>;
 type Write = Extract<Command, { type: 'trigger' }>;
@@ -147,11 +150,14 @@ export class TriggerChecker implements Checker, LogListener {
     this.#fired.push({ id, kind, occasion, time });
     if (command.withheld !== undefined)
       this.#report('S82', `${what} fired although it was withheld (${command.withheld.reason})`);
+    // S285 covers the deliveries that are kept. Their runs neither skip nor replace others.
+    if (kind === 'webhook' && run !== undefined && isKept(run)) return;
     if (kind !== 'manual' && state.tables.triggerPauses.rows.has(id))
       this.#report('S62', `${what} fired during a pause`);
     if (run === undefined) return;
     const skips = on.overlap === 'skip' || (on.overlap === 'default' && kind === 'schedule');
-    const others = othersOf(state, run);
+    const ignoresJobs = on.overlap === 'default' && state.level >= IGNORES_JOBS_FROM_LEVEL;
+    const others = othersOf(state, run).filter((other) => !ignoresJobs || !isJob(other));
     if (
       skips
         ? others.some((other) => !belongsToSource(state, other))
@@ -283,7 +289,7 @@ function workOf(module: ModuleRecord): string {
   return `${moduleName(module)} of ${module.run.requestKey}`;
 }
 
-/** Returns the other unfinished runs of the same trigger and ref, except backfills and approvals. */
+/** Returns the other unfinished runs of the same trigger and ref, except backfills, approvals and kept deliveries. */
 function othersOf({ runs }: CellState, run: RunRecord): RunRecord[] {
   return [...runs.values()].filter(
     (other) =>
@@ -292,8 +298,17 @@ function othersOf({ runs }: CellState, run: RunRecord): RunRecord[] {
       triggerIdOf(other) === triggerIdOf(run) &&
       other.spec.occasion?.build?.revision.ref === run.spec.occasion?.build?.revision.ref &&
       other.spec.occasion?.build?.role !== 'approval' &&
+      !isKept(other) &&
       !isBackfilled(other),
   );
+}
+
+function isKept({ paused, startedAt }: RunRecord): boolean {
+  return paused?.reason === KEPT_REASON && startedAt === 0;
+}
+
+function isJob({ spec }: RunRecord): boolean {
+  return spec.trigger!.kind === 'manual' && spec.occasion?.code !== undefined;
 }
 
 /** Whether a run was sent by a merge source that has not closed, and so is not this cell's yet. */

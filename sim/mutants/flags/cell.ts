@@ -825,6 +825,21 @@ export const triggerMutants = [
     rule: 'triggers',
     breaks: 'Cancelling a run that a restore holds runs its clean-up.',
   },
+  {
+    name: 'paused-delivery-dropped',
+    rule: 'triggers',
+    breaks: 'A paused trigger drops a delivery.',
+  },
+  {
+    name: 'merged-delivery-stays-paused',
+    rule: 'triggers',
+    breaks: 'A kept delivery still waits after the other side has resumed its trigger.',
+  },
+  {
+    name: 'unprepared-delivery-has-no-run',
+    rule: 'triggers',
+    breaks: 'A delivery whose fetch keeps failing gets no failed run.',
+  },
   { name: 'trigger-pause-ignored', rule: 'triggers', breaks: 'A paused schedule fires.' },
   {
     name: 'waiting-job-not-updated',

@@ -34,8 +34,9 @@ export function readConcurrency(
   else if (queue !== undefined)
     refuse(queue, 'queue', '`single`, or `max` without `cancel-in-progress`', scope.notes);
   if (name === undefined) return undefined;
-  const group = `${project}/${name}`;
-  return Object.keys(settings).length === 0 ? group : { group, ...settings };
+  // GitHub keeps only the newest waiting run, which `cancel-in-progress: true` implies here too.
+  if (isCancelling !== true) settings['queue'] ??= 'single';
+  return { group: `${project}/${name}`, ...settings };
 }
 
 /**

@@ -79,3 +79,5 @@ export const TIME_SERIES_MAX = 256;
 export const WITHDRAWALS_MAX = 128;
 /** Different requirements for which a trigger can skip modules. */
 export const UNMET_REQUIREMENTS_MAX = 64;
+/** The marks that identify the project of a trigger. */
+export const PROJECT_MARKS_MAX = 8;

@@ -2,6 +2,7 @@
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../limits.ts';
 import {
+  added,
   choice,
   flag,
   list,
@@ -26,6 +27,7 @@ import {
   KEEP_KEYS_MS_MAX,
   KEEP_KEYS_MS_MIN,
   OCCASION_LENGTH_MAX,
+  PROJECT_MARKS_MAX,
   SCHEDULES_PER_TRIGGER_MAX,
   TRIGGER_HISTORY_MAX,
   TRIGGER_PATH_LENGTH_MAX,
@@ -117,6 +119,8 @@ export const triggerValue = struct({
   byAdmin: trailing(flag),
   /** The reducer completes it, and passes it on to later versions (`core/cell/job-code`). */
   waiting: trailing(waitingVersion),
+  /** What identifies the project of the pipeline file (`features/triggers/cli/project.ts`). */
+  project: added(11, values(name, PROJECT_MARKS_MAX)),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 

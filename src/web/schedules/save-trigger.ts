@@ -42,6 +42,12 @@ function updateOf(edited: TriggerJson, { on }: CompiledTriggerJson) {
   // Without this, the node that serves this page would take over watching the directory.
   const node = settingsOf(edited).files?.node ?? '';
   const watched = on?.files?.labels.length === 0 && { on: { ...on, files: { ...on.files, node } } };
-  const { path } = edited;
-  return { ...watched, ...(path && { path }), id: edited.id, expectedVersion: edited.version };
+  const { path, project } = edited;
+  return {
+    ...watched,
+    ...(path && { path }),
+    ...(project && { project }),
+    id: edited.id,
+    expectedVersion: edited.version,
+  };
 }

@@ -258,9 +258,12 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
     }
   });
 
-  await step('trigger view shows a failed fetch', async () => {
-    await deliver(a, 'ci', { ref: 'refs/heads/main', after: 'f'.repeat(40) });
+  await step('a failed fetch is retried until a newer push of its ref has a run', async () => {
+    const { status } = await deliver(a, 'ci', { ref: 'refs/heads/main', after: 'f'.repeat(40) });
+    assert.equal(status, 'pending');
+    await deliver(a, 'ci', push('newer'));
     await until('the failure', async () => (await historyOf(b, 'ci'))[0]!.outcome === 'failed');
+    assert.match(await skein(cluster, 'runs', 'list', '-o', 'json'), /SOURCE_FETCH_FAILED/);
     assert.match(await skein(cluster, 'trigger', 'view', 'ci'), /cannot fetch f{12} from /);
   });
 

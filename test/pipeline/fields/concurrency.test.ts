@@ -34,6 +34,20 @@ test('`concurrency` accepts a name or a map, and its expressions can use paramet
   assert.deepEqual(await of(written, { target: 'live' }), { ...plain, group: 'site-live-3.10' });
 });
 
+test('runs wait in order unless the pipeline sets `queue` or cancels the run in progress', async () => {
+  const cases = {
+    deploy: true,
+    '{ group: deploy, cancel-in-progress: false }': true,
+    '{ group: deploy, cancel-in-progress: true }': undefined,
+    '{ group: deploy, queue: single }': undefined,
+  };
+  for (const [written, expected] of Object.entries(cases)) {
+    const printed = JSON.stringify(pipelineToJson(await loadPipeline({ text: HEAD + written })));
+    const { waitsInOrder } = await compileRun(await loadPipeline({ text: printed }), {});
+    assert.equal(waitsInOrder, expected, written);
+  }
+});
+
 test('a concurrency group is ignored if its name contains the run ID', async () => {
   const written = 'ci-${{ params.target || run.id }}';
   assert.equal((await of(written))?.group, 'ci-test');

@@ -71,6 +71,8 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'repairs',
   'isFailedJob',
   'hasAffectedBase',
+  'waitsInOrder',
+  'isDeliveredPush',
   'deadlineMs',
   'resumes',
   'paths',

@@ -31,7 +31,11 @@ import { oweFinalStatus, settleStatuses } from '../../../features/notifications/
 import { alignRanTimes, noteResult } from '../../../features/triggers/core/occasions/ran-times.ts';
 import { triggerIds } from '../occasions/rows.ts';
 import { pauseOvertaken } from '../../../features/repositories/core/overtaken.ts';
-import { settleWithdrawals, stopIfWithdrawn } from '../../../features/triggers/core/withdrawals.ts';
+import {
+  releaseMergedDeliveries,
+  settleWithdrawals,
+  stopIfWithdrawn,
+} from '../../../features/triggers/core/withdrawals.ts';
 import {
   HEADER_KEYS,
   readMergeHeader,
@@ -227,6 +231,7 @@ function takeTables(
     guardEffects(state, run, events);
     stopIfWithdrawn(state, run, events);
   }
+  releaseMergedDeliveries(state, state.runs.values(), events);
 }
 
 function takeRun(
@@ -280,6 +285,7 @@ function takeRun(
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
   guardEffects(state, merged, events);
   stopIfWithdrawn(state, merged, events);
+  releaseMergedDeliveries(state, [merged], events);
   if (own === undefined && !run.wasStored && submittedAt < tombstoneHorizon(state))
     pauseStale(state, merged, events);
 }

@@ -14,6 +14,7 @@ export function encodeStoredRun(run: RunSpec): string {
     occasion: _occasion,
     alignsValues: _alignsValues,
     omitsFailedItems: _omitsFailedItems,
+    isDeliveredPush: _isDeliveredPush,
     repairs: _repairs,
     ...spec
   } = run;

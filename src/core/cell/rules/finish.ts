@@ -65,7 +65,7 @@ import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, Decision, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { awaitsCondition, nextWave, restPhase } from '../state/waves.ts';
-import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
+import { announceQueued, isOnHold, queuedBehind } from '../state/trigger-runs.ts';
 import { recordResult } from '../../../features/triggers/core/occasions/results.ts';
 import { withFailedFilesWarning } from '../state/failed-files/warning.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
@@ -854,7 +854,7 @@ export function mayCleanUp(state: CellState, run: RunRecord): boolean {
   const isHeldBack =
     isDelayed(run) ||
     (run.startedAt === 0 && state.held.has(run.number)) ||
-    (isHeldByRestore(state, run) && !mutant(state.hooks, 'restored-run-cleans-up'));
+    (isOnHold(state, run) && !mutant(state.hooks, 'restored-run-cleans-up'));
   return !isHeldBack && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;
 }
 

@@ -19,7 +19,7 @@ import type { CellEvent } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { factsChanged, factValue, pausedStageOf, pauseOfRun } from '../state/requests/facts.ts';
 import { lastTurn, sortGroup } from '../state/scheduling/groups.ts';
-import { isHeldByRestore } from '../state/trigger-runs.ts';
+import { isOnHold } from '../state/trigger-runs.ts';
 import { taskPause } from './task-pause.ts';
 
 export const pauseRules = { runPause, queuePause, taskPause, nodeDrain };
@@ -69,8 +69,8 @@ export function setPaused(state: CellState, run: RunRecord, pause: Pause | null)
   const on = pause !== null;
   const wasOn = run.paused !== null;
   const writable = editRun(state, run);
-  if (!on && isHeldByRestore(state, run)) owePendingStatus(state, run, true);
-  if (run.group !== null && isHeldByRestore(state, run)) {
+  if (!on && isOnHold(state, run)) owePendingStatus(state, run, true);
+  if (run.group !== null && isOnHold(state, run)) {
     // Later runs of its concurrency group have passed it, and one of them may be in progress.
     writable.turn = lastTurn(state, run) + 1;
     sortGroup(run.group);

@@ -55,8 +55,8 @@ import { settleRequest } from './requests/duplicates.ts';
 import { recordRerun, type RerunKind } from './requests/reruns.ts';
 import { supersedeUpload } from './requests/uploads.ts';
 import { noteReusedKey } from '../state/lineage/tombstones.ts';
-import { isBackfilled, isHeldByRestore } from '../state/trigger-runs.ts';
-import { waitsForPush } from '../occasions/replacement.ts';
+import { isBackfilled, isOnHold } from '../state/trigger-runs.ts';
+import { isNewerPush, waitsForPush } from '../occasions/replacement.ts';
 import { findRun } from '../state/accessors.ts';
 import { recordRepeat, withOccasion } from '../../../features/triggers/core/occasions/results.ts';
 import { repeatProblem } from '../../../features/triggers/core/occasions/stand-ins.ts';
@@ -256,8 +256,9 @@ function kindOf(command: Submit | SubmitPart | Rerun): RerunKind {
 
 /**
  * Cancels the runs that a new run replaces in its concurrency group. These are the waiting runs
- * and, with `cancel-in-progress`, the running one, whose clean-up modules still run. The newest run
- * is cancelled first, so that no run starts only to be cancelled.
+ * (by default, only the older builds of a pushed ref) and, with `cancel-in-progress`, the running
+ * one, whose clean-up modules still run. The newest run is cancelled first, so that no run starts
+ * only to be cancelled.
  */
 function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { concurrency } = run.spec;
@@ -271,13 +272,14 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
       ? sentence('replacedBehindApproval', { ...names, holder: holder.shortId })
       : sentence('replaced', names);
   for (const other of [...run.group.runs].toReversed()) {
-    if (other === run || isHeldByRestore(state, other) || isBackfilled(other)) continue;
+    if (other === run || isOnHold(state, other) || isBackfilled(other)) continue;
     if (waitsForPush(state, run, other)) continue;
     const waits = waitsForTurn(state, other);
     const isCancelled = other.flow?.ending?.cancelled === true;
-    if (waits && queue === 'single' && approval !== undefined)
-      notifyReplaced(state, other, approval);
-    if (waits ? queue === 'single' : cancelInProgress && !isCancelled)
+    const replacesWaiting =
+      run.spec.waitsInOrder === true ? isNewerPush(run, other) : queue === 'single';
+    if (waits && replacesWaiting && approval !== undefined) notifyReplaced(state, other, approval);
+    if (waits ? replacesWaiting : cancelInProgress && !isCancelled)
       cancelRun(state, other, reason, events, true, 'replaced');
   }
 }

@@ -25,6 +25,10 @@ export const featureLevels = {
   triggeredWorkRunsOnce: 11,
   /** Failed jobs have `isFailedJob`, and keep their specs until they are repaired. */
   retainedFailures: 11,
+  /** A delivery gets a run during a pause, and a failed one if it cannot be prepared. */
+  keptDeliveries: 11,
+  /** By default, the jobs of a task do not make it skip a scheduled time. */
+  schedulesBesideJobs: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

@@ -201,6 +201,7 @@ export const notes = {
     stored:
       'the results of all items may take {expected}, but the nodes have {capacity} for files; the run fails if they fill up',
   },
+  triggerPaused: { stored: 'it starts when its trigger is resumed' },
 } as const;
 
 /** The reasons why a run failed or was cancelled. */

@@ -6,6 +6,7 @@ import type { CellEvent } from '../spec/types.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
 import { isInTransit } from './lineage/lineage.ts';
 import { liveRunsWith } from './accessors.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** Whether a trigger made this run for an occasion, as opposed to a user who repeats such a run. */
 export function isFired({ requestKey, spec }: RunRecord): boolean {
@@ -32,11 +33,17 @@ export function isQueued({ spec }: RunRecord): boolean {
   return (spec.occasion ?? spec.trigger)?.queued === true;
 }
 
+/** Whether a delivery arrived during a pause of its trigger, and its run waits for the resume. */
+export function isKeptDelivery(run: RunRecord): boolean {
+  return run.paused?.reason === sentence('triggerPaused') && run.startedAt === 0;
+}
+
 /**
- * Whether a run was created paused after a restore (`src/features/triggers/core/holds.ts`), and has not been resumed.
- * It may be a repetition, so no other run waits for it, and a cancel skips its clean-up.
+ * Whether a run was created paused, after a restore (`src/features/triggers/core/holds.ts`) or as a
+ * kept delivery, and has not been resumed. No other run waits for it, and a cancel skips its clean-up.
  */
-export function isHeldByRestore(state: CellState, run: RunRecord): boolean {
+export function isOnHold(state: CellState, run: RunRecord): boolean {
+  if (isKeptDelivery(run)) return true;
   return (
     run.paused?.at === run.submittedAt &&
     run.startedAt === 0 &&
@@ -49,13 +56,13 @@ export function isHeldByRestore(state: CellState, run: RunRecord): boolean {
 /** Returns how many more runs of a trigger can be held. */
 export function holdCapacity(state: CellState, id: string): number {
   const runs = state.tables.triggerHolds.rows.has(id) ? unfinishedRunsOf(state, id) : [];
-  return HELD_RUNS_PER_TRIGGER_MAX - runs.filter((run) => isHeldByRestore(state, run)).length;
+  return HELD_RUNS_PER_TRIGGER_MAX - runs.filter((run) => isOnHold(state, run)).length;
 }
 
 /** Returns the unfinished runs of a trigger that count for `overlap`, oldest first. */
 export function liveRunsOf(state: CellState, id: string): RunRecord[] {
   return unfinishedRunsOf(state, id).filter(
-    (run) => !isHeldByRestore(state, run) && !isBackfilled(run) && !isApprovalRun(run),
+    (run) => !isOnHold(state, run) && !isBackfilled(run) && !isApprovalRun(run),
   );
 }
 
@@ -73,7 +80,7 @@ export function refOf({ spec }: RunRecord): string | undefined {
   return spec.occasion?.build?.revision.ref;
 }
 
-function unfinishedRunsOf(state: CellState, id: string): RunRecord[] {
+export function unfinishedRunsOf(state: CellState, id: string): RunRecord[] {
   return liveRunsWith(state, `trigger ${id}`);
 }
 

@@ -21,6 +21,7 @@ import { hasReceivers, listedId, receiversOf, type Receiver } from './receivers.
 import { erase, read } from './rows.ts';
 import { endStreaks, extendStreak, streakOf } from './streaks.ts';
 import { notifyLostRun } from './unstarted.ts';
+import { isUnpreparedDelivery } from '../../triggers/core/occasions/stand-ins.ts';
 
 /**
  * Names an event of a run. The request key is included because partitioned cells may give one run
@@ -36,6 +37,8 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
  */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (isApprovalRun(run)) return;
+  // The delivery itself is reported, to the receivers of its pipeline too (`unstarted.ts`).
+  if (isUnpreparedDelivery(run.spec)) return;
   if (state.tables.undelivered.rows.size > 0 && listsReceivers(run)) forgetUnlisted(state, run);
   if (!hasReceivers(state, run)) return;
   if (run.phase === 'cancelled' && run.cancelCode === 'replaced') notifyLostRun(state, run);

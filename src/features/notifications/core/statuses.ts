@@ -20,7 +20,7 @@ import type { Build } from '../../../records/automation/repository.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../../records/limits.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { isFired, isHeldByRestore } from '../../../core/cell/state/trigger-runs.ts';
+import { isFired, isOnHold } from '../../../core/cell/state/trigger-runs.ts';
 import { resultOf } from '../../triggers/core/occasions/results.ts';
 import { triggerRow, triggerValueOf } from '../../../core/cell/occasions/rows.ts';
 import { trustedName } from '../../../core/cell/secrets/trust.ts';
@@ -291,7 +291,7 @@ function runsLeftOut(
     if (owner !== trigger || build?.event !== event) continue;
     const { commit, ref } = build.revision;
     if (commit !== revision.commit || build.role === 'approval') continue;
-    if (build.hasOwnParams === true || isHeldByRestore(state, run)) continue;
+    if (build.hasOwnParams === true || isOnHold(state, run)) continue;
     if (run.submittedAt >= (latest.get(ref)?.submittedAt ?? 0)) latest.set(ref, run);
   }
   for (const one of kept) latest.delete(one.revision.ref);

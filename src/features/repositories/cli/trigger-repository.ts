@@ -112,6 +112,12 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
   if (taken !== undefined && old?.url !== url) throw nameTaken(taken);
   const changesFile = old !== undefined && old.file !== posix.normalize(file ?? 'skein.yaml');
   const settings = { url, file, forge, forgeApi, tokenSecret, webhookSecret };
+  const followed = before?.on.repository;
+  const given = {
+    ...(followed?.url === url && followed.params),
+    ...(await givenParams(flags, io)),
+  };
+  const params = Object.entries(given).filter(([, value]) => value !== null);
   const write = fetchingWriter(io, flags);
   const added = await write('POST /api/v1/triggers:follow', {
     body: {
@@ -124,8 +130,8 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
       passFiltered: flags.passFiltered,
       schedule: flags.schedule?.map((cron) => ({ cron, timezone: timezone ?? 'UTC' })),
       grants: flags.allowSecret,
-      approvers: flags.approver,
-      params: paramsAsText(await givenParams(flags, io)),
+      approvers: (flags.approver ?? followed?.approvers)?.filter((user) => user !== ''),
+      params: paramsAsText(Object.fromEntries(params)),
       ...(flags.skipUnplaceable === true && { skipsUnplaceable: true }),
       ...(changesFile && { ifFileMissing: true }),
     },

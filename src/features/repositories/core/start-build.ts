@@ -19,19 +19,14 @@ import {
   withGitFacts,
 } from '../../triggers/core/occasions/stand-ins.ts';
 import { encodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
-import { endModule, failRun } from '../../../core/cell/rules/finish.ts';
-import { ownFailure } from '../../../core/cell/rules/executions/outcome.ts';
+import { failProblemRun } from '../../triggers/core/problem-runs.ts';
 import { grantedSecrets } from '../../../core/cell/secrets/builds.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
-import {
-  ERROR_MESSAGE_LENGTH_MAX,
-  NAME_LENGTH_MAX,
-  REASON_LENGTH_MAX,
-} from '../../../core/cell/spec/limits.ts';
+import { NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Applied } from '../../../core/cell/spec/reply.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
-import { clip, setOutcome } from '../../../core/cell/state/mutate.ts';
-import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import { clip } from '../../../core/cell/state/mutate.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { cancelApprovals } from '../../triggers/core/approvals.ts';
 import { skip, start, type Fire } from '../../triggers/core/fire.ts';
@@ -86,7 +81,7 @@ export function startBuild(
   };
   const fail = (code: string, message: string): Applied => {
     const problem = clip(message, BUILD_PROBLEM_LENGTH_MAX);
-    return failed(state, startStandIn(standInRun(name), 'problem', problem), code, problem);
+    return failProblemRun(state, startStandIn(standInRun(name), 'problem', problem), code, problem);
   };
   const unbuilt = { name, trigger: row.id, build: facts, manualId: command.manual?.id };
   switch (outcome) {
@@ -125,17 +120,4 @@ export function startBuild(
       return isRefused ? fail('REQUEST_INVALID', reply.detail) : applied;
     }
   }
-}
-
-/** Fails a problem run in the entry that has created it, so that no node ever gets its module. */
-function failed(state: CellState, applied: Applied, code: string, problem: string): Applied {
-  const { reply, events } = applied;
-  const run = reply.type === 'run' ? state.runs.get(reply.run) : undefined;
-  if (run === undefined || isRunFinal(run.phase)) return applied;
-  const summary = clip(problem.split('\n')[0]!, REASON_LENGTH_MAX);
-  const module = run.modules[0]!;
-  setOutcome(state, module, ownFailure(code, clip(problem, ERROR_MESSAGE_LENGTH_MAX)), 0);
-  endModule(state, module, 'failed', summary, events);
-  failRun(state, run, `${code}: ${summary}`, events, false);
-  return applied;
 }

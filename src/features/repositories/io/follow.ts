@@ -136,7 +136,7 @@ async function buildWarnings(
   const skipped = await skippedBuildWarnings(spec, trigger, tryBranch);
   if (spec.concurrency === undefined) return skipped;
   const others = (await triggers.list()).filter(({ name }) => name !== trigger.name);
-  return [...skipped, ...(await sharedGroupWarnings(spec.concurrency, others, tryBranch))];
+  return [...skipped, ...(await sharedGroupWarnings(spec, others, tryBranch))];
 }
 
 /** @throws SkeinError SOURCE_FETCH_FAILED. A bad file is no error, because a push can repair it. */

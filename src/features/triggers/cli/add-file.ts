@@ -24,10 +24,13 @@ import {
   changeNotes,
   nameTaken,
   olderJobNotes,
+  otherProject,
   outcomeText,
   triggerBefore,
 } from './trigger-changes.ts';
 import { causesOf, nextSentence } from './trigger-text.ts';
+import { isOtherProject, projectOf } from './project.ts';
+import type { Json } from '../../../records/json.ts';
 
 type AddSession = Session<typeof writeOptions> & {
   readonly flags: AddFlags & { readonly waiting?: boolean | undefined };
@@ -39,13 +42,15 @@ interface Prepared {
   readonly pipeline: Pipeline;
   readonly before: TriggerJson | undefined;
   readonly registration: Registration;
+  /** The marks of the file's project. A pipeline from standard input has none. */
+  readonly project: string[] | undefined;
   readonly copied: CopiedFiles;
 }
 
 export async function addFile(session: AddSession, file: string): Promise<TriggerJson[]> {
   const { io, flags, print } = session;
   const pipeline = await loadSource(io, await pipelineSource(io, file, flags));
-  const prepared = await prepare(session, pipeline);
+  const prepared = await prepare(session, pipeline, file);
   const { name, before, copied } = prepared;
   const added = await register(session, prepared, file);
   const lines = [`${outcomeText(before, added)}. ${nextSentence(added)}`];
@@ -75,7 +80,7 @@ export async function addAllTasks(session: AddSession, file: string): Promise<Tr
     );
   const taskBundles = new Map<string, Bundle>();
   for (const { pipeline } of tasks)
-    all.push(await prepare(session, await loadPipeline(pipeline), taskBundles));
+    all.push(await prepare(session, await loadPipeline(pipeline), file, taskBundles));
   // New tasks go first, because the new code of the others may start them.
   all.sort((a, b) => Number(a.before !== undefined) - Number(b.before !== undefined));
   const triggers: TriggerJson[] = [];
@@ -110,13 +115,20 @@ function notesOf(
 async function prepare(
   { io, client, flags }: AddSession,
   pipeline: Pipeline,
+  file: string,
   taskBundles = new Map<string, Bundle>(),
 ): Promise<Prepared> {
   const { name = pipeline.name, id } = flags;
   checkTriggerName(name);
-  const given = await givenParams(flags, io);
+  const typed = await givenParams(flags, io);
   const before = await triggerBefore(client, name, id);
   if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
+  const path = resolve(io.cwd, pipeline.origin.file);
+  const project = file === '-' ? undefined : await projectOf(path);
+  const isForeign = before && project && (await isOtherProject(before, project));
+  if (isForeign && flags.name === undefined) throw otherProject(before, flags.all === true);
+  const kept = before && !before.on.repository && !isForeign ? givenBefore(before, pipeline) : {};
+  const given = { ...kept, ...typed };
   const doubts: string[] = [];
   const copied = new CopiedFiles();
   const compiled = await uploading(io, client, (place, meter) =>
@@ -135,18 +147,24 @@ async function prepare(
   });
   for (const warning of unplaceableWarnings(registration.spec)) line(io.stderr, warning);
   for (const doubt of runWarnings(registration.spec, doubts)) line(io.stderr, `warning: ${doubt}`);
-  return { name, pipeline, before, registration, copied };
+  return { name, pipeline, before, registration, project, copied };
+}
+
+/** Returns the values that were given to a trigger, for the parameters that it still has. */
+function givenBefore({ params, given }: TriggerJson, pipeline: Pipeline): Record<string, Json> {
+  const names = given.filter((name) => Object.hasOwn(pipeline.params, name));
+  return Object.fromEntries(names.map((name) => [name, params[name]!]));
 }
 
 function register(
   { io, write, flags: { id, waiting } }: AddSession,
-  { name, pipeline, registration }: Prepared,
+  { name, pipeline, registration, project }: Prepared,
   file: string,
 ): Promise<TriggerJson> {
   const path =
     file === '-'
       ? undefined
       : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
-  const body = { name, id, ...registration, path, ...(waiting === true && { waiting }) };
+  const body = { name, id, ...registration, path, project, ...(waiting === true && { waiting }) };
   return write('POST /api/v1/triggers', { body });
 }

@@ -1,4 +1,5 @@
 /** Describes what `skein trigger add` has changed, where that may not be what the user meant. */
+import { basename } from 'node:path';
 import { paramText } from '../../../core/cell/spec/param-text.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
@@ -28,6 +29,15 @@ export function nameTaken({ name, on: { repository: old } }: TriggerJson): Skein
   return usageError(
     `The trigger ${name} exists, and ${old ? `runs ${old.file} of ${old.url}` : 'has its own pipeline'}`,
     `Choose another name with --name, or replace it with --name ${name}.`,
+  );
+}
+
+/** The error for a default name that would replace the trigger of another project. */
+export function otherProject({ name, path }: TriggerJson, isOneOfAll: boolean): SkeinError {
+  const add = isOneOfAll ? `Add this task alone, as FILE#${name}. ` : '';
+  return usageError(
+    `The trigger ${name} exists, and comes from another project${path ? `: ${oneLine(path)}` : ''}`,
+    `${add}Choose another name with --name, or replace it with --name ${name}.`,
   );
 }
 
@@ -91,7 +101,8 @@ function fileNotes(before: TriggerJson, after: TriggerJson): string[] {
     before.path !== undefined && after.path !== undefined
       ? [before.path, after.path]
       : [before.file, after.file];
-  if (old === undefined || current === undefined || old === current) return [];
+  // Another checkout has the same file under another path.
+  if (old === undefined || current === undefined || basename(old) === basename(current)) return [];
   return [`It came from ${old}, which ${current} has replaced. To keep both, add one with --name.`];
 }
 
@@ -117,10 +128,6 @@ function paramNotes(before: TriggerJson, after: TriggerJson): string[] {
     if (!Object.hasOwn(after.params, name))
       return wasGiven ? [`The parameter ${name} (${old}) is no longer set.`] : [];
     if (jsonText(before.params[name]!) === jsonText(after.params[name]!)) return [];
-    if (wasGiven && !after.given.includes(name))
-      return [
-        `The parameter ${name} was reset from ${old} to its default, ${current}, because no -p gave it.`,
-      ];
     return old === current ? [] : [`The parameter ${name} changed from ${old} to ${current}.`];
   });
 }

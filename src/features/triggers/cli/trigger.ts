@@ -35,7 +35,7 @@ const add = defineCommand({
   details: [
     SCHEDULE_HELP,
     'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again; on this machine, `trigger run`, `list` and `view` warn of edited files. No time of the past fires.',
-    'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces all its settings.',
+    'With --repo instead of a file, each push, tag and pull request runs the pipeline of its own commit. Adding it again replaces its settings, but keeps omitted parameters and approvers.',
   ],
   arguments: { file: PIPELINE_ARGUMENT },
   reference: 'src/features/triggers/cli/trigger-add.md',
@@ -217,7 +217,7 @@ const pause = defineCommand({
 
 const resume = defineCommand({
   usage: 'resume <trigger>',
-  summary: 'Resume a paused trigger, without making up the skipped times',
+  summary: 'Resume a paused trigger; its kept deliveries run, but not the skipped times',
   arguments: TRIGGER_ARGUMENT,
   examples: [['Resume a trigger', 'skein trigger resume backup']],
   options: writeOptions,

@@ -85,12 +85,17 @@ import { withJobSettings } from '../../../core/cell/spec/job-settings.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { admissionOf, ownRunOf, storedJobOf } from './jobs.ts';
 import { answerForKeptKey, keepKey } from './keep-keys.ts';
+import { countBesideKept, keepDelivery, keepsDeliveries } from './kept-deliveries.ts';
+import { failDelivery } from './problem-runs.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 
 const isSeenFile = fitOf(seenFile);
 
 export interface Fire extends CommandOf<'fire'> {
   /** Set if a backfill asks for the run, which then leaves the trigger's other runs alone. */
   readonly isBackfill?: true;
+  /** Set for a delivery during a pause, whose run waits for the resume. */
+  readonly isKept?: true;
   /** Set for a revision of a followed repository. `since` is that of its entry in the queue. */
   readonly repository?: {
     readonly build: Build;
@@ -133,8 +138,9 @@ function fireOccasion(state: CellState, command: Fire): Applied {
     return only({ type: 'skipped', reason: 'changed', detail: '' });
   if (kind === 'schedule') return fireScheduled(state, row, command);
   const isPaused = kind !== 'manual' && isTriggerPaused(state, id);
-  if (isPaused) return skip(state, command, 'paused');
-  const applied = start(state, row, command);
+  const isKept = isPaused && kind === 'webhook' && keepsDeliveries(state);
+  if (isPaused && !isKept) return skip(state, command, 'paused');
+  const applied = start(state, row, isKept ? { ...command, isKept } : command);
   keepKey(state, row, command, applied.reply);
   return applied;
 }
@@ -227,8 +233,22 @@ function mayStartRun(state: CellState, row: Row, command: Fire): boolean {
   return (
     overlapOf(triggerValueOf(row.versions[0]).on, 'schedule') !== 'skip' ||
     timeOf(command) <= heldUntil(state, row.id) ||
-    liveRunsOf(state, row.id).every((run) => isInTransit(state, run.number))
+    liveRunsOf(state, row.id).every(
+      (run) =>
+        isInTransit(state, run.number) || (ignoresJobs(state, row, command) && isJobRun(run)),
+    )
   );
+}
+
+/** Whether a scheduled time of a task overlaps its jobs, as these overlap each other by default. */
+function ignoresJobs(state: CellState, row: Row, { kind }: Fire): boolean {
+  const isDefault = triggerValueOf(row.versions[0]).on.overlap === 'default';
+  return kind === 'schedule' && isDefault && supports(state.level, 'schedulesBesideJobs');
+}
+
+function isJobRun({ spec }: RunRecord): boolean {
+  const isManual = spec.trigger!.kind === 'manual' && spec.occasion?.build === undefined;
+  return isManual && submittedTaskOf(spec) !== undefined;
 }
 
 function scheduleSkip(state: CellState, row: Row, command: Fire): SkipReason | undefined {
@@ -273,10 +293,38 @@ export function skip(
   reason: SkipReason,
   { run = '', detail = '' }: { readonly run?: string; readonly detail?: string } = {},
 ): Applied {
+  const failure = reason === 'failed' || reason === 'refused' ? reason : undefined;
+  const failed = failure && failAcceptedDelivery(state, command, failure, detail);
   // The refusal of a commit's pipeline gets a run of its own.
   if (reason !== 'refused' || command.repository?.build.role !== 'pipeline')
     recordSkip(state, command, { ...entryOf(command), outcome: reason, run, detail });
-  return only({ type: 'skipped', reason, detail: run || detail });
+  return {
+    reply: { type: 'skipped', reason, detail: run || detail },
+    events: failed?.events ?? [],
+  };
+}
+
+/** Returns the open entry of a delivery that was accepted before its fetch. */
+function acceptedFetch(state: CellState, command: Fire): Occasion | undefined {
+  if (command.kind !== 'webhook' || !supports(state.level, 'keptDeliveries')) return undefined;
+  return progressOf(state, command.row).history.find(
+    ({ outcome, id }) => outcome === 'fetching' && id === command.occasion,
+  );
+}
+
+function failAcceptedDelivery(
+  state: CellState,
+  command: Fire,
+  reason: 'failed' | 'refused',
+  problem: string,
+): Applied | undefined {
+  const fetch = acceptedFetch(state, command);
+  if (fetch === undefined || mutant(state.hooks, 'unprepared-delivery-has-no-run'))
+    return undefined;
+  const { name } = command;
+  const row = triggerRow(state, name, command.row)!;
+  const code = reason === 'failed' ? 'SOURCE_FETCH_FAILED' : 'REQUEST_INVALID';
+  return failDelivery(state, { name, row }, fetch, { code, problem });
 }
 
 function recordSkip(state: CellState, command: Fire, entry: Occasion, notifies = true): void {
@@ -312,7 +360,7 @@ function overlaps({ repository, kind }: Fire, run: RunRecord): boolean {
 }
 
 export function start(state: CellState, row: Row, command: Fire): Applied {
-  const { name, kind, occasion, legacyKeys, by, job, isBackfill = false } = command;
+  const { name, kind, occasion, legacyKeys, by, job, isBackfill = false, isKept = false } = command;
   const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored } = triggerValueOf(row.versions[0]);
@@ -334,15 +382,19 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   if (held !== undefined && holdCapacity(state, row.id) <= 0)
     return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
   // A held run is not skipped and replaces nothing. It waits for the others once it is resumed.
-  const isAlone = isBackfill || held !== undefined || (build?.role ?? 'pipeline') !== 'pipeline';
+  const isHeld = held !== undefined || isKept;
+  const isAlone = isBackfill || isHeld || (build?.role ?? 'pipeline') !== 'pipeline';
   const isJob = kind === 'manual' && overlap === 'allow' && !build;
   const admission = isJob ? admissionOf(state, command, given, held !== undefined) : 'run';
   if (typeof admission === 'number')
     return skip(state, command, 'full', { detail: String(admission) });
   const live = isAlone || isJob ? [] : liveRunsOf(state, row.id);
+  const isBesideJobs = ignoresJobs(state, row, command);
   const earlier =
-    live.find((run) => overlaps(command, run) && !isInTransit(state, run.number))?.runId ??
-    (isAlone || isJob ? undefined : storedJobOf(state, row.id));
+    live
+      .filter((run) => !isBesideJobs || !isJobRun(run))
+      .find((run) => overlaps(command, run) && !isInTransit(state, run.number))?.runId ??
+    (isAlone || isJob || isBesideJobs ? undefined : storedJobOf(state, row.id));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
     return skip(state, command, 'overlap', { run: earlier });
   const replaceable = live
@@ -353,7 +405,10 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
       ? live.length - replaceable.length
       : live.filter((run) => fillsTrigger(run)).length;
   const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
-  if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
+  const unfinished = isKept ? countBesideKept(state, row.id, command.push) : staying;
+  // The sender of a delivery that was being fetched has been answered, and does not try again.
+  if (unfinished >= runsMax && acceptedFetch(state, command) === undefined)
+    return skip(state, command, 'full', { detail: String(runsMax) });
   if (withheld !== undefined)
     return canFetch(state, command)
       ? skip(state, command, withheld.reason, withheld)
@@ -371,12 +426,14 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const lost = registered && olderPreparerProblem(command, { on }, registered, given);
   if (lost !== undefined) return skip(state, command, 'refused', { detail: lost });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
-  const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
+  const queued = overlap === 'skip' ? isHeld : overlap !== 'allow';
   const work = workOfOccasion(command, given, registered);
   const time = timeOf(command);
   const firing = { name, trigger: row.id, kind, occasion, time, work, queued, build, isBackfill };
   const made = firedRun(given, { ...firing, version: row.versions[0] });
-  const spec = withTrust(state, made, row);
+  const isPush =
+    kind === 'webhook' && !build && command.push && supports(state.level, 'keptDeliveries');
+  const spec = withTrust(state, isPush ? { ...made, isDeliveredPush: true } : made, row);
   const problem = specProblem(spec);
   if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
 
@@ -405,7 +462,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
           Object.assign(run, { shared }),
           {
             replaces: !isAlone,
-            isHeld: held !== undefined,
+            isHeld,
           },
         );
   if (reply.type === 'error') {
@@ -419,11 +476,12 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   if (held !== undefined) {
     const pause = { now: state.now, run: number, on: true, reason: held };
     events.push(...runPause(state, { type: 'runPause', ...pause }).events);
-    // A run that has ended at once, with all modules skipped, is not held after all.
-    if (isRunFinal(run.phase)) {
-      owePendingStatus(state, run);
-      oweFinalStatus(state, run);
-    }
+  }
+  if (isKept) keepDelivery(state, run, events);
+  // A run that has ended at once, with all modules skipped, is not held after all.
+  if (isHeld && isRunFinal(run.phase)) {
+    owePendingStatus(state, run);
+    oweFinalStatus(state, run);
   }
   if (overlap === 'replace')
     for (const other of replaceable.toReversed())

@@ -6,12 +6,7 @@ import {
 import type { Occasion, TriggerSettings } from '../../../records/automation/trigger.ts';
 import { liveClaims, moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
-import {
-  isHeldByRestore,
-  isQueued,
-  refOf,
-  fillsTrigger,
-} from '../../../core/cell/state/trigger-runs.ts';
+import { isOnHold, isQueued, refOf, fillsTrigger } from '../../../core/cell/state/trigger-runs.ts';
 import { isApproval, openWaitsOf, dueAt } from '../../../core/cell/waits/status.ts';
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import {
@@ -41,10 +36,10 @@ export function whyStuck(
   trigger: RunsOfTrigger,
   now: number,
 ): string | undefined {
-  const held = trigger.runs.find((run) => isHeldByRestore(state, run));
+  const held = trigger.runs.find((run) => isOnHold(state, run));
   if (held !== undefined && now - held.submittedAt >= HOLD_UP_MS_MAX)
     return `run ${held.shortId} has been paused since a restore; cancel it, or run \`skein runs resume ${held.shortId}\``;
-  const runs = trigger.runs.filter((run) => !isHeldByRestore(state, run));
+  const runs = trigger.runs.filter((run) => !isOnHold(state, run));
   const [first] = runs;
   if (first === undefined) return undefined;
   if (state.queuePaused !== null)

@@ -28,7 +28,7 @@ import {
 import {
   isApprovalRun,
   isBackfilled,
-  isHeldByRestore,
+  isOnHold,
   triggerIdOf,
   fillsTrigger,
 } from '../../../core/cell/state/trigger-runs.ts';
@@ -224,7 +224,7 @@ function missed({ state, row, history, quoted, dismissedAt: after }: Subject): P
 }
 
 function blocked({ state, row, on, history, runs }: Subject): Problem | undefined {
-  const live = runs.filter((run) => !isHeldByRestore(state, run) && !isBackfilled(run));
+  const live = runs.filter((run) => !isOnHold(state, run) && !isBackfilled(run));
   const [skipped] = blockedOccasions(history, 'schedule');
   const blocker = live.find(({ runId }) => skipped?.outcome === 'overlap' && runId === skipped.run);
   if (blocker !== undefined)

@@ -16,6 +16,7 @@ import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { isFired, liveRunsOf, triggerIdOf } from '../../../core/cell/state/trigger-runs.ts';
 import { copiesAt, storeCombined } from '../../../core/cell/tables/combined.ts';
 import { isTriggerPaused } from '../../../core/cell/occasions/rows.ts';
+import { releaseDeliveries } from './kept-deliveries.ts';
 
 /** The end of a period that has not ended. */
 const OPEN = TRIGGER_TIME_MAX;
@@ -102,6 +103,15 @@ export function stopIfWithdrawn(state: CellState, run: RunRecord, events: CellEv
     cancelRun(state, run, sentence('timeWithdrawn'), events, run.startedAt !== 0);
   else if (isTriggerPaused(state, triggerIdOf(run)))
     pauseOnce(state, run, 'trigger', sentence('triggerPausedElsewhere'), events);
+}
+
+/** Resumes the deliveries that one side has kept, if the other side has ended the pause. */
+export function releaseMergedDeliveries(
+  state: CellState,
+  runs: Iterable<RunRecord>,
+  events: CellEvent[],
+): void {
+  if (!mutant(state.hooks, 'merged-delivery-stays-paused')) releaseDeliveries(state, runs, events);
 }
 
 /** Combines the copies that a merge has left. */

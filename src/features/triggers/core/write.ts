@@ -31,6 +31,8 @@ import { liveRunsWith } from '../../../core/cell/state/accessors.ts';
 import { nextWaiting, servesMoreJobs, waitingProblem } from './waiting.ts';
 import { fileTriggers } from './watchers.ts';
 import { endPauses, withdrawFrom } from './withdrawals.ts';
+import { releaseDeliveries } from './kept-deliveries.ts';
+import { unfinishedRunsOf } from '../../../core/cell/state/trigger-runs.ts';
 
 type Write = CommandOf<'trigger'>;
 
@@ -45,10 +47,10 @@ export function writeTrigger(state: CellState, command: Write): Applied {
     settleStatuses(state);
   }
   const ended = before.filter((id) => !followed().includes(id));
-  return {
-    reply,
-    events: ended.flatMap((id) => cancelApprovals(state, id, 'repositoryUnfollowed')),
-  };
+  const events = ended.flatMap((id) => cancelApprovals(state, id, 'repositoryUnfollowed'));
+  if (command.action === 'resume' || command.action === 'remove')
+    releaseDeliveries(state, unfinishedRunsOf(state, command.row), events);
+  return { reply, events };
 }
 
 function perform(state: CellState, command: Write): Reply {
@@ -221,7 +223,7 @@ function staleMessage({ name, expectedVersion }: Write, current: TriggerValue | 
 
 /** Whether two values differ at most in who wrote them, from which file, and in `waiting`. */
 function isSameTrigger(a: TriggerValue, b: TriggerValue): boolean {
-  const [one, other] = [a, b].map(({ waiting: _waiting, ...value }) =>
+  const [one, other] = [a, b].map(({ waiting: _waiting, project: _project, ...value }) =>
     encodeValue('triggers', { ...value, by: '', path: '', byAdmin: false }),
   );
   return one === other;

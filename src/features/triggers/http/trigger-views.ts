@@ -157,6 +157,7 @@ export const triggerSchema = z
     pipeline: z.string().meta({ description: 'The name of the pipeline and of its runs' }),
     file: z.string().exactOptional().meta({ description: 'The name of the stored pipeline file' }),
     path: z.string().exactOptional().meta({ description: "Its path on the author's host" }),
+    project: z.array(z.string()).exactOptional().meta({ description: 'The marks of its project' }),
     params: values.meta({ description: 'The registered parameters' }),
     given: z
       .array(z.string())
@@ -220,6 +221,7 @@ export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
     pipeline: trigger.repository?.pipeline ?? trigger.spec.name,
     ...(trigger.spec.origin && { file: trigger.spec.origin.file }),
     ...(trigger.path !== undefined && { path: trigger.path }),
+    ...(trigger.project && { project: [...trigger.project] }),
     params,
     given: Object.keys(params).filter((name) => trigger.given?.includes(name) ?? true),
     history: trigger.history.map(presentOccasion),

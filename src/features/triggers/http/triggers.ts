@@ -7,7 +7,10 @@ import { summaryModule } from '../../../core/cell/spec/summary-spec.ts';
 import { PARAMS_MAX } from '../../../pipeline/limits.ts';
 import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../../pipeline/compile/trigger-name.ts';
 import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../../records/automation/secret.ts';
-import { TRIGGER_PATH_LENGTH_MAX } from '../../../records/automation/trigger-limits.ts';
+import {
+  PROJECT_MARKS_MAX,
+  TRIGGER_PATH_LENGTH_MAX,
+} from '../../../records/automation/trigger-limits.ts';
 import { triggerSettings, type TriggerSettings } from '../../../records/automation/trigger.ts';
 import { schemaOf } from '../../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
@@ -57,6 +60,14 @@ const addBodySchema = z
     path: z.string().min(1).max(TRIGGER_PATH_LENGTH_MAX).exactOptional().meta({
       description: "The path of the pipeline file on the author's host, which is only shown",
     }),
+    project: z
+      .array(z.string().min(1).max(NAME_LENGTH_MAX))
+      .max(PROJECT_MARKS_MAX)
+      .exactOptional()
+      .meta({
+        description:
+          'The marks by which `skein trigger add` recognises the project of the pipeline file',
+      }),
     waiting: z.boolean().exactOptional().meta({
       description: 'Gives the new code of a task to its unfinished jobs too, and to reruns',
     }),
@@ -111,6 +122,7 @@ const {
   name: _name,
   id: _id,
   path: _path,
+  project: _project,
   waiting: _waiting,
   expectedVersion: _expectedVersion,
   ...compiledShape
@@ -257,7 +269,7 @@ export const triggerOperations = [
     handle: async ({ api, secrets, secretOf }, { body, request, write }) => {
       checkNoSlotLimit(callerOf(request), 'add or change a trigger');
       const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
-      const { placeholders = [], sourceSecret, given, path } = body;
+      const { placeholders = [], sourceSecret, given, path, project } = body;
       // The reducer checks the secrets of the modules, and those that are limited.
       for (const secret of [on.webhook?.secret, sourceSecret])
         if (secret !== undefined && (await secrets?.limitOf(secret)) === undefined)
@@ -269,6 +281,7 @@ export const triggerOperations = [
         ...(sourceSecret && { sourceSecret }),
         ...(given && { given }),
         ...(path && { path: path.toWellFormed() }),
+        ...(project && { project }),
         by: callerOf(request).name,
       };
       const options = {

@@ -74,7 +74,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     await this.#gather(definition.spec);
     // The write ID leaves out the path and the default watcher, because a client may resend to
     // another node.
-    const { path: _path, ...portable } = definition;
+    const { path: _path, project: _project, ...portable } = definition;
     const sent = encodeDefinition(name, portable, false, waiting);
     const write = this.#writeId(options, ['put', name, row, sent, expectedVersion ?? 'any']);
     const condition = expectedVersion !== undefined && { expectedVersion };

@@ -1,5 +1,5 @@
 /** Reads `concurrency`, which is a group name or a map, as in GitHub Actions. */
-import type { Concurrency } from '../../../core/cell/spec/types.ts';
+import type { Concurrency, RunSpec } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import { evaluateEnv } from '../../expressions/expressions.ts';
 import { hasExpression, parseTemplate, templateReferences } from '../../expressions/syntax.ts';
@@ -30,7 +30,8 @@ export interface PipelineConcurrency {
    * yields this flag.
    */
   readonly cancelInProgress: boolean | string;
-  readonly queue: Concurrency['queue'];
+  /** It is absent unless the pipeline sets it. */
+  readonly queue?: Concurrency['queue'];
 }
 
 export interface ConcurrencyGroup {
@@ -59,8 +60,8 @@ const concurrencyType = types.map({
   queue: {
     type: types.choice(queueWords),
     description:
-      'With `single`, a new run cancels the run that is waiting. With `max`, runs wait in the order of submission.',
-    default: '`single`',
+      'With `single`, a new run cancels the run that is waiting. With `max`, up to 100 runs wait in the order of submission.',
+    default: 'runs wait in order, and a push replaces a waiting build of its ref',
   },
 });
 const concurrencyKeys = types.keyNames(concurrencyType);
@@ -86,7 +87,9 @@ export const concurrencyField = definePipelineField({
   toJson({ concurrency }) {
     if (concurrency === null) return {};
     const { group, cancelInProgress, queue } = concurrency;
-    return { concurrency: { group, 'cancel-in-progress': cancelInProgress, queue } };
+    return {
+      concurrency: { group, 'cancel-in-progress': cancelInProgress, ...(queue && { queue }) },
+    };
   },
 });
 
@@ -103,7 +106,7 @@ class Reader {
 
   read(node: InputNode, fields: Fields): PipelineConcurrency | null {
     if (node.kind === 'scalar' && typeof node.value === 'string')
-      return { group: this.#group(node, node.value), cancelInProgress: false, queue: 'single' };
+      return { group: this.#group(node, node.value), cancelInProgress: false };
     if (node.kind !== 'map') {
       const hint =
         node.kind === 'scalar' && typeof node.value === 'number'
@@ -127,7 +130,7 @@ class Reader {
       );
     return group === undefined || name === undefined
       ? null
-      : { group: this.#group(group, name), cancelInProgress, queue };
+      : { group: this.#group(group, name), cancelInProgress, ...(queue && { queue }) };
   }
 
   #group(node: InputNode, name: string): string {
@@ -156,7 +159,7 @@ class Reader {
 
   #queue(map: Fields): PipelineConcurrency['queue'] {
     const node = map.get('queue');
-    if (node === undefined) return 'single';
+    if (node === undefined) return undefined;
     const value = node.kind === 'scalar' ? node.value : undefined;
     const word = queueWords.find((known) => known === value);
     if (word === undefined)
@@ -165,7 +168,7 @@ class Reader {
         allowed: queueWords.join(', '),
         hint: typeof value === 'string' ? didYouMean(suggest(value, queueWords)) : undefined,
       });
-    return word ?? 'single';
+    return word;
   }
 
   /** The expressions are evaluated at submission, so they may use only `params`, `git` and `run`. */
@@ -203,7 +206,7 @@ function compileConcurrency(
   pipeline: string,
   concurrency: PipelineConcurrency,
   { params, numbers, standIns }: CompileContext,
-): { readonly concurrency?: Concurrency } {
+): Pick<RunSpec, 'concurrency' | 'waitsInOrder'> {
   const { group: written, cancelInProgress: cancels, queue } = concurrency;
   if ([written, String(cancels)].some((template) => isUnknown(template, standIns))) return {};
   const textOf = (template: string): string => {
@@ -233,7 +236,11 @@ function compileConcurrency(
     throw wrong(
       '`queue: max` and `cancel-in-progress` cannot be used together, and `cancel-in-progress` is true for this run',
     );
-  return { concurrency: { group, cancelInProgress: answer === 'true', queue } };
+  const cancelInProgress = answer === 'true';
+  return {
+    concurrency: { group, cancelInProgress, queue: queue ?? 'single' },
+    ...(queue === undefined && !cancelInProgress && { waitsInOrder: true }),
+  };
 }
 
 function isUnknown(template: string, standIns: Params): boolean {

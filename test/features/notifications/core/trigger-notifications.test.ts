@@ -233,7 +233,7 @@ test('reports a delivery that stays `fetching`, however many are skipped after i
   clock.deliver('lost', { ...tag('v1'), withheld: fetching });
   clock.deliver('slow', { ...branch('main'), withheld: fetching });
   clock.change('pause');
-  for (let id = 0; id < 30; id++) clock.deliver(String(id));
+  for (let id = 0; id < 30; id++) clock.fire(String(id), { kind: 'files' });
   clock.change('resume');
   clock.deliver('29', { ...tag('v2'), withheld: fetching });
   clock.pass(14 * MINUTE, MINUTE);

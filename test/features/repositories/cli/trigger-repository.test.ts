@@ -78,6 +78,9 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
       await skein(`${add} -p word=kept`),
       /Secrets changed from KEY for \{a,b\}\/\*, tag:v\* to none/,
     );
+    await skein(`${add} --approver ada`);
+    assert.match(await skein(add), /^The trigger app is unchanged/);
+    assert.match(await skein(`${add} --approver=`), /^Updated.* changed from ada to /s);
     assert.match(await skein(`${add} --file b.yaml`, false), /app exists, and runs skein\.yaml/);
     assert.match(await skein(`${add} --file b.yaml --name b`), /main cannot run: .*b\.yaml/);
   });
@@ -178,7 +181,8 @@ test('`skein trigger add` says what would not run [full]', { skip }, async (t) =
 
   await t.test('warns only about a shared group that cancels', async () => {
     for (const [name, concurrency, isShared] of [
-      ['branch', '"ci-${{ git.branch }}"', true],
+      ['branch', '{ group: "ci-${{ git.branch }}", queue: single }', true],
+      ['ordered', 'archive', false],
       ['keyed', '"ci-${{ git.ref-key }}"', false],
       ['turns', '{ group: deploy, queue: max }', false],
     ] as const) {
@@ -190,7 +194,8 @@ test('`skein trigger add` says what would not run [full]', { skip }, async (t) =
   });
 
   await t.test('warns if all pull requests would share a group', async () => {
-    const text = 'concurrency: pulls-${{ git.branch }}\nmodules: { a: { run: make } }';
+    const text =
+      'concurrency: { group: "pulls-${{ git.branch }}", queue: single }\nmodules: { a: { run: make } }';
     assert.match(await skein(follow(withPipeline('pulls', text))), /all pull requests share one/);
   });
 

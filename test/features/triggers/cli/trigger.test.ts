@@ -1,6 +1,6 @@
 /** Runs `skein trigger` against one real node. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import type { TriggerJson } from '../../../../src/features/triggers/http/trigger-views.ts';
@@ -83,7 +83,7 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     const { trigger } = await json<RunJson>(`runs view ${await lastRun()}`);
     assert.ok(output.includes(`time=${trigger!.time!.slice(0, 19)}Z.`), output);
     assert.match(await skein(`runs view ${await lastRun()}`), /^trigger: report \(manual, /m);
-    assert.match(await skein(add), /^Updated the trigger report/);
+    assert.match(await skein('trigger add report.yaml'), /^Updated the trigger report/);
     assert.doesNotMatch(await skein('trigger list'), /warning/);
     assert.match(await skein('trigger run report --logs -p data=b.txt'), /kept new-B \[report/);
     const { next, history, params } = await json<TriggerJson>('trigger view report');
@@ -162,6 +162,35 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     },
   );
 
+  await t.test(
+    "`add` keeps omitted parameters, and another project's trigger",
+    { skip },
+    async () => {
+      const text =
+        'name: backup\nparams: { keep: { default: "7" } }\nmodules: { a: { run: echo } }';
+      const kept = async (): Promise<unknown> =>
+        (await json<TriggerJson>('trigger view backup')).params['keep'];
+      for (const project of ['shop', 'wiki']) {
+        mkdirSync(join(bed.home, project));
+        write(`${project}/backup.yaml`, text);
+      }
+      const shop = join(bed.home, 'shop');
+      for (const args of ['init', 'add .', 'commit -m first', 'clone . ../copy'])
+        git(shop, ...args.split(' '));
+      await skein('trigger add shop/backup.yaml -p keep=30');
+      assert.match(await skein('trigger add wiki/backup.yaml', 2), /another project/);
+      assert.doesNotMatch(await skein('trigger add copy/backup.yaml'), /came from/);
+      assert.equal(await kept(), '30');
+      write('reset.json', '{ "keep": null }');
+      await skein('trigger add shop/backup.yaml --params-file reset.json');
+      assert.equal(await kept(), '7');
+      await skein('trigger add shop/backup.yaml -p keep=30');
+      await skein('trigger add wiki/backup.yaml --name backup');
+      assert.equal(await kept(), '7');
+      await skein('trigger rm backup');
+    },
+  );
+
   await t.test('an update says what it has changed, and which run still blocks it', async () => {
     const text = (cron: string, command: string): string =>
       `name: job\non: { schedule: "${cron}" }\nparams: { keep: { default: "7" } }\nmodules: { a: { run: ${command} } }`;
@@ -172,7 +201,7 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     const output = await skein('trigger add web.yaml');
     assert.match(output, /came from \/.*db\.yaml, which \/.*web\.yaml has replaced/);
     assert.match(output, /schedule changed from 0 4 29 Feb \* \(UTC\) to /);
-    assert.match(output, /keep was reset from 30 to its default, 7/);
+    assert.equal((await json<TriggerJson>('trigger view job')).params['keep'], '30');
     assert.ok(output.includes(`skein runs cancel ${run}`), output);
     for (const shown of [output, await skein('trigger view job')])
       assert.match(shown, /^warning: .*Write `0 4 1-7 2 \+\*\/7` for cron's days/m);

@@ -15,6 +15,7 @@ import {
 import { module, spec, succeeded } from '../../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../../../core/cell/support/halves.ts';
 import { cron, MINUTE, Schedules } from './schedules.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 
 const START = '2026-05-01T00:00';
 
@@ -42,14 +43,16 @@ test('a resent webhook delivery starts no second run, even if the trigger was ed
   assert.partialDeepStrictEqual(clock.fire('d'), { runId, duplicate: true });
 });
 
-test('a paused trigger skips webhook deliveries but still allows manual runs', () => {
+test('a paused trigger keeps webhook deliveries and still allows manual runs', () => {
   const clock = new Schedules(START);
+  clock.cell.apply({ type: 'level', level: LEVEL });
   clock.put({});
   clock.change('pause');
-  assert.equal(reasonOf(clock.fire('d')), 'paused');
+  const kept = runOf(clock, clock.fire('d'));
+  assert.equal(kept.phase, 'paused');
   assert.equal(runOf(clock, clock.fire('m', { kind: 'manual' })).shared, false);
   clock.change('resume');
-  runOf(clock, clock.fire('d'));
+  assert.equal(kept.phase, 'queued');
   clock.change('remove');
   assert.equal(clock.cell.state.tables.triggerProgress.rows.size, 0);
 });

@@ -22,9 +22,10 @@ import type { CellEvent } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { isWanted } from '../../state/requests/duplicates.ts';
 import { hasExclusiveDivergedCell, yieldProblem } from '../../state/lineage/remote-executions.ts';
-import { isHeldByRestore } from '../../state/trigger-runs.ts';
+import { isOnHold } from '../../state/trigger-runs.ts';
 import { isSilent } from '../partitions/diverged-cells.ts';
 import { CLOCKS_DIFFER_MS } from '../../spec/limits.ts';
+import { isIrreplaceable } from '../../occasions/replacement.ts';
 
 /** How long the runs of an unfinished merge may keep this cell's runs of their group waiting. */
 const STALLED_MERGE_MS = 60_000;
@@ -71,7 +72,7 @@ export function overtakeStalled(state: CellState, events: CellEvent[]): void {
     const first = group.runs.size > 1 ? firstOf(state, group) : undefined;
     if (first === undefined || !isPassed(first)) continue;
     const runs = [...group.runs];
-    const next = runs.find((run) => !isPassed(run) && !isHeldByRestore(state, run));
+    const next = runs.find((run) => !isPassed(run) && !isOnHold(state, run));
     if (next !== undefined && yieldProblem(state, next) === '')
       reorder(state, group, [next, ...runs.filter((run) => run !== next)], events);
   }
@@ -123,7 +124,7 @@ export function cancelOvertaken(state: CellState, run: RunRecord, events: CellEv
 }
 
 function cancelIfOlder(state: CellState, run: RunRecord, by: RunRecord, events: CellEvent[]): void {
-  if (!isWanted(run) || state.held.has(run.number)) return;
+  if (!isWanted(run) || state.held.has(run.number) || isIrreplaceable(run)) return;
   if (run.requestKey === by.requestKey || !isOlder(state, run, by)) return;
   const names = { run: by.shortId, group: by.spec.concurrency!.group };
   const seconds = Math.round((by.submittedAt - run.submittedAt) / 1000);

@@ -9,7 +9,7 @@ import { mutant } from '../../../lib/mutants.ts';
 import { ownKey } from '../../spec/policy.ts';
 import type { CellState, RunRecord, Permit, Group } from '../state.ts';
 import type { CellEvent, Concurrency } from '../../spec/types.ts';
-import { isHeldByRestore } from '../trigger-runs.ts';
+import { isOnHold } from '../trigger-runs.ts';
 
 /** The run that another run of the same group is waiting for. */
 export interface Ahead {
@@ -67,12 +67,12 @@ export function leaveGroup(state: CellState, run: RunRecord, events: CellEvent[]
 /** Counts the runs that are waiting in a group. */
 export function waitingIn(state: CellState, { group }: Concurrency): number {
   const runs = [...(state.groups.get(groupKeyOf(group))?.runs ?? [])];
-  return Math.max(0, runs.filter((run) => !isHeldByRestore(state, run)).length - 1);
+  return Math.max(0, runs.filter((run) => !isOnHold(state, run)).length - 1);
 }
 
-/** Returns the run whose turn it is. A run that a restore holds lets the others pass. */
+/** Returns the run whose turn it is. A run that is on hold lets the others pass. */
 export function firstOf(state: CellState, { runs }: Group): RunRecord | undefined {
-  for (const run of runs) if (!isHeldByRestore(state, run)) return run;
+  for (const run of runs) if (!isOnHold(state, run)) return run;
   return undefined;
 }
 

@@ -127,6 +127,7 @@ function groupsAllPullRequests(pipeline: Pipeline): boolean {
   const { on, concurrency } = pipeline;
   const runsPullRequests = on?.push === undefined || on.pullRequest !== undefined;
   if (!runsPullRequests || concurrency === null || concurrency.queue === 'max') return false;
+  if (concurrency.queue === undefined && concurrency.cancelInProgress === false) return false;
   const read = namesOf(concurrency.group).map(({ context, path }) => `${context}.${path[0]}`);
   const common = ['git.branch', 'git.tag', 'git.event', 'git.repository', 'run.name'];
   return read.includes('git.branch') && read.every((name) => common.includes(name));

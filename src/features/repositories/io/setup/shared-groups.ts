@@ -1,14 +1,16 @@
 /** Warns about followed repositories whose builds would cancel each other. */
-import type { Concurrency } from '../../../../core/cell/spec/types.ts';
+import type { RunSpec } from '../../../../core/cell/spec/types.ts';
 import { groupKeyOf } from '../../../../core/cell/state/scheduling/groups.ts';
 import { formatList } from '../../../../core/text/list.ts';
 import { quote } from '../../../../pipeline/text/problems.ts';
 import type { TriggerSummary } from '../../../../runtime/api/triggers.ts';
 import type { TryDefaultBranch } from './default-branch.ts';
 
+type Grouped = Pick<RunSpec, 'concurrency' | 'waitsInOrder'>;
+
 /** The other pipelines are compiled, because a trigger stores no group and may have no run yet. */
 export async function sharedGroupWarnings(
-  own: Concurrency,
+  own: Grouped,
   others: readonly TriggerSummary[],
   tryBranch: TryDefaultBranch,
 ): Promise<string[]> {
@@ -19,10 +21,9 @@ export async function sharedGroupWarnings(
     if (settings === undefined) continue;
     const outcome = await tryBranch({ trigger, settings }, 'manual');
     if (outcome === undefined) unread.push(trigger.name);
-    const other = outcome?.type === 'run' ? outcome.spec.concurrency : undefined;
-    if (other !== undefined && cancelEachOther(own, other)) sharing.push(trigger.name);
+    if (outcome?.type === 'run' && cancelEachOther(own, outcome.spec)) sharing.push(trigger.name);
   }
-  const group = `the concurrency group ${quote(own.group)}`;
+  const group = `the concurrency group ${quote(own.concurrency!.group)}`;
   const warnings: string[] = [];
   if (sharing.length > 0)
     warnings.push(
@@ -36,8 +37,10 @@ export async function sharedGroupWarnings(
 }
 
 /** Even without `cancel-in-progress`, `queue: single` cancels the run that is waiting. */
-function cancelEachOther(a: Concurrency, b: Concurrency): boolean {
+function cancelEachOther(a: Grouped, b: Grouped): boolean {
+  if (a.concurrency === undefined || b.concurrency === undefined) return false;
   return (
-    groupKeyOf(a.group) === groupKeyOf(b.group) && (a.queue === 'single' || b.queue === 'single')
+    groupKeyOf(a.concurrency.group) === groupKeyOf(b.concurrency.group) &&
+    [a, b].some((one) => one.concurrency!.queue === 'single' && one.waitsInOrder !== true)
   );
 }

@@ -14,6 +14,13 @@ import type { RunRecord } from '../../../../core/cell/state/state.ts';
 
 const COMMAND = "echo 'This only stands in for the pipeline of a commit.' >&2; exit 1";
 
+/** Begins the occasion of the failed run of a delivery that no node could prepare. */
+export const UNPREPARED_PREFIX = 'unprepared/';
+
+export function isUnpreparedDelivery({ trigger, occasion }: RunSpec): boolean {
+  return trigger?.kind === 'webhook' && occasion?.id.startsWith(UNPREPARED_PREFIX) === true;
+}
+
 /** Returns the stored run of a followed repository. It never starts, and would fail if it did. */
 export function standInRun(name: string, more: Partial<ModuleSpec> = {}): RunSpec {
   const module: ModuleSpec = {
@@ -80,6 +87,11 @@ export function rebuildRefOf({ event, revision: { ref, pullRequest } }: Build): 
 
 /** Refuses to rerun or resume a run whose success would not come from the commit's pipeline. */
 export function repeatProblem({ spec, shortId }: RunRecord): SpecProblem | undefined {
+  if (isUnpreparedDelivery(spec))
+    return {
+      code: 'REQUEST_INVALID',
+      message: `run ${shortId} only reported why its delivery could not start, so it cannot be repeated; send the delivery again`,
+    };
   const build = spec.occasion?.build;
   if (build === undefined || build.role === 'pipeline') return undefined;
   const wanted = rebuildRefOf(build);

@@ -11,7 +11,7 @@ import { isObjectId } from '../../../../pipeline/text/ref-names.ts';
 import type { Forge } from '../../../../records/automation/repository.ts';
 import type { WebhookSettings } from '../../../../records/automation/webhook.ts';
 import { COMPILE_RETRY_MS_MAX } from '../../../../records/automation/trigger-limits.ts';
-import type { FireAnswer, FireRequest, TriggerApi } from '../../../../runtime/api.ts';
+import type { FireAnswer, FireRequest, TriggerApi, TriggerView } from '../../../../runtime/api.ts';
 import type { SecretReader } from '../../../../runtime/secrets/trigger-secrets.ts';
 import { recompile } from '../recompile.ts';
 import type { NodeBlobs } from '../../../../io/blobs/node-blobs.ts';
@@ -34,6 +34,7 @@ import {
 } from './read-delivery.ts';
 import { SignatureRecord } from './signature-record.ts';
 import { isCheckedEachRun } from '../../core/outline.ts';
+import { isSameRef } from '../../../../core/cell/occasions/replacement.ts';
 
 export interface ReceiverInit {
   readonly triggers: TriggerApi;
@@ -49,13 +50,22 @@ export type DeliveryAnswer =
   | { readonly status: 'started' | 'duplicate'; readonly runId: string }
   | { readonly status: 'ignored' | 'pending'; readonly reason: string };
 
-/** The deliveries for one trigger that this node is working on, oldest first. */
-type Queue = Set<Promise<FireAnswer>>;
+/**
+ * The deliveries for one trigger that this node is working on, oldest first. Each promise is
+ * fulfilled when the later ones need not wait for its delivery.
+ */
+type Queue = Set<Promise<void>>;
 
 /** The errors that end when the cluster has a leader again. */
 const passing: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NO_QUORUM', 'CELL_CLOSED']);
 const RETRY_MS = 250;
-const SHARE_RETRY_MS = 5000;
+/** The errors for which a recorded delivery is prepared again. */
+const retried: ReadonlySet<ErrorCode> = new Set([
+  'SOURCE_FETCH_FAILED',
+  'SHARE_UNAVAILABLE',
+  'BLOB_DISK_FULL',
+]);
+const PREPARE_RETRY_MS = 5000;
 /** A delivery starts over at most this often because its trigger was edited. */
 const RESTARTS_MAX = 3;
 /** Strangers can cause some warnings, so at most one of them is logged in this time. */
@@ -181,26 +191,27 @@ export class WebhookReceiver {
         `this node was already working on ${DELIVERIES_PENDING_MAX} deliveries for the trigger`,
         { retryable: true },
       );
-    const turn = Promise.allSettled(queue);
-    const started: Promise<FireAnswer> = this.#start(hook, wanted, turn, onRecorded).finally(() => {
-      queue.delete(started);
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+    const turn = { begun: Promise.all(queue), end };
+    this.#queues.set(trigger.id, queue.add(ended));
+    return this.#start(hook, wanted, turn, onRecorded).finally(() => {
+      end();
+      queue.delete(ended);
       if (queue.size === 0) this.#queues.delete(trigger.id);
     });
-    this.#queues.set(trigger.id, queue.add(started));
-    return started;
   }
 
   async #start(
     hook: Authenticated<WebhookSettings>,
     wanted: WantedDelivery,
-    turn: Promise<unknown>,
+    turn: { readonly begun: Promise<unknown>; readonly end: () => void },
     onRecorded: (work: string) => void,
   ): Promise<FireAnswer> {
     const { fetches } = hook.settings;
     const givesUpAt = performance.now() + COMPILE_RETRY_MS_MAX;
     const isRecorded = fetches || usesShares(hook.trigger.spec);
     if (isRecorded) {
-      // This also spares the fetch for a redelivery, and for a trigger that is paused or full.
+      // This also spares the fetch for a redelivery, and for a trigger that is full.
       const commit = wanted.push?.commit.slice(0, 12) ?? 'the source';
       const detail = `${this.#init.node} was ${fetches ? `fetching ${commit}` : 'listing a share'}`;
       const answer = await this.#fire(hook, wanted.push, {
@@ -209,20 +220,47 @@ export class WebhookReceiver {
       if (answer.outcome !== 'skipped' || answer.reason !== 'fetching') return answer;
       onRecorded(fetches ? 'the commit is still being fetched' : 'a share is still being listed');
     }
-    await turn;
-    for (;;) {
+    const { push } = wanted;
+    const earlier = isRecorded && push ? await this.#entriesOfRef(hook, push) : [];
+    // The retries of a push end once a newer commit has a run, which they must not undo.
+    const isOvertaken = async (): Promise<boolean> =>
+      push !== undefined && this.#isOvertaken(hook, push, earlier);
+    await turn.begun;
+    for (let failure: SkeinError | undefined; ;) {
       try {
         const spec = await this.#compile(hook, wanted);
-        return await this.#fire(hook, wanted.push, spec && { spec });
+        if (failure === undefined || !(await isOvertaken()))
+          return await this.#fire(hook, push, spec && { spec });
       } catch (error) {
         // Only a recorded delivery may wait, because its sender has been answered.
-        const isPassing =
-          isRecorded &&
-          (isSkeinError(error, 'SHARE_UNAVAILABLE') || isSkeinError(error, 'BLOB_DISK_FULL'));
-        if (!isPassing || performance.now() > givesUpAt) throw error;
+        if (!isRecorded || !isSkeinError(error) || !retried.has(error.code)) throw error;
+        failure = error;
       }
-      await sleep(SHARE_RETRY_MS, undefined, { signal: this.#closing.signal });
+      if (performance.now() > givesUpAt || (await isOvertaken())) throw failure;
+      // The commit may be gone for good, so the later deliveries do not wait for it.
+      if (push !== undefined && failure?.code === 'SOURCE_FETCH_FAILED') turn.end();
+      await sleep(PREPARE_RETRY_MS, undefined, { signal: this.#closing.signal });
     }
+  }
+
+  /** Returns the deliveries for the ref of a push that are in the trigger's history. */
+  async #entriesOfRef({ trigger }: Authenticated, push: Push): Promise<TriggerView['history']> {
+    const { history } = await this.#retried(() => this.#init.triggers.get(trigger.id));
+    const ref = pushedRefOf(push);
+    return history.filter(
+      ({ kind, subject }) => kind === 'webhook' && subject && isSameRef(subject, ref),
+    );
+  }
+
+  /** @param earlier The deliveries for its ref that were known when the push was recorded. */
+  async #isOvertaken(
+    hook: Authenticated,
+    push: Push,
+    earlier: TriggerView['history'],
+  ): Promise<boolean> {
+    return (await this.#entriesOfRef(hook, push)).some(
+      ({ id, outcome }) => outcome === 'fired' && !earlier.some((one) => one.id === id),
+    );
   }
 
   /** Returns undefined if the delivery changes nothing in the registered run. */
@@ -312,7 +350,9 @@ function answerOf(answer: FireAnswer): DeliveryAnswer {
     return { status: answer.outcome === 'fired' ? 'started' : 'duplicate', runId: answer.runId };
   const { reason, message } = answer;
   if (reason === 'removed') throw notAuthenticated();
-  if (reason === 'full') throw new SkeinError('LIMIT_EXCEEDED', message, { retryable: true });
+  // Only a cell that is still at the previous release's level cannot keep a delivery during a pause.
+  if (reason === 'full' || reason === 'paused')
+    throw new SkeinError('LIMIT_EXCEEDED', message, { retryable: true });
   if (reason === 'refused') throw new SkeinError('REQUEST_INVALID', message, { status: 422 });
   return { status: 'ignored', reason: message };
 }

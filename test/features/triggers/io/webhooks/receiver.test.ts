@@ -144,9 +144,9 @@ test('trigger history keeps one entry per webhook delivery, with the furthest st
     [after('fetching'), after('failed'), after(), after('failed')],
     [
       ['fetching', 0],
-      ['failed', 0],
-      ['fired', 1],
-      ['fired', 1],
+      ['failed', 1],
+      ['fired', 2],
+      ['fired', 2],
     ],
   );
 });
