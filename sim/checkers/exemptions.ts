@@ -190,7 +190,7 @@ export const exemptions = {
   },
   S261: {
     'dropped-key':
-      'A user cancelled all waiting jobs of the task, which forgets the keys of the stored ones.',
+      'A user cancelled all waiting jobs of the task in a cell of the previous release, which forgets the keys of the stored ones.',
     expired: 'A live copy of a run that has expired continues if it has no effects.',
     'uncertain-entry':
       'The job was accepted just before a takeover, which gave it an ID that the cell that dropped it never knew.',

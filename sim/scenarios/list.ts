@@ -110,6 +110,7 @@ import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
 import { jobsWrongClockApart } from './scheduling/jobs-wrong-clock-apart.ts';
 import { jobsFailover } from './scheduling/jobs-failover.ts';
 import { storedJobsFailover } from './stored-jobs/stored-jobs-failover.ts';
+import { cancelledJobsApart } from './stored-jobs/cancelled-jobs-apart.ts';
 import { storedJobsApart } from './stored-jobs/stored-jobs-apart.ts';
 import { storedJobsMinority } from './stored-jobs/stored-jobs-minority.ts';
 import { storedJobsMidMerge } from './stored-jobs/stored-jobs-mid-merge.ts';
@@ -370,6 +371,7 @@ export const scenarios: readonly Scenario[] = [
   jobsWrongClockApart,
   storedJobsFailover,
   storedJobsApart,
+  cancelledJobsApart,
   storedJobsMinority,
   storedJobsMidMerge,
   storedJobsRestored,

@@ -227,8 +227,8 @@ export interface TaskOptions<
    */
   readonly 'continue-on-error'?: MayFail;
   /**
-   * How long a `key` that was given to `trigger` starts no second job, such as `'7d'`, even after
-   * the first job has expired. It takes effect with `skein trigger add`.
+   * How long a `key` that was given to `trigger` starts no second job, even after the first job
+   * has expired. The default is `'7d'`. It takes effect with `skein trigger add`.
    */
   readonly 'keep-keys'?: Exclude<ModuleOptions['timeout'], 0 | undefined>;
 }

@@ -29,6 +29,9 @@ export interface SentJob {
   readonly settings: JobSettings & { readonly input: string };
 }
 
+/** A cell below this level forgets the keys of the stored jobs that it cancels. */
+const KEY_KEEPING_LEVEL = 11;
+
 interface Job extends SentJob {
   /** The IDs that callers got. The value is true if no disk had been restored yet. */
   readonly ids: Map<RunId, boolean>;
@@ -76,6 +79,7 @@ export class JobChecker implements Checker, LedgerWatcher {
   readonly #cells = new Set<CellId>();
   /** The IDs that only a restored disk had. Their jobs may survive under other IDs. */
   readonly #lostIds = new Set<RunId>();
+  #hasDroppedKeys = false;
   #hasRestored = false;
   /** The number of jobs that were accepted as records. */
   stored = 0;
@@ -163,6 +167,7 @@ export class JobChecker implements Checker, LedgerWatcher {
     const { node, cell, command, reply, events, first } = applied;
     const state = node.replica?.state;
     if (state === undefined || this.#jobs.size === 0) return;
+    this.#hasDroppedKeys ||= command?.type === 'cancelJobs' && state.level < KEY_KEEPING_LEVEL;
     // After a fork, `first` may be false for all replicas of an entry.
     for (const event of events) {
       const job = event.type === 'runFinal' && this.#jobOf(state.runs.get(event.run));
@@ -204,7 +209,7 @@ export class JobChecker implements Checker, LedgerWatcher {
       this.#report(
         'S261',
         `job ${job.settings.input} was accepted as ${acceptance.runId} after ${earlier.runId}`,
-        job.mayBeDropped ? 'dropped-key' : undefined,
+        job.mayBeDropped && this.#hasDroppedKeys ? 'dropped-key' : undefined,
       );
     job.acceptances.push(acceptance);
     this.#byId.set(acceptance.runId, job);

@@ -430,6 +430,11 @@ export const cellMutants = [
     breaks: 'A merge removes a kept run that the other side has removed.',
   },
   {
+    name: 'cancelled-key-forgotten',
+    rule: 'retention',
+    breaks: 'A stored job that is cancelled with its task leaves no trace of its ID.',
+  },
+  {
     name: 'failed-job-expires',
     rule: 'retention',
     breaks: 'A failed job expires like any other run, although nobody has repaired it.',

@@ -113,7 +113,7 @@ const cancel = defineCommand({
   arguments: TASK_ARGUMENT,
   details: [
     'This cancels the ready and delayed jobs, including those that wait for a retry. Executing jobs continue, and new ones are still accepted.',
-    'In a backlog of more than a few hundred, most cancelled jobs leave no run behind. Their `result()` then fails with `RUN_NOT_FOUND`, and without `keep-keys` their keys can start new jobs.',
+    'A cancelled job keeps its key, and its `result()` fails with `RUN_CANCELLED`. In a backlog of more than a few hundred, most of them lose their input, so they are not listed and cannot be rerun.',
   ],
   examples: [['Stop a newsletter', 'skein queue cancel newsletter --reason "wrong link"']],
   options: { '--reason <text>': 'Record a reason for the cancel', ...writeOptions },

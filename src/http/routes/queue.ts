@@ -115,7 +115,7 @@ export const queueOperations = [
     summary: 'Cancel all waiting jobs of one task',
     role: 'admin',
     description:
-      'Executing jobs continue. `cancelled` counts the jobs that waited when the request arrived, of which some may start first unless the task is paused. In a large backlog, most cancelled jobs leave no run behind.',
+      'Executing jobs continue. `cancelled` counts the jobs that waited when the request arrived, of which some may start first unless the task is paused. In a large backlog, most cancelled jobs are not listed, but their IDs and keys remain.',
     isWrite: true,
     body: reasonBodySchema,
     answer: jobsCancelledSchema,

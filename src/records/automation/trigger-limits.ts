@@ -31,8 +31,9 @@ export const BACKLOG_RESERVE_JOBS = 10_000;
 export const FAILED_JOBS_MAX = 75_000;
 /** Total size of those jobs, with their inputs, errors and log tails. It is shared in the same way. @limit jobs */
 export const FAILED_JOBS_BYTES_MAX = 300 * 1024 * 1024;
-/** Keys that all triggers with `keep-keys` remember together. Those that expire first then go early. @limit jobs */
+/** Keys that all triggers remember together. Those that expire first then go early, and those of an explicit `keep-keys` last. @limit jobs */
 export const KEPT_KEYS_MAX = 1_000_000;
+export const KEEP_KEYS_DEFAULT_MS = 7 * 86_400_000;
 export const KEEP_KEYS_MS_MIN = 60_000;
 export const KEEP_KEYS_MS_MAX = 400 * 86_400_000;
 /** Runs of one trigger that are held after a restore. Beyond it, files wait. @limit triggers */

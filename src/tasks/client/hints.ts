@@ -9,7 +9,7 @@ const CLIENT_HINTS: Partial<Record<ErrorCode, string>> = {
   REQUEST_KEY_USED:
     'This `key` belongs to another task, pipeline or input. Use a new one only for new work.',
   RUN_NOT_FOUND:
-    'Use the `id` of the run, not its `key`. `skein runs history` lists the runs that have expired. A job that `skein queue cancel` has cancelled may leave no run.',
+    'Use the `id` of the run, not its `key`. `skein runs history` lists the runs that have expired.',
   OPTION_INVALID: '',
   REQUEST_INVALID: '',
   PIPELINE_INVALID: '',

@@ -1,6 +1,6 @@
 /**
  * Three nodes send a newsletter, while its producer and their leader are killed. `NEWSLETTER_JOBS`
- * lowers its size. Only from about 70,000 on does the restarted producer depend on `keep-keys`.
+ * lowers its size. Only from about 70,000 on does the restarted producer depend on kept keys.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -83,7 +83,7 @@ scenario(
       await until('half is accepted', () => first.accepted(USERS / 2), TEST_MS_MAX);
       first.child.kill('SIGKILL');
       assert.deepEqual(await first.closed, [null, 'SIGKILL']);
-      // By then, the cluster would have forgotten the first keys without `keep-keys`.
+      // By then, only the table of kept keys has the first keys.
       await sendUrgentJobsUntil(async () => (await countUnfinished()) <= 0.2 * USERS);
     });
 

@@ -3,6 +3,7 @@
  * kept keys. Each begins with a text, whereas the section of a run begins with a number.
  */
 import { limit } from '../../../records/module.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { versionOf } from '../../lib/collections/sorted-blocks.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import type { CellId, RunNumber } from '../../lib/ids.ts';
@@ -16,7 +17,7 @@ import type { Limit } from '../spec/types.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
 import { Backlog } from '../state/backlog/backlog.ts';
 import { Lane, type JobExtras, type StoredJob, type Template } from '../state/backlog/lane.ts';
-import type { KeptKey } from '../state/backlog/kept-keys.ts';
+import { keyClasses, type JobCancel, type KeptKey } from '../state/backlog/kept-keys.ts';
 
 /** Reading and indexing one job costs this many `Slice` steps. */
 const JOB_STEPS = 10;
@@ -44,7 +45,7 @@ export function backlogSections(backlog: Backlog): BacklogSection[] {
       version: versionOf(page),
       freeze: () => encodePage.bind(undefined, page.items.slice()),
     })),
-    ...keptKeys.all.blocks.map((page) => ({
+    ...keptKeys.pages.map((page) => ({
       version: versionOf(page),
       freeze: () => encodeKeyPage.bind(undefined, page.items.slice()),
     })),
@@ -63,33 +64,50 @@ function encodeKeyPage(keys: readonly KeptKey[]): EncodedValue {
   return ['keys', ...encodeKeys(keys)];
 }
 
-/** Returns a table of cells, and the keys, which refer to it. */
+/**
+ * Returns a table of cells, the keys, which refer to it, and a table of their cancels if they have
+ * any. An explicit key without a cancel has the form of the previous release.
+ */
 export function encodeKeys(keys: readonly KeptKey[]): EncodedValue[] {
   const cells = [...new Set(keys.map(({ cell }) => cell))];
-  const rows = keys.map((key) => [
-    key.digest,
-    key.until,
-    key.addedAt,
-    cells.indexOf(key.cell),
-    key.number,
-  ]);
-  return [cells, rows];
+  const cancels: EncodedValue[] = [];
+  // Members must agree on the table, so equal cancels are found by their content.
+  const positions = new Map<string, number>();
+  const positionOf = ({ task, reason, at }: JobCancel): number =>
+    getOrCreate(positions, `${at} ${task} ${reason}`, () => cancels.push([task, reason, at]) - 1);
+  const rows = keys.map(({ digest, until, addedAt, cell, number, keyClass, cancel }) => {
+    const row = [digest, until, addedAt, cells.indexOf(cell), number];
+    if (keyClass !== 'explicit' || cancel !== undefined) row.push(keyClasses.indexOf(keyClass));
+    if (cancel !== undefined) row.push(positionOf(cancel));
+    return row;
+  });
+  return cancels.length === 0 ? [cells, rows] : [cells, rows, cancels];
 }
 
 /** @throws SkeinError LOG_DAMAGED */
 export function readKeys(reader: EncodedReader): KeptKey[] {
   const cells = textsOf(reader.list()) as CellId[];
-  return reader.list().map((plain) => {
+  const rows = reader.list();
+  const cancels = reader.remaining > 0 ? reader.list().map(readCancel) : [];
+  return rows.map((plain) => {
     const row = new EncodedReader(plain, 'kept key');
-    const [digest, until, addedAt, cell] = [
-      row.text(),
-      row.count(),
-      row.count(),
-      cells[row.count()],
-    ];
-    if (cell === undefined) throw damaged('a kept key names no cell');
-    return { digest, until, addedAt, cell, number: row.count() };
+    const [digest, until, addedAt] = [row.text(), row.count(), row.count()];
+    const [cell, number] = [entryOf(cells, row.count()), row.count()];
+    const keyClass = row.remaining > 0 ? entryOf(keyClasses, row.count()) : 'explicit';
+    const cancel = row.remaining > 0 ? entryOf(cancels, row.count()) : undefined;
+    return { digest, until, addedAt, cell, number, keyClass, cancel };
   });
+}
+
+function readCancel(plain: EncodedValue): JobCancel {
+  const reader = new EncodedReader(plain, 'cancel of jobs');
+  return { task: reader.text(), reason: reader.text(), at: reader.count() };
+}
+
+function entryOf<T>(table: readonly T[], position: number): T {
+  const entry = table[position];
+  if (entry === undefined) throw damaged('a kept key refers to a missing entry');
+  return entry;
 }
 
 /**
@@ -281,10 +299,8 @@ export class BacklogReader {
   }
 
   *#readKeyPage(keys: KeptKey[], slice: Slice): Generator<undefined, void> {
-    const { keptKeys } = this.#backlog;
-    if (keys.length === 0 || keys[0]!.until < (keptKeys.all.last?.until ?? 0))
+    if (!this.#backlog.keptKeys.addPage(keys))
       throw damaged('a page of kept keys is empty or out of order');
-    keptKeys.addPage(keys);
     if (slice.spent(JOB_STEPS * keys.length)) yield undefined;
   }
 

@@ -122,7 +122,7 @@ export function* keyChunks(
   slice: Slice,
 ): Generator<undefined, (() => EncodedValue)[]> {
   const batches: KeptKey[][] = [];
-  for (const { items } of backlog.keptKeys.all.blocks) {
+  for (const { items } of backlog.keptKeys.pages) {
     const keys = items.filter(({ addedAt }) => addedAt > after);
     if ((batches.at(-1)?.length ?? Infinity) < KEYS_PER_CHUNK) batches.at(-1)!.push(...keys);
     else if (keys.length > 0) batches.push(keys);

@@ -29,6 +29,8 @@ export const featureLevels = {
   keptDeliveries: 11,
   /** By default, the jobs of a task do not make it skip a scheduled time. */
   schedulesBesideJobs: 11,
+  /** Triggers keep keys without `keep-keys`, and `cancelJobs` keeps those of stored jobs. */
+  keysKeptByDefault: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

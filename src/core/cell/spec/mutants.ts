@@ -88,6 +88,7 @@ export type CellMutant =
   | 'removed-success-forgotten'
   | 'last-runs-expire'
   | 'failed-job-expires'
+  | 'cancelled-key-forgotten'
   | 'merge-removes-failed-job'
   | 'retained-logs-expire'
   | 'cached-files-expire'

@@ -11,6 +11,8 @@ import { isGeneratedKey } from '../../../core/cell/state/requests/key-eviction.t
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import type { CellId } from '../../../core/lib/ids.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
+import { KEEP_KEYS_DEFAULT_MS } from '../../../records/automation/trigger-limits.ts';
 
 /** Each new key frees up to this many expired ones, so that they go faster than they came. */
 const EXPIRED_PER_KEY = 4;
@@ -28,14 +30,16 @@ export function keepKey(
   reply: Reply,
 ): void {
   const { keepKeysMs } = triggerValueOf(row.versions[0]).on;
-  if (keepKeysMs === undefined || kind !== 'manual' || reply.type !== 'run') return;
-  if (isGeneratedKey(occasion)) return;
+  if (keepKeysMs === undefined && !supports(state.level, 'keysKeptByDefault')) return;
+  if (kind !== 'manual' || reply.type !== 'run' || isGeneratedKey(occasion)) return;
   const { backlog, now, appliedIndex: addedAt } = state;
   // With `unique`, the reply names another request's job, and only by its ID.
   const { cell, number } = reply.run === 0 ? originOfId(reply.runId) : originOf(state, reply.run);
   const digest = keyDigestOf(occasionKey(row.id, kind, occasion));
   backlog.keptKeys.expire(now, EXPIRED_PER_KEY);
-  backlog.keep({ digest, until: now + keepKeysMs, addedAt, cell, number });
+  const until = now + (keepKeysMs ?? KEEP_KEYS_DEFAULT_MS);
+  const keyClass = keepKeysMs === undefined ? 'default' : 'explicit';
+  backlog.keep({ digest, until, addedAt, cell, number, keyClass, cancel: undefined });
 }
 
 function originOfId(runId: string): Origin {

@@ -14,6 +14,7 @@ import { NAMES_LISTED_MAX } from '../../limits.ts';
 import { moduleByName } from '../../../core/cell/state/names/module-index.ts';
 import { type Query, fields, query, text, unchecked } from './query.ts';
 import { findRunOrJob, viewOfJob } from '../../../core/cell/job-views/view.ts';
+import { viewOfCancelledJob } from '../../../core/cell/job-views/cancelled-job.ts';
 
 /** Declares a query whose argument is a run. */
 export function runQuery<Result>(answer: Query<RunRecord, Result>['answer']) {
@@ -51,7 +52,10 @@ function withRun<Answer>(
   argument: Json,
   answer: (run: RunRecord) => Answer,
 ): Answer | SkeinError {
-  const found = typeof argument === 'string' ? findRunOrJob(state, argument) : undefined;
+  const found =
+    typeof argument === 'string'
+      ? (findRunOrJob(state, argument) ?? viewOfCancelledJob(state, argument))
+      : undefined;
   return found === undefined ? unknownRun(state, argument) : answer(found);
 }
 

@@ -28,8 +28,7 @@ export function jobWarnings(state: CellState, jobs: WaitingJobs, now: number): J
 }
 
 function keyWarning({ backlog }: CellState, now: number): JobWarning[] {
-  const { all } = backlog.keptKeys;
-  const count = all.size - all.countBefore(({ until }) => until <= now);
+  const count = backlog.keptKeys.countChosen(now);
   if (count < WARNING_LOAD * KEPT_KEYS_MAX) return [];
   const text = `${grouped(count)} of ${grouped(KEPT_KEYS_MAX)} keys are kept, and further ones displace those that expire first`;
   return [{ code: 'keys-full', text, advice: 'Shorten `keep-keys` of the busiest task' }];

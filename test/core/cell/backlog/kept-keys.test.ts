@@ -1,7 +1,13 @@
 /** The setting `keep-keys`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { KeptKeys, keyDigestOf } from '../../../../src/core/cell/state/backlog/kept-keys.ts';
+import {
+  KeptKeys,
+  keyDigestOf,
+  type KeyClass,
+} from '../../../../src/core/cell/state/backlog/kept-keys.ts';
+import { viewOfCancelledJob } from '../../../../src/core/cell/job-views/cancelled-job.ts';
+import { LEVEL, LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 import type { CellId } from '../../../../src/core/lib/ids.ts';
 import { uuidV7 } from '../../../../src/core/lib/uuid-v7.ts';
 import { BacklogCell, taskRun } from '../support/backlog-cell.ts';
@@ -34,16 +40,48 @@ test('a key starts nothing after its run has expired, until its time is over', (
     assert.deepEqual(cell.start({ key }), { ...first, run: 0, duplicate: true });
   cell.now += 1;
   assert.equal(cell.start({ key: 'ada' }).duplicate, false);
-  assert.equal(cell.state.backlog.keptKeys.all.size, 1);
+  assert.equal(cell.state.backlog.keptKeys.size, 1);
   isWhole(cell);
 });
 
-test('neither generated keys nor those of other tasks are kept', () => {
+test('a generated key is not kept', () => {
   const cell = keepingCell();
-  cell.deploy(taskRun('other'));
   cell.start({ key: uuidV7(cell.now, new Uint8Array(10)) });
-  cell.start({ task: 'other', key: 'ada' });
-  assert.equal(cell.state.backlog.keptKeys.all.size, 0);
+  assert.equal(cell.state.backlog.keptKeys.size, 0);
+});
+
+test('a key lasts seven days by default, once the cell has the level for it', () => {
+  const cell = new BacklogCell();
+  cell.state.level = LEVEL_MIN;
+  cell.start({ key: 'earlier' });
+  assert.equal(cell.state.backlog.keptKeys.size, 0);
+  cell.apply({ type: 'level', level: LEVEL });
+  const { runId } = cell.start({ key: 'ada' });
+  runAndForget(cell);
+  cell.state = copyOf(cell).state;
+  cell.now += 7 * DAY_MS - 1;
+  assert.equal(cell.start({ key: 'ada' }).runId, runId);
+  cell.now += 1;
+  assert.equal(cell.start({ key: 'ada' }).duplicate, false);
+});
+
+test('a stored job that is cancelled with its task keeps its key and its ID, however long it waited', () => {
+  const cell = new BacklogCell();
+  const keys = ['ada', uuidV7(cell.now, new Uint8Array(10))];
+  const ids = keys.map((key) => cell.start({ key, delayMs: 30 * DAY_MS }).runId);
+  cell.now += 20 * DAY_MS;
+  cell.cancelWaiting();
+  cell.state.tables.triggerProgress.rows.clear();
+  isWhole(cell);
+  const later = cell.restarted();
+  assert.deepEqual(
+    keys.map((key) => later.start({ key }).runId),
+    ids,
+  );
+  for (const id of ids) {
+    const { runId, phase, spec } = viewOfCancelledJob(later.state, id)!;
+    assert.deepEqual([runId, phase, spec.name], [id, 'cancelled', 'mail']);
+  }
 });
 
 test('a merge keeps the keys of both sides', () => {
@@ -56,12 +94,25 @@ test('a merge keeps the keys of both sides', () => {
   for (const [key, { runId }] of Object.entries(jobs)) assert.equal(a.start({ key }).runId, runId);
 });
 
-test('at the limit, the key that expires first goes', () => {
-  const keys = new KeptKeys(2);
-  for (const [key, until] of Object.entries({ a: 30, b: 10, c: 20 }))
-    keys.add({ digest: keyDigestOf(key), until, addedAt: 1, cell: 'c' as CellId, number: 1 });
-  assert.deepEqual(
-    ['a', 'b', 'c'].map((key) => keys.get(key, 0)?.until),
-    [30, undefined, 20],
-  );
+test('at the limit, the key that expires first goes, but an explicit one last', () => {
+  const keys = new KeptKeys(3);
+  const add = (key: string, until: number, keyClass: KeyClass): void => {
+    const job = { cell: 'c' as CellId, number: 1, cancel: undefined };
+    keys.add({ digest: keyDigestOf(key), until, addedAt: 1, keyClass, ...job });
+  };
+  const left = (): string =>
+    Array.from('abcdef')
+      .filter((key) => keys.get(key, 0))
+      .join('');
+  add('a', 5, 'explicit');
+  add('b', 30, 'default');
+  add('c', 20, 'default');
+  add('d', 40, 'generated');
+  assert.equal(left(), 'abc');
+  add('e', 40, 'default');
+  assert.equal(left(), 'abe');
+  // A cancel extends an explicit key, which stays explicit.
+  add('a', 6, 'default');
+  add('f', 50, 'default');
+  assert.equal(left(), 'aef');
 });

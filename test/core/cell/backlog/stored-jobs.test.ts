@@ -169,5 +169,9 @@ test('a salvage keeps the pages that are intact', () => {
   for (let count = 0; count < 1100; count++) cell.start();
   const sections = toSections(cell.state);
   const body = encodeBody(sections);
-  assert.equal(fromPieces(sections.header, body.toSpliced(-2, 1), hooks).backlog.size, 1100 - 512);
+  const firstPage = body.findIndex((section) => Array.isArray(section) && section[0] === 'jobs');
+  assert.equal(
+    fromPieces(sections.header, body.toSpliced(firstPage + 1, 1), hooks).backlog.size,
+    1100 - 512,
+  );
 });

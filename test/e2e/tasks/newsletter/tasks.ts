@@ -24,7 +24,6 @@ function send(kind: Mail['kind'], { outbox, user }: Order, { runId, fence }: Tas
 const task = defineTasks(import.meta.filename);
 
 export const newsletter = task('newsletter', {
-  'keep-keys': '7d',
   priority: 1,
   fn: (order: Order, context) => send('newsletter', order, context),
 });

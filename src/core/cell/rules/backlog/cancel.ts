@@ -14,6 +14,14 @@ import { hasSeen } from '../../state/backlog/seen.ts';
 import { originsOf } from '../../state/lineage/lineage.ts';
 import { dropJob } from './drop.ts';
 import { promoteRequest } from './promote.ts';
+import { KEEP_KEYS_DEFAULT_MS } from '../../../../records/automation/trigger-limits.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { supports } from '../../spec/level.ts';
+import { REASON_LENGTH_MAX } from '../../spec/limits.ts';
+import { runIdOf } from '../../spec/run-id.ts';
+import { keyDigestOf, type JobCancel } from '../../state/backlog/kept-keys.ts';
+import { clip } from '../../state/mutate.ts';
+import { isGeneratedKey } from '../../state/requests/key-eviction.ts';
 
 /** Each of these takes about 10 ms to apply. */
 const STORED_PER_ENTRY = 4096;
@@ -33,7 +41,11 @@ export function cancelJobs(state: CellState, command: CommandOf<'cancelJobs'>): 
   const { dropped = [], promoted = [] } = Object.groupBy(stored, (job) =>
     needsCancelledRun(state, job) ? 'promoted' : 'dropped',
   );
-  for (const job of dropped) dropJob(state, job, 'cancelled', events);
+  const cancel = { task, reason: clip(reason, REASON_LENGTH_MAX), at: state.now };
+  for (const job of dropped) {
+    if (supports(state.level, 'keysKeptByDefault')) keepCancelled(state, job, cancel);
+    dropJob(state, job, 'cancelled', events);
+  }
   for (const job of promoted.slice(0, RUNS_PER_ENTRY))
     promoteRequest(state, requestKeyOf(job), events);
   // The runs go last, because the leader would refill their window from the stored jobs.
@@ -41,6 +53,20 @@ export function cancelJobs(state: CellState, command: CommandOf<'cancelJobs'>): 
     for (const { number: run } of waitingRunsOf(state, command).slice(0, RUNS_PER_ENTRY))
       events.push(...runRules.cancel(state, { type: 'cancel', now, run, reason }).events);
   return { reply: ok, events };
+}
+
+/** Keeps a job's key and IDs for as long as its cancelled run would stay by default. */
+function keepCancelled(state: CellState, job: StoredJob, cancel: JobCancel): void {
+  if (mutant(state.hooks, 'cancelled-key-forgotten')) return;
+  const requestKey = requestKeyOf(job);
+  const [until, addedAt] = [state.now + KEEP_KEYS_DEFAULT_MS, state.appliedIndex];
+  for (const [position, { cell, number }] of originsOf(state, job.number).entries()) {
+    // The table has one entry for a key, so each alias of the job gets a key of its own.
+    const isAlias = position > 0;
+    const digest = keyDigestOf(isAlias ? `alias ${runIdOf(cell, number)}` : requestKey);
+    const keyClass = isAlias || isGeneratedKey(job.occasion) ? 'generated' : 'default';
+    state.backlog.keep({ digest, until, addedAt, cell, number, keyClass, cancel });
+  }
 }
 
 /** Whether a merge could bring a job back unless its run says that it was cancelled. */
