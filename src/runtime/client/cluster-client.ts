@@ -157,6 +157,11 @@ export class ClusterClient {
     found: Resolved,
     ask: (number: Resolved['number']) => Promise<T>,
   ): Promise<T> {
+    if (found.number === 0)
+      throw new SkeinError(
+        'RUN_SPEC_GONE',
+        `job ${found.summary.shortId} was cancelled in the backlog, so only its ID and key remain`,
+      );
     for (let place = found; ; place = await this.resolve(found.runId, { consistency: 'strong' })) {
       if (place.cell !== this.#runtime.numbering) continue;
       try {
